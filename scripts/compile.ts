@@ -30,7 +30,7 @@ export interface Module {
 
 export const MODULES: readonly Module[] = [
   {
-    folder: "src/routing/fast-path",
+    folder: "src/router/routing/fast-path",
     source: "fast-path.as",
     target: "fast-path-code.ts",
     constant: "FAST_PATH_CODE",

@@ -3,7 +3,7 @@
 
 import { dlopen, ptr } from "bun:ffi";
 import type { Socket } from "bun";
-import { fdOf } from "../../src/net/link/transport.ts";
+import { fdOf } from "../../src/connection/link/transport.ts";
 
 const SOL_SOCKET = 1;
 const SO_RCVBUF = 8;

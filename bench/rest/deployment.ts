@@ -5,7 +5,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../src/monitoring/api/shapes/servers.ts";
 import type { Member } from "../../test/lab/member.ts";
 import { monitor, problemsAt } from "../../test/lab/monitoring/endpoints.ts";
 import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";

@@ -2,26 +2,26 @@
 // includes all stages before it.
 
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
-import { Crossing } from "../../src/border/traffic-meter.ts";
+import { Crossing } from "../../src/access/border/traffic-meter.ts";
 import { Arena } from "../../src/lib/arena.ts";
 import { textOf } from "../../src/lib/bytes.ts";
 import { NameTable } from "../../src/lib/intern.ts";
 import { ACCOUNT_COUNT_MAX, LINK_CONTEXTS_MAX, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
 import type { ZlibCodec } from "../../src/lib/zlib-codec.ts";
+import { Interval } from "../../src/monitoring/status/traffic/interval.ts";
 import { Frame } from "../../src/protocol/frame.ts";
 import { LineReader } from "../../src/protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../src/protocol/op.ts";
 import { GATEWAY } from "../../src/protocol/verbs.ts";
-import { DirtyList, Egress } from "../../src/sending/egress.ts";
-import { Interval } from "../../src/status/traffic/interval.ts";
 import { copyLine, copyMessage } from "../../src/tunnel/lines/copy.ts";
-import { ChunkReader } from "../../src/wan/resumable/chunk-reader.ts";
-import { ChunkWriter } from "../../src/wan/resumable/chunk-writer.ts";
-import { EncoderPool } from "../../src/wan/resumable/compression.ts";
-import { FAST_LEVEL } from "../../src/wan/resumable/compression-level.ts";
-import { LineOwners } from "../../src/wan/resumable/line-owners.ts";
-import { ResumableLink } from "../../src/wan/resumable/resumable-link.ts";
-import { PLAIN_BYTES_MAX } from "../../src/wan/resumable/zstd.ts";
+import { EncoderPool } from "../../src/wan/compression/compression.ts";
+import { FAST_LEVEL } from "../../src/wan/compression/compression-level.ts";
+import { LineOwners } from "../../src/wan/compression/line-owners.ts";
+import { PLAIN_BYTES_MAX } from "../../src/wan/compression/zstd.ts";
+import { DirtyList, Egress } from "../../src/wan/queueing/egress.ts";
+import { ChunkReader } from "../../src/wan/resumption/chunk-reader.ts";
+import { ChunkWriter } from "../../src/wan/resumption/chunk-writer.ts";
+import { ResumableLink } from "../../src/wan/resumption/resumable-link.ts";
 
 export const STAGES = [
   "minimal relay",

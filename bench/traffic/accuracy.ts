@@ -3,7 +3,7 @@
 
 import { heapStats } from "bun:jsc";
 import { SeededRandom } from "../../src/lib/random.ts";
-import { CountingServer, wordOf } from "../../test/status/traffic-support.ts";
+import { CountingServer, wordOf } from "../../test/monitoring/status/traffic-support.ts";
 import { complete, start } from "../../test/support/test-server.ts";
 
 interface Message {

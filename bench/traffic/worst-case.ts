@@ -1,7 +1,7 @@
 // Fills every bucket and both trees with the longest subjects and stream names that are kept.
 
-import { Crossing } from "../../src/border/traffic-meter.ts";
-import { CountingServer, wordOf } from "../../test/status/traffic-support.ts";
+import { Crossing } from "../../src/access/border/traffic-meter.ts";
+import { CountingServer, wordOf } from "../../test/monitoring/status/traffic-support.ts";
 import { heapBytes } from "./accuracy.ts";
 
 const ACCOUNTS = 1_000;

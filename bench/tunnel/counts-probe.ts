@@ -2,8 +2,8 @@
 // objects of its heap at each SIGURG.
 
 import { heapStats } from "bun:jsc";
-import { Link } from "../../src/net/link/link.ts";
-import { fdOf } from "../../src/net/link/transport.ts";
+import { Link } from "../../src/connection/link/link.ts";
+import { fdOf } from "../../src/connection/link/transport.ts";
 
 export interface Counts {
   readonly reads: number;

@@ -3,8 +3,8 @@
 
 import { jetstreamManager, type StreamAPI } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
-import type { Survey } from "../../src/survey/shape.ts";
+import type { Survey } from "../../src/cli/survey/shape.ts";
+import type { Gatewayz } from "../../src/monitoring/api/shapes/gatewayz.ts";
 import { isthmus } from "../../test/lab/admin.ts";
 import type { Member } from "../../test/lab/member.ts";
 import { type Contents, linkOf, listen, Steady, savedPercent, survey, urlOf } from "../../test/lab/survey.ts";

@@ -2,9 +2,9 @@
 // and `<public key>.jwt.deleted` for deleted accounts. Source: client-and-auth.md §4.1, nats-server 2.15.
 
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX } from "../accounts/jwt/limits.ts";
-import { isPublicKey } from "../accounts/jwt/nkey.ts";
-import type { AccountDisk, AccountFile } from "../server/operator/resolver.ts";
+import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX } from "../access/jwt/limits.ts";
+import { isPublicKey } from "../access/jwt/nkey.ts";
+import type { AccountDisk, AccountFile } from "../router/operator/resolver.ts";
 
 const ENDING = ".jwt";
 const DIRECTORY_MODE = 0o750;

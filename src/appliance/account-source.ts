@@ -1,8 +1,8 @@
 // Where the core gets the JWTs of accounts in operator mode: from a directory, or from a URL.
 
 import type { OperatorConfiguration } from "../config/blocks/operator.ts";
+import { fetchAccount } from "../connection/net/account-fetch.ts";
 import type { Log } from "../lib/log.ts";
-import { fetchAccount } from "../net/account-fetch.ts";
 import type { Environment } from "../server/options.ts";
 import { AccountFiles } from "./account-files.ts";
 import { resolverTls } from "./secrets/tls-contexts.ts";

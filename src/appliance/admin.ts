@@ -2,14 +2,14 @@
 
 import { accessSync, constants, existsSync, lstatSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { UnixPeers } from "../connection/linux/unix-peers.ts";
+import { isListening, SERVICE_SOCKET, usualSockets } from "../connection/net/unix-socket.ts";
 import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import type { AdminActions } from "../monitoring/admin-routes.ts";
 import { AdminServer, json } from "../monitoring/admin-server.ts";
-import type { TimeBudget } from "../monitoring/common/time-budget.ts";
+import type { TimeBudget } from "../monitoring/query/time-budget.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
-import { UnixPeers } from "../net/linux/unix-peers.ts";
-import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import type { IsthmusServer } from "./appliance.ts";
 import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";

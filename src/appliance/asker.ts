@@ -2,7 +2,7 @@
 // them.
 
 import { readFileSync } from "node:fs";
-import type { UnixPeer } from "../net/linux/unix-peers.ts";
+import type { UnixPeer } from "../connection/linux/unix-peers.ts";
 
 /** The login uid of a process that belongs to no login. */
 const NO_LOGIN = 4_294_967_295;

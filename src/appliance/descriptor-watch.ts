@@ -1,10 +1,10 @@
 // Closes the monitoring ports while no file descriptor is free. Bun's HTTP server accepts the connections of
 // these ports, and would retry a failed accept in a busy loop.
 
+import type { Descriptors } from "../connection/net/descriptors.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import type { PortOwner } from "../lib/staged.ts";
-import type { Descriptors } from "../net/descriptors.ts";
 
 /** How long descriptors must be available before a port opens again. */
 const RECOVERY_MILLIS: Millis = 1_000;

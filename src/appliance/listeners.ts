@@ -5,12 +5,12 @@ import type { Configuration } from "../config/blocks/config.ts";
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import type { Ports } from "../config/running.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
+import { urlKey } from "../connection/gateway/options.ts";
+import type { Driver } from "../connection/net/driver.ts";
+import type { StagedListener } from "../connection/net/listener-set.ts";
+import { listenerTls } from "../connection/tls/settings.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
-import type { Driver } from "../net/driver.ts";
-import type { StagedListener } from "../net/listener-set.ts";
-import { listenerTls } from "../net/tls/settings.ts";
-import { urlKey } from "../sessions/gateway-common/options.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 

@@ -1,10 +1,10 @@
 // Looks for lost messages once a second, and keeps the ledgers and the state file up to date.
 
-import { Estate } from "../estate/estate.ts";
 import type { Millis } from "../lib/clock.ts";
-import type { MonitorSource } from "../monitoring/common/source.ts";
-import { TimeBudget } from "../monitoring/common/time-budget.ts";
-import type { Incidents } from "../status/incidents/incidents.ts";
+import type { MonitorSource } from "../monitoring/query/source.ts";
+import { TimeBudget } from "../monitoring/query/time-budget.ts";
+import type { Incidents } from "../monitoring/status/incidents/incidents.ts";
+import { Estate } from "../monitoring/super-cluster/estate.ts";
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
 const CHECK_MILLIS: Millis = 1_000;

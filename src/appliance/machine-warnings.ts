@@ -2,7 +2,7 @@
 
 import type { Log } from "../lib/log.ts";
 import { snappy } from "../protocol/s2/snappy.ts";
-import type { Core } from "../server/core.ts";
+import type { Core } from "../server/router-core.ts";
 
 export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastPathMemory">): void {
   if (core.options.fastPath === true && core.fastPathMemory === null)

@@ -4,11 +4,11 @@ import type { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "../config/blocks/config.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
+import { digestOf, keyDigestOf, subjectOf } from "../connection/tls/certificate.ts";
+import type { TlsDetails } from "../connection/tls/context.ts";
 import type { Log } from "../lib/log.ts";
-import type { PeerCertificate, TlsFigures } from "../monitoring/common/source.ts";
+import type { PeerCertificate, TlsFigures } from "../monitoring/query/source.ts";
 import type { MonitorOptions, MonitorPorts } from "../monitoring/server.ts";
-import { digestOf, keyDigestOf, subjectOf } from "../net/tls/certificate.ts";
-import type { TlsDetails } from "../net/tls/context.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
 /** null: the connection has no TLS. */

@@ -1,6 +1,6 @@
 // Password check: in constant time for plain text, on another thread for bcrypt hashes.
 
-import { allOf, isHash } from "../accounts/passwords.ts";
+import { allOf, isHash } from "../access/accounts/passwords.ts";
 import { isSameSecret } from "../lib/digest.ts";
 
 /** Maximum number of concurrent hash computations: leaves one core for messages. */

@@ -2,9 +2,9 @@
 // waits for those before it, so that the servers do not all restart into bypass together.
 
 import { readFile } from "../config/load.ts";
+import { parseGatewayUrl } from "../connection/gateway/options.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
-import { parseGatewayUrl } from "../sessions/gateway-common/options.ts";
-import type { LocalServerInfo } from "../tunnel/common/host.ts";
+import type { LocalServerInfo } from "../tunnel/base/host.ts";
 import { replaceFile } from "./tunnel-host.ts";
 
 const HOST = /^[\w.:][\w.:%-]*$/;

@@ -1,17 +1,17 @@
-// Chooses the peers for login probes. A probe (src/status/login-probes.ts) tests whether a new login would
-// succeed. The targets are the peers to which this server is connected with TLS. Peers that are down are left
-// out, because they are reported as a different problem.
+// Chooses the peers for login probes. A probe (src/monitoring/status/login-probes.ts) tests whether a new
+// login would succeed. The targets are the peers to which this server is connected with TLS. Peers that are
+// down are left out, because they are reported as a different problem.
 
 import type { Configuration } from "../config/blocks/config.ts";
+import { tlsNameOf } from "../connection/dialing/tls-name.ts";
+import type { Driver } from "../connection/net/driver.ts";
+import { tryGatewayHandshake } from "../connection/net/gateway-dialer.ts";
 import { NEVER } from "../lib/clock.ts";
-import type { Driver } from "../net/driver.ts";
-import { tryGatewayHandshake } from "../net/gateway-dialer.ts";
+import type { ProbeTarget } from "../monitoring/status/login-probes.ts";
+import { isAccountUp } from "../monitoring/status/problems/links.ts";
 import type { AnyCore } from "../server/any-core.ts";
-import type { Core } from "../server/core.ts";
+import type { Core } from "../server/router-core.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
-import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
-import type { ProbeTarget } from "../status/login-probes.ts";
-import { isAccountUp } from "../status/problems/links.ts";
 import { outageAt, socketsTo } from "../tunnel/dialing/outages.ts";
 
 export function probeTargets(core: AnyCore, driver: Driver, configuration: Configuration): ProbeTarget[] {

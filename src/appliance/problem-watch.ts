@@ -1,11 +1,11 @@
 // The timer that periodically sends the list of problems to other servers, the log and the history.
 
-import type { MonitorSource } from "../monitoring/common/source.ts";
-import type { Problem } from "../monitoring-api/shapes/servers.ts";
-import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../status/problems/log.ts";
-import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
-import { learnIncidents } from "../status/problems/region-losses.ts";
-import { REPORT_MILLIS, ReportSender } from "../status/problems/report-sender.ts";
+import type { Problem } from "../monitoring/api/shapes/servers.ts";
+import type { MonitorSource } from "../monitoring/query/source.ts";
+import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/status/problems/log.ts";
+import { type ProblemSource, problemsOfServer } from "../monitoring/status/problems/problems.ts";
+import { learnIncidents } from "../monitoring/status/problems/region-losses.ts";
+import { REPORT_MILLIS, ReportSender } from "../monitoring/status/problems/report-sender.ts";
 
 /**
  * Computing the problems is expensive with many leaf node remotes. With more remotes than this, reports are

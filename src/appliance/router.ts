@@ -2,6 +2,6 @@
 // megabytes of memory.
 
 export { startSystemAccount } from "../monitoring/system-account/service.ts";
-export { Core } from "../server/core.ts";
 export { wouldInterrupt } from "../server/interruptions.ts";
+export { Core } from "../server/router-core.ts";
 export { logMachineWarnings } from "./machine-warnings.ts";

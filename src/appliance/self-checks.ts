@@ -3,16 +3,16 @@
 
 import type { Change } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
-import type { MonitorSource } from "../monitoring/common/source.ts";
-import { TimeBudget } from "../monitoring/common/time-budget.ts";
+import { SocketDiag } from "../connection/linux/socket-diag.ts";
+import type { Driver } from "../connection/net/driver.ts";
 import type { History } from "../monitoring/history/history.ts";
-import type { Driver } from "../net/driver.ts";
-import { SocketDiag } from "../net/linux/socket-diag.ts";
-import { type RouteFault, RouteWatch } from "../status/delivery/route-watch.ts";
-import { ProblemLosses } from "../status/incidents/problem-losses.ts";
-import { LoginProbes, type RefusedLogin } from "../status/login-probes.ts";
-import type { SelfCheckResults } from "../status/problems/process.ts";
-import { StoppedTraffic, type TrafficStop } from "../status/stopped-traffic.ts";
+import type { MonitorSource } from "../monitoring/query/source.ts";
+import { TimeBudget } from "../monitoring/query/time-budget.ts";
+import { type RouteFault, RouteWatch } from "../monitoring/status/delivery/route-watch.ts";
+import { ProblemLosses } from "../monitoring/status/incidents/problem-losses.ts";
+import { LoginProbes, type RefusedLogin } from "../monitoring/status/login-probes.ts";
+import type { SelfCheckResults } from "../monitoring/status/problems/process.ts";
+import { StoppedTraffic, type TrafficStop } from "../monitoring/status/stopped-traffic.ts";
 import type { Load } from "./control.ts";
 import { FileCheck } from "./file-check.ts";
 import { probeTargets } from "./probe-targets.ts";

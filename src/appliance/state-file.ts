@@ -5,11 +5,11 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs
 import { open, rename, rm, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { Configuration } from "../config/blocks/config.ts";
-import type { Estate } from "../estate/estate.ts";
 import type { Millis } from "../lib/clock.ts";
+import type { Duty, Incidents } from "../monitoring/status/incidents/incidents.ts";
+import { readState, STATE_BYTES_MAX, stateText } from "../monitoring/status/incidents/saved-state.ts";
+import type { Estate } from "../monitoring/super-cluster/estate.ts";
 import type { AnyCore } from "../server/any-core.ts";
-import type { Duty, Incidents } from "../status/incidents/incidents.ts";
-import { readState, STATE_BYTES_MAX, stateText } from "../status/incidents/saved-state.ts";
 
 const FILE_NAME = "isthmus-state.json";
 

@@ -1,10 +1,10 @@
 // Snapshot of the server's internal state for diagnosis. SIGQUIT prints it, and bug reports include it.
 
-import { pick } from "../monitoring/common/pick.ts";
-import type { Sliced } from "../monitoring/common/slices.ts";
+import type { Session } from "../connection/session/session.ts";
+import { pick } from "../monitoring/query/pick.ts";
+import type { Sliced } from "../monitoring/query/slices.ts";
 import type { AnyCore } from "../server/any-core.ts";
-import type { Core } from "../server/core.ts";
-import type { Session } from "../sessions/common/session.ts";
+import type { Core } from "../server/router-core.ts";
 import type { IsthmusServer } from "./appliance.ts";
 
 /** Maximum number of connections listed, those with the most pending bytes first. */

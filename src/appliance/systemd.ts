@@ -1,9 +1,9 @@
 // Tells systemd that the server has started, that it still runs, and what it does. Source: sd_notify(3).
 
+import { openUnixDatagram } from "../connection/linux/unix-datagram.ts";
 import { printable } from "../lib/printable.ts";
-import type { MonitorSource } from "../monitoring/common/source.ts";
 import { readyz } from "../monitoring/endpoints/healthz.ts";
-import { openUnixDatagram } from "../net/linux/unix-datagram.ts";
+import type { MonitorSource } from "../monitoring/query/source.ts";
 
 /** Time between two notifications, unless the watchdog needs them sooner. Unit: milliseconds. */
 const NOTIFY_MILLIS = 1_000;

@@ -13,9 +13,9 @@ import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import { hopAddressIn, OWN_FILE, serverFileText } from "../config/nats-conf/server-file.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
+import { issue, newKey } from "../connection/tls/issue.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
-import { issue, newKey } from "../net/tls/issue.ts";
-import { hopAddress } from "../tunnel/common/loopback.ts";
+import { hopAddress } from "../tunnel/base/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import { ServerCertificate } from "./server-certificate.ts";
 

@@ -4,11 +4,11 @@
 import type { AppliedPlan } from "../config/plan.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import type { Core } from "../server/core.ts";
-import { peerWithOtherRules } from "../server/gateways/rules-digest.ts";
+import { peerWithOtherRules } from "../router/peers/rules-digest.ts";
+import type { Pair } from "../router/sidecar/failover/failover.ts";
+import type { PlannedCause } from "../router/sidecar/failover/status.ts";
+import type { Core } from "../server/router-core.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
-import type { Pair } from "../sidecar/failover/failover.ts";
-import type { PlannedCause } from "../sidecar/failover/status.ts";
 
 /** How often to poll for the end of a yield. The election limits how long a yield lasts. */
 const POLL_MILLIS: Millis = 20;

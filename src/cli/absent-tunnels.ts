@@ -1,9 +1,9 @@
 // Explains why a tunnel of this host does not answer at its admin socket.
 
 import { accessSync, closeSync, constants, existsSync, openSync, readdirSync, readSync } from "node:fs";
+import { bypassNoteOf, isListening, TUNNELS_FOLDER, tunnelSocket } from "../connection/net/unix-socket.ts";
 import { printableLines } from "../lib/printable.ts";
 import { causeOf } from "../lib/system-error.ts";
-import { bypassNoteOf, isListening, TUNNELS_FOLDER, tunnelSocket } from "../net/unix-socket.ts";
 
 /** The rest of a longer note is not shown. Unit: bytes. */
 const NOTE_BYTES_MAX = 4_096;

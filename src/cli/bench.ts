@@ -1,9 +1,9 @@
 // `isthmus bench`: loads a running deployment through two NATS endpoints, and reports what arrived.
 
-import type { Result, Workload } from "../load/load-test.ts";
-import type { Counts } from "../load/tally.ts";
 import { flagOf, LOGIN, loginOf, overridden, TLS_FIRST } from "./client-login.ts";
 import { CommandError, type Flag, type Invocation } from "./command.ts";
+import type { Result, Workload } from "./load/load-test.ts";
+import type { Counts } from "./load/tally.ts";
 import { type Out, table } from "./output.ts";
 
 const EXIT_NOT_MEASURED = 2;
@@ -51,8 +51,8 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   }
   const load = loadOf(flags);
   // Imported here, so that a server never loads the client library.
-  const { openEndpoint } = await import("../load/endpoint.ts");
-  const { LoadTest } = await import("../load/load-test.ts");
+  const { openEndpoint } = await import("./load/endpoint.ts");
+  const { LoadTest } = await import("./load/load-test.ts");
   const login = loginOf(flags, environment);
   const use = {
     name: "isthmus bench",

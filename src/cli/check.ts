@@ -12,9 +12,9 @@ import { loadAnyFile, loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
-import { runAtOnce } from "../monitoring/common/slices.ts";
-import { credentialsProblems } from "../server/auth/credentials-problems.ts";
-import { wrongAccount } from "../sidecar/cluster-account.ts";
+import { runAtOnce } from "../monitoring/query/slices.ts";
+import { credentialsProblems } from "../router/auth/credentials-problems.ts";
+import { wrongAccount } from "../router/sidecar/cluster-account.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 

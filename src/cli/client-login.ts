@@ -2,8 +2,8 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { causeOf } from "../lib/system-error.ts";
-import type { ClientLogin } from "../load/endpoint.ts";
 import type { Flag, Invocation } from "./command.ts";
+import type { ClientLogin } from "./load/endpoint.ts";
 
 type Environment = Invocation["environment"];
 

@@ -1,6 +1,6 @@
 // The table of all commands. Parser, help and shell completions are made from it.
 
-import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring-api/shapes/trafficz.ts";
+import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring/api/shapes/trafficz.ts";
 import { dismiss, drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
 import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";

@@ -2,11 +2,11 @@
 // it. Each figure in its columns is measured: by its clients, its WAN, or the servers' monitoring ports.
 
 import { realpathSync } from "node:fs";
-import type { Comparison, OrderCounts } from "../demo/comparison.ts";
-import type { NatsServers } from "../demo/nats-servers.ts";
-import { FreePorts, portOf } from "../demo/ports.ts";
-import { bytes } from "../monitoring-api/format.ts";
+import { bytes } from "../monitoring/api/format.ts";
 import type { Command, Invocation } from "./command.ts";
+import type { Comparison, OrderCounts } from "./demo/comparison.ts";
+import type { NatsServers } from "./demo/nats-servers.ts";
+import { FreePorts, portOf } from "./demo/ports.ts";
 import type { Out } from "./output.ts";
 
 const DASHBOARD_PORT = 8231;
@@ -43,7 +43,7 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
     process.stdout.on("error", () => resolve());
   });
   // The demo's modules are imported on demand, so that a server never loads them or the client library.
-  const { NatsServers } = await import("../demo/nats-servers.ts");
+  const { NatsServers } = await import("./demo/nats-servers.ts");
   const path = flags["nats-server"];
   const real = path === undefined ? null : NatsServers.find(path);
   try {
@@ -57,10 +57,10 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
 }
 
 async function show(real: NatsServers | null, say: Say): Promise<void> {
-  const { Comparison } = await import("../demo/comparison.ts");
-  const { STAND_INS } = await import("../demo/server.ts");
-  const { KNOWS_RATE } = await import("../demo/super-cluster.ts");
-  const { BYTES_PER_SECOND, ROUND_TRIP_MILLIS } = await import("../demo/wan.ts");
+  const { Comparison } = await import("./demo/comparison.ts");
+  const { STAND_INS } = await import("./demo/server.ts");
+  const { KNOWS_RATE } = await import("./demo/super-cluster.ts");
+  const { BYTES_PER_SECOND, ROUND_TRIP_MILLIS } = await import("./demo/wan.ts");
   const wan = `${BYTES_PER_SECOND / 125_000} Mbit/s, ${ROUND_TRIP_MILLIS} ms round trip`;
   const rate = KNOWS_RATE ? ". The tunnels know its rate." : ". Fair queuing needs Linux.";
   say(`${INTRODUCTION}\n\nSimulated WAN: ${wan}${rate}`);
@@ -107,7 +107,7 @@ async function showFullLink(sides: Comparison, hasMirror: boolean, say: Say): Pr
 }
 
 async function showModeTransition(ports: FreePorts, say: Say): Promise<void> {
-  const { runModeTransition, THRESHOLD } = await import("../demo/mode-transition.ts");
+  const { runModeTransition, THRESHOLD } = await import("./demo/mode-transition.ts");
   say(`
 5. Isthmus can also be the gateway. With a peer that poses as older than 2.9,
    it sends everything, until ${THRESHOLD} subjects were unwanted.

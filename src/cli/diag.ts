@@ -2,9 +2,9 @@
 
 import { writeFileSync } from "node:fs";
 import { withoutSecrets } from "../config/schema/secrets.ts";
+import { RESPONSE_BYTES_MAX } from "../connection/net/http-client.ts";
 import { printableLines } from "../lib/printable.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
-import { RESPONSE_BYTES_MAX } from "../net/http-client.ts";
 import type { Invocation } from "./command.ts";
 import { hideSubjects, withoutSubjects } from "./diag-subjects.ts";
 import type { Out } from "./output.ts";

@@ -1,7 +1,7 @@
 // `isthmus explain`: prints who receives a message, by which rule and over which link, from /explainz.
 
-import { type ExplanationLine, explanationOf } from "../monitoring-api/explanation.ts";
-import type { Explainz } from "../monitoring-api/shapes/explainz.ts";
+import { type ExplanationLine, explanationOf } from "../monitoring/api/explanation.ts";
+import type { Explainz } from "../monitoring/api/shapes/explainz.ts";
 import type { Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";

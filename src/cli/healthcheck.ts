@@ -1,7 +1,7 @@
 // `isthmus healthcheck`: queries a health endpoint and exits with 0 or 1, for container health checks.
 
 import type { Millis } from "../lib/clock.ts";
-import type { Healthz } from "../monitoring-api/shapes/servers.ts";
+import type { Healthz } from "../monitoring/api/shapes/servers.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

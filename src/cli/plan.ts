@@ -4,7 +4,7 @@
 import { isNatsConf, loadAnyFile, REQUEST_FILE, readText } from "../config/load.ts";
 import { type AppliedPlan, newWarnings, planLine, planOf } from "../config/plan.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
-import type { RuleTrial } from "../monitoring-api/shapes/rule-trial.ts";
+import type { RuleTrial } from "../monitoring/api/shapes/rule-trial.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { trialLines } from "./rule-trial.ts";

@@ -1,7 +1,7 @@
 // The part of `isthmus plan` that says what new rules would do to the counted traffic.
 
-import { bytesPerSecond, count, many, perSecond } from "../monitoring-api/format.ts";
-import type { Doubt, RuleTrial, TriedRow } from "../monitoring-api/shapes/rule-trial.ts";
+import { bytesPerSecond, count, many, perSecond } from "../monitoring/api/format.ts";
+import type { Doubt, RuleTrial, TriedRow } from "../monitoring/api/shapes/rule-trial.ts";
 import {
   COUNTING_IS_OFF,
   linkText,
@@ -9,7 +9,7 @@ import {
   periodText,
   sumOfVolumes,
   uncountedText,
-} from "../monitoring-api/traffic.ts";
+} from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
 import { cut } from "./screen.ts";
 

@@ -1,9 +1,9 @@
 // HTTP client for a running server, over its admin socket or its monitoring port.
 
+import { type HttpRequest, parseJson, readText, sendRequest } from "../connection/net/http-client.ts";
+import { isListening, SERVICE_SOCKET, usualSockets } from "../connection/net/unix-socket.ts";
 import { causeOf } from "../lib/system-error.ts";
 import { SERVER_HEADER } from "../lib/version.ts";
-import { type HttpRequest, parseJson, readText, sendRequest } from "../net/http-client.ts";
-import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
 import { CommandError } from "./command.ts";
 

@@ -11,19 +11,19 @@ import {
   millisOf,
   namesText,
   savedText,
-} from "../monitoring-api/format.ts";
-import { messagesText } from "../monitoring-api/losses.ts";
-import type { Delivery } from "../monitoring-api/shapes/delivery.ts";
+} from "../monitoring/api/format.ts";
+import { messagesText } from "../monitoring/api/losses.ts";
+import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type {
   EstateLink,
   EstateRegion,
   EstateServer,
   EstateTotals,
   Estatez,
-} from "../monitoring-api/shapes/estatez.ts";
-import type { RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { deliveryText, findingsText, summaryText, unreportedRegions } from "../monitoring-api/status.ts";
-import { costText } from "../monitoring-api/traffic.ts";
+} from "../monitoring/api/shapes/estatez.ts";
+import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import { deliveryText, findingsText, summaryText, unreportedRegions } from "../monitoring/api/status.ts";
+import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
 import { narrowTable, wrapped } from "./screen.ts";
 

@@ -1,10 +1,10 @@
 // `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /estatez.
 
-import { many, namesText, timeOf } from "../monitoring-api/format.ts";
-import { lossLine } from "../monitoring-api/losses.ts";
-import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
-import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { accountsText, ageText, findingsOf } from "../monitoring-api/status.ts";
+import { many, namesText, timeOf } from "../monitoring/api/format.ts";
+import { lossLine } from "../monitoring/api/losses.ts";
+import type { Estatez } from "../monitoring/api/shapes/estatez.ts";
+import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import { accountsText, ageText, findingsOf } from "../monitoring/api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";

@@ -1,6 +1,7 @@
 // A survey on one screen of a terminal. The verdict comes last.
 
-import type { Survey } from "../survey/shape.ts";
+import { largestFitting, narrowTable, type Screen, wrapped } from "./screen.ts";
+import type { Survey } from "./survey/shape.ts";
 import {
   CAUSE_HEADS,
   causeCells,
@@ -11,8 +12,7 @@ import {
   ownText,
   signsOf,
   totalCells,
-} from "../survey/tables.ts";
-import { largestFitting, narrowTable, type Screen, wrapped } from "./screen.ts";
+} from "./survey/tables.ts";
 
 /** It exceeds the screen only with `isWhole`, or if one entry of each list does not fit. */
 export function surveyLines(found: Survey, { columns, rows }: Screen, isWhole = false): string[] {

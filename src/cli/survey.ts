@@ -2,7 +2,6 @@
 
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { causeOf } from "../lib/system-error.ts";
-import type { Endpoint } from "../load/endpoint.ts";
 import {
   flagOf,
   LOGIN,
@@ -14,6 +13,7 @@ import {
   TLS_FIRST,
 } from "./client-login.ts";
 import { type Command, CommandError, type Invocation } from "./command.ts";
+import type { Endpoint } from "./load/endpoint.ts";
 import type { Out } from "./output.ts";
 import { screenOf } from "./screen.ts";
 
@@ -65,8 +65,8 @@ export const SURVEY: Command = {
 async function survey(invocation: Invocation, out: Out): Promise<number> {
   const { flags } = invocation;
   // Imported here, so that a server never loads them.
-  const { runSurvey } = await import("../survey/survey.ts");
-  const { pageOf } = await import("../survey/page.ts");
+  const { runSurvey } = await import("./survey/survey.ts");
+  const { pageOf } = await import("./survey/page.ts");
   const { surveyLines } = await import("./survey-lines.ts");
   const endpoints: Endpoint[] = [];
   try {
@@ -117,7 +117,7 @@ async function open(
   { url = DEFAULT_SERVER, login, inboxPrefix }: NatsContext,
   reconnect: boolean,
 ): Promise<Endpoint> {
-  const { openEndpoint } = await import("../load/endpoint.ts");
+  const { openEndpoint } = await import("./load/endpoint.ts");
   const use = { name: "isthmus survey", ifDenied: "allow it", reconnect, inboxPrefix };
   // A comma before an @ may be a part of a password.
   const [first, ...others] = url.split(/,\s*(?=\w+:\/\/|[^@]*$)/);

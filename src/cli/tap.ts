@@ -1,6 +1,6 @@
 // `isthmus tap`: prints the messages on a link until a limit is reached.
 
-import { parseJson, readLines, readText } from "../net/http-client.ts";
+import { parseJson, readLines, readText } from "../connection/net/http-client.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";

@@ -1,12 +1,12 @@
 // `isthmus traffic`: which subjects cross, what they cost, and which are denied or dropped, from /trafficz.
 
-import { bytes, count, IN_CURRENCY, many } from "../monitoring-api/format.ts";
+import { bytes, count, IN_CURRENCY, many } from "../monitoring/api/format.ts";
 import {
   type TrafficRow,
   type TrafficSort,
   type Trafficz,
   VERDICTS,
-} from "../monitoring-api/shapes/trafficz.ts";
+} from "../monitoring/api/shapes/trafficz.ts";
 import {
   bytesOfLink,
   COUNTING_IS_OFF,
@@ -19,7 +19,7 @@ import {
   sortedRows,
   sumOfTraffic,
   uncountedText,
-} from "../monitoring-api/traffic.ts";
+} from "../monitoring/api/traffic.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";

@@ -25,13 +25,13 @@ import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
+import { bypassNoteOf, isListening } from "../connection/net/unix-socket.ts";
 import { printableLines } from "../lib/printable.ts";
-import { bypassNoteOf, isListening } from "../net/unix-socket.ts";
-import type { CheckedTunnel } from "../systemd/preflight.ts";
-import { LOOPBACK_PORT } from "../tunnel/common/loopback.ts";
+import { LOOPBACK_PORT } from "../tunnel/base/loopback.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { loaderOf, overridesOf, SERVER_FLAGS, startServer } from "./serve.ts";
+import type { CheckedTunnel } from "./systemd/preflight.ts";
 
 const PORT_MAX = 65_535;
 

@@ -1,15 +1,15 @@
 // `isthmus tunnel enable` and `disable`: show what will happen to a nats-server under systemd, and do it.
 // systemd itself runs `isthmus tunnel prepare`.
 
-import { droppedRestrictions } from "../systemd/confinement.ts";
-import { disableTunnel, needsRestart, type Progress, seconds } from "../systemd/disable.ts";
-import { choicesOf, namesWithTunnels, placesOf, type TunnelChoices } from "../systemd/drop-ins.ts";
-import { type EnablePlan, enableTunnel, planEnable, saveChoices } from "../systemd/enable.ts";
-import { findNatsUnit, OutdatedCommandError, readNatsUnit } from "../systemd/nats-unit.ts";
-import { prepareTunnel } from "../systemd/prepare.ts";
-import { isSystemdRunning, showUnit } from "../systemd/systemctl.ts";
 import { type Command, CommandError, type Flag, type Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
+import { droppedRestrictions } from "./systemd/confinement.ts";
+import { disableTunnel, needsRestart, type Progress, seconds } from "./systemd/disable.ts";
+import { choicesOf, namesWithTunnels, placesOf, type TunnelChoices } from "./systemd/drop-ins.ts";
+import { type EnablePlan, enableTunnel, planEnable, saveChoices } from "./systemd/enable.ts";
+import { findNatsUnit, OutdatedCommandError, readNatsUnit } from "./systemd/nats-unit.ts";
+import { prepareTunnel } from "./systemd/prepare.ts";
+import { isSystemdRunning, showUnit } from "./systemd/systemctl.ts";
 
 const TIMEOUT_SECONDS = 60;
 

@@ -1,7 +1,7 @@
 // Decides whether cached receivers are outdated. Changes increment counters. A cached result stores the sum
 // of the counters that it depends on: they never decrease, so the sum differs after any change. A change
 // clears no cache. The fast path has the same rule for its entries, in isCurrent of
-// src/routing/fast-path/cache-table.as.
+// src/router/routing/fast-path/cache-table.as.
 
 import { DOT, UNDERSCORE } from "../lib/ascii.ts";
 import { grown } from "../lib/grown.ts";

@@ -1,13 +1,13 @@
 // Routes of the admin API and their handlers. All responses are JSON, except that of a tap, which is a
 // stream.
 
-import { type Estate, EstateBusyError } from "../estate/estate.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
-import { Query } from "./common/query.ts";
-import type { Sliced } from "./common/slices.ts";
+import { Query } from "./query/query.ts";
+import type { Sliced } from "./query/slices.ts";
+import { type Estate, EstateBusyError } from "./super-cluster/estate.ts";
 
 /** The operations that the admin API can run on a server. */
 export interface AdminActions {

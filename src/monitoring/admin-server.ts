@@ -4,10 +4,10 @@
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
 import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
-import { jsonInSlices } from "./common/answer-text.ts";
-import { QueryError } from "./common/query.ts";
-import type { Sliced } from "./common/slices.ts";
-import { TimeBudget } from "./common/time-budget.ts";
+import { jsonInSlices } from "./query/answer-text.ts";
+import { QueryError } from "./query/query.ts";
+import type { Sliced } from "./query/slices.ts";
+import { TimeBudget } from "./query/time-budget.ts";
 import { response } from "./response.ts";
 
 /** Maximum size of a request body in bytes: the same as for a configuration file. */

@@ -1,7 +1,7 @@
 // Memory and CPU usage of this process, for /varz.
 
 import { availableParallelism } from "node:os";
-import type { ProcessFigures } from "./common/source.ts";
+import type { ProcessFigures } from "./query/source.ts";
 
 /** Minimum period over which CPU usage is averaged, in milliseconds; nats-server samples once a second. */
 const WINDOW_MILLIS = 1_000;

@@ -1,16 +1,8 @@
 // The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
 // and events.go.
 
-import type { Estate } from "../estate/estate.ts";
 import { printable } from "../lib/printable.ts";
-import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
-import { jsonInSlices } from "./common/answer-text.ts";
-import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
-import { type BodyShape, RequestError } from "./common/request-body.ts";
-import { head } from "./common/response.ts";
-import type { Sliced } from "./common/slices.ts";
-import type { MonitorListener, MonitorSource } from "./common/source.ts";
-import { isOfRouter, type RouterSource } from "./common/source.ts";
+import type { Accstatz } from "./api/shapes/clients.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "./endpoints/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
@@ -37,6 +29,14 @@ import {
 import { varz } from "./endpoints/varz.ts";
 import { metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
+import { jsonInSlices } from "./query/answer-text.ts";
+import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./query/options.ts";
+import { type BodyShape, RequestError } from "./query/request-body.ts";
+import { head } from "./query/response.ts";
+import type { Sliced } from "./query/slices.ts";
+import type { MonitorListener, MonitorSource } from "./query/source.ts";
+import { isOfRouter, type RouterSource } from "./query/source.ts";
+import type { Estate } from "./super-cluster/estate.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
 /** The ways to query an endpoint. */

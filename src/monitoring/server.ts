@@ -2,18 +2,18 @@
 // listeners.
 
 import type { BoundAddress } from "../config/schema/address.ts";
-import { EstateBusyError } from "../estate/estate.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
-import { jsonInSlices } from "./common/answer-text.ts";
-import { inUrl } from "./common/options.ts";
-import { QueryError } from "./common/query.ts";
-import { runAtOnce, type Sliced } from "./common/slices.ts";
-import type { MonitorListener, MonitorSource } from "./common/source.ts";
-import { type BudgetClock, TimeBudget } from "./common/time-budget.ts";
 import { HttpListener, type SecureContext } from "./http-listener.ts";
+import { jsonInSlices } from "./query/answer-text.ts";
+import { inUrl } from "./query/options.ts";
+import { QueryError } from "./query/query.ts";
+import { runAtOnce, type Sliced } from "./query/slices.ts";
+import type { MonitorListener, MonitorSource } from "./query/source.ts";
+import { type BudgetClock, TimeBudget } from "./query/time-budget.ts";
 import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
+import { EstateBusyError } from "./super-cluster/estate.ts";
 import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
 
 /** Maximum URL length in bytes: enough for any filter, and a bound for what is parsed and echoed. */

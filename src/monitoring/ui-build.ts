@@ -1,11 +1,11 @@
-// Build of the dashboard's browser files from src/dashboard. `bun src/main.ts` builds them on the first
-// request, in a few milliseconds; a binary has no sources, so packaging/build.ts replaces this module with
-// the built files.
+// Build of the dashboard's browser files from src/monitoring/dashboard. `bun src/main.ts` builds them on the
+// first request, in a few milliseconds; a binary has no sources, so packaging/build.ts replaces this module
+// with the built files.
 
 /** File name without folder, such as `app.js`, to its text. */
 export type DashboardFiles = Readonly<Record<string, string>>;
 
-const SOURCES = `${import.meta.dir}/../dashboard`;
+const SOURCES = `${import.meta.dir}/dashboard`;
 
 /** Throws the bundler's errors. */
 export async function buildDashboard(): Promise<DashboardFiles> {

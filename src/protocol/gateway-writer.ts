@@ -24,7 +24,7 @@ export interface GatewayIdentity {
   readonly tlsRequired: boolean;
 }
 
-/** The field of an INFO that holds a heartbeat: src/sidecar/failover/heartbeat.ts. */
+/** The field of an INFO that holds a heartbeat: src/router/sidecar/failover/heartbeat.ts. */
 export const HEARTBEAT_FIELD = "isthmus_heartbeat";
 
 const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;

@@ -1,24 +1,24 @@
 // What the core of a router and the core of a tunnel have in common: buffers, account names, the open
 // sessions, and the counts of closed ones.
 
-import { SharedFilters } from "../accounts/permissions/permission.ts";
-import { Refusals } from "../border/budgets/refusals.ts";
-import type { TrafficMeter } from "../border/traffic-meter.ts";
+import type { TrafficMeter } from "../access/border/traffic-meter.ts";
+import { Refusals } from "../access/budgets/refusals.ts";
+import { SharedFilters } from "../access/permissions/permission.ts";
+import type { CloseReason } from "../connection/session/close.ts";
+import type { Connection, Session } from "../connection/session/session.ts";
+import { CLEAR } from "../connection/session/transport.ts";
 import type { Arena } from "../lib/arena.ts";
 import { dateOf, type Millis } from "../lib/clock.ts";
 import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX } from "../lib/limits.ts";
 import type { Random } from "../lib/random.ts";
 import { Frame } from "../protocol/frame.ts";
-import { BacklogBound } from "../sending/backlog-bound.ts";
-import { Backpressure } from "../sending/backpressure.ts";
-import { DirtyList, Egress } from "../sending/egress.ts";
-import { FlowQueue } from "../sending/flow-queue.ts";
-import type { LinkOptions } from "../sending/options.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
-import type { Connection, Session } from "../sessions/common/session.ts";
-import { CLEAR } from "../sessions/common/transport.ts";
-import type { OpenSocket } from "./common/context.ts";
+import type { OpenSocket } from "../router/peers/context.ts";
+import { BacklogBound } from "../wan/queueing/backlog-bound.ts";
+import { Backpressure } from "../wan/queueing/backpressure.ts";
+import { DirtyList, Egress } from "../wan/queueing/egress.ts";
+import { FlowQueue } from "../wan/queueing/flow-queue.ts";
+import type { LinkOptions } from "../wan/queueing/options.ts";
 import { logLostBytes } from "./lost-bytes.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";

@@ -1,10 +1,10 @@
 // The timers and write deadlines of connections. An exception in one of them never aborts the server's tick.
 
+import { Kind } from "../connection/session/kind.ts";
+import type { Session } from "../connection/session/session.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import { Kind } from "../sessions/common/kind.ts";
-import type { Session } from "../sessions/common/session.ts";
-import { blockedMillisMax } from "../tunnel/common/options.ts";
+import { blockedMillisMax } from "../tunnel/base/options.ts";
 import type { CoreOptions } from "./options.ts";
 
 /** Maximum time a write to this connection may block. A resumable link has no limit: it detects a stalled

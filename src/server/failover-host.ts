@@ -1,12 +1,12 @@
-// Gives src/sidecar/failover what it needs of the server.
+// Gives src/router/sidecar/failover what it needs of the server.
 
-import type { ClashWatch } from "../sidecar/clashes/clash-watch.ts";
-import type { FailoverHost } from "../sidecar/failover/failover.ts";
-import type { Inspector } from "../sidecar/inspector/inspector.ts";
-import type { Clients } from "./clients.ts";
-import type { Gateways } from "./gateways/gateways.ts";
-import type { RulesDigest } from "./gateways/rules-digest.ts";
-import type { Leafs } from "./leafs/leafs.ts";
+import type { Clients } from "../router/peers/clients.ts";
+import type { Gateways } from "../router/peers/gateways.ts";
+import type { Leafs } from "../router/peers/leafs.ts";
+import type { RulesDigest } from "../router/peers/rules-digest.ts";
+import type { ClashWatch } from "../router/sidecar/clashes/clash-watch.ts";
+import type { FailoverHost } from "../router/sidecar/failover/failover.ts";
+import type { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 
 interface Parts {

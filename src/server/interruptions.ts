@@ -2,10 +2,10 @@
 // yields first. A connection that the new configuration removes or refuses does not count, because a yield
 // would only delay its close.
 
-import type { Gateways } from "./gateways/gateways.ts";
-import { reconnects } from "./gateways/review-gateways.ts";
-import type { Leafs } from "./leafs/leafs.ts";
-import { isSameRemote } from "./leafs/leafs.ts";
+import type { Gateways } from "../router/peers/gateways.ts";
+import type { Leafs } from "../router/peers/leafs.ts";
+import { isSameRemote } from "../router/peers/leafs.ts";
+import { reconnects } from "../router/peers/review-gateways.ts";
 import type { CoreOptions } from "./options.ts";
 
 /** Whether these options would close a connection to a region or hub, and then open it again. */

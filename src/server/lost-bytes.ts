@@ -1,7 +1,7 @@
 // The log line for a connection that has ended with pending output.
 
-import type { CloseReason } from "../sessions/common/close.ts";
-import type { Session } from "../sessions/common/session.ts";
+import type { CloseReason } from "../connection/session/close.ts";
+import type { Session } from "../connection/session/session.ts";
 
 export function logLostBytes({ name, lostBytes, fields, egress, log }: Session, reason: CloseReason): void {
   if (lostBytes === 0) return;

@@ -1,19 +1,19 @@
 // Options of a core, taken from the configuration, and the interface through which it reaches the outside
 // world.
 
+import type { GatewayOptions } from "../connection/gateway/options.ts";
+import type { PasswordWorld } from "../connection/session/password-checks.ts";
 import type { Millis } from "../lib/clock.ts";
-import type { ImportOptions } from "../routing/imports/options.ts";
-import type { SharedClientOptions } from "../sessions/client/options.ts";
-import type { GatewayOptions } from "../sessions/gateway-common/options.ts";
-import type { LeafOptions } from "../sessions/leaf/options.ts";
-import type { RouteOptions } from "../sessions/route/options.ts";
-import type { TunnelHost } from "../tunnel/common/host.ts";
-import type { TunnelOptions } from "../tunnel/common/options.ts";
-import type { CredentialsStatus } from "./auth/credentials-problems.ts";
-import type { AccountsOptions } from "./auth/options.ts";
-import type { PasswordWorld } from "./auth/password-checks.ts";
-import type { PeerWorld } from "./common/context.ts";
-import type { OperatorWorld } from "./operator/context.ts";
+import type { CredentialsStatus } from "../router/auth/credentials-problems.ts";
+import type { AccountsOptions } from "../router/auth/options.ts";
+import type { SharedClientOptions } from "../router/client/options.ts";
+import type { LeafOptions } from "../router/leaf/options.ts";
+import type { OperatorWorld } from "../router/operator/context.ts";
+import type { PeerWorld } from "../router/peers/context.ts";
+import type { RouteOptions } from "../router/route/options.ts";
+import type { ImportOptions } from "../router/routing/imports/options.ts";
+import type { TunnelHost } from "../tunnel/base/host.ts";
+import type { TunnelOptions } from "../tunnel/base/options.ts";
 
 export interface CoreOptions {
   readonly accounts: AccountsOptions;
@@ -30,7 +30,7 @@ export interface CoreOptions {
   readonly credentialsFiles?: readonly CredentialsStatus[];
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
-  /** Maximum match cost of each account; see src/border/budgets/match-budget.ts. */
+  /** Maximum match cost of each account; see src/access/budgets/match-budget.ts. */
   readonly matchCostMax: number;
   /** Maximum memory of the messages that wait for all links; absent: BACKLOG_BYTES_MAX. */
   readonly backlogBytesMax?: number;

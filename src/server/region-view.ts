@@ -1,17 +1,17 @@
 // The other regions as monitoring reads them: remotes, connections, sent bytes and reports. A router and a
 // tunnel each provide this view.
 
+import { type GatewayOptions, optionsOf } from "../connection/gateway/options.ts";
+import type { WireUsage } from "../connection/gateway/wire-usage.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { Report } from "../protocol/report.ts";
-import type { LinkOptions } from "../sending/options.ts";
-import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
-import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
+import type { GatewayOutbound } from "../router/gateway/outbound.ts";
+import type { GatewayRemote } from "../router/gateway/remotes.ts";
+import type { RegionState } from "../router/peers/region-states.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
-import type { RegionState } from "./gateways/region-states.ts";
+import type { LinkOptions } from "../wan/queueing/options.ts";
 import type { Direction, RegionConnection } from "./statistics/region-connection.ts";
 import { gatewayKey, LinkTotals, type PastTraffic } from "./statistics/totals.ts";
-import type { WireUsage } from "./statistics/wire-usage.ts";
 
 export type RegionRemote = GatewayRemote | Destination;
 

@@ -1,13 +1,13 @@
 // The other regions as a router sees them: through its own gateway connections.
 
+import type { Session } from "../connection/session/session.ts";
 import { NEVER } from "../lib/clock.ts";
-import type { Forwarder } from "../routing/forward.ts";
-import type { Session } from "../sessions/common/session.ts";
-import type { Gateways } from "./gateways/gateways.ts";
-import { regionStates } from "./gateways/region-states.ts";
+import type { Gateways } from "../router/peers/gateways.ts";
+import { regionStates } from "../router/peers/region-states.ts";
+import type { Routes } from "../router/peers/routes.ts";
+import type { Forwarder } from "../router/routing/forward.ts";
 import type { CoreOptions } from "./options.ts";
 import { type RegionRemote, RegionView, type ServerReport } from "./region-view.ts";
-import type { Routes } from "./routes/routes.ts";
 import { ownConnection, type RegionConnection } from "./statistics/region-connection.ts";
 import type { PastTraffic } from "./statistics/totals.ts";
 

@@ -1,10 +1,10 @@
 // Converts the traffic of a connection into events for people and tools: frames read and lines written.
 
+import { Kind } from "../connection/session/kind.ts";
+import type { Session } from "../connection/session/session.ts";
 import { bytesOf, textOf } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { OP_VERBS, Op } from "../protocol/op.ts";
-import { Kind } from "../sessions/common/kind.ts";
-import type { Session } from "../sessions/common/session.ts";
 
 export interface TapEvent {
   readonly dir: "in" | "out";

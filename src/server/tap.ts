@@ -1,18 +1,18 @@
 // Shows a live copy of the traffic of chosen connections. Rate, number and duration are limited, and dropped
 // events are counted and reported.
 
+import type { Session } from "../connection/session/session.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { collides } from "../protocol/subject/match.ts";
-import { ClientSession } from "../sessions/client/session.ts";
-import type { Session } from "../sessions/common/session.ts";
-import { GatewayInbound } from "../sessions/gateway/inbound.ts";
-import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { LeafSession } from "../sessions/leaf/session.ts";
+import { ClientSession } from "../router/client/session.ts";
+import { GatewayInbound } from "../router/gateway/inbound.ts";
+import { GatewayOutbound } from "../router/gateway/outbound.ts";
+import { LeafSession } from "../router/leaf/session.ts";
+import type { PeerContext } from "../router/peers/context.ts";
 import { AcceptedSession } from "../tunnel/sockets/accepted-session.ts";
 import { DialedSession } from "../tunnel/sockets/dialed-session.ts";
-import type { PeerContext } from "./common/context.ts";
 import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
 
 type TapContext = Pick<PeerContext, "sessions" | "accounts" | "now">;

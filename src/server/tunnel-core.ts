@@ -2,14 +2,14 @@
 // statistics, but does no I/O: the network driver calls it in production, and a simulated network calls it in
 // tests.
 
-import { ReplyKeys } from "../border/reply-keys.ts";
+import { ReplyKeys } from "../access/border/reply-keys.ts";
+import { PasswordChecks } from "../connection/session/password-checks.ts";
+import type { Session } from "../connection/session/session.ts";
 import { Arena } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
-import type { Session } from "../sessions/common/session.ts";
-import type { TunnelHost } from "../tunnel/common/host.ts";
+import type { TunnelHost } from "../tunnel/base/host.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
-import { PasswordChecks } from "./auth/password-checks.ts";
 import { BaseCore } from "./base-core.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
 import type { CoreOptions, Environment } from "./options.ts";

@@ -1,17 +1,17 @@
 // Presents a tunnel's regions and connections to monitoring in the same form as a router's. It also keeps the
 // traffic totals of connections that have closed.
 
+import { WireUsage } from "../connection/gateway/wire-usage.ts";
 import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
+import type { RegionState } from "../router/peers/region-states.ts";
 import type { AdmittedConnection } from "../tunnel/connection.ts";
 import { outageAt } from "../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import type { RegionState } from "./gateways/region-states.ts";
 import { RegionView, type ServerReport } from "./region-view.ts";
 import { FullLinks } from "./statistics/full-links.ts";
 import { type RegionConnection, tunneledConnection } from "./statistics/region-connection.ts";
 import type { PastTraffic } from "./statistics/totals.ts";
-import { WireUsage } from "./statistics/wire-usage.ts";
 
 interface Parts {
   readonly accounts: NameTable;

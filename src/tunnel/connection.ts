@@ -7,21 +7,21 @@
 //   outbound:  local nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ remote region
 //   inbound:   local nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
 
-import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
+import { UnfinishedMessage } from "../access/budgets/unfinished-message.ts";
+import { offersResumable, optionsOf, urlKey } from "../connection/gateway/options.ts";
+import type { RegionBudgets } from "../connection/gateway/region-budgets.ts";
+import type { CloseReason, DialFailure } from "../connection/session/close.ts";
+import type { Address, Connection } from "../connection/session/session.ts";
 import { assert } from "../lib/assert.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { isTestedNats } from "../lib/version.ts";
 import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
-import { DRAIN_MILLIS } from "../sending/constants.ts";
-import type { FlowQueue } from "../sending/flow-queue.ts";
-import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
-import type { Address, Connection } from "../sessions/common/session.ts";
-import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
-import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
-import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
-import type { LoadMonitor } from "./common/load-monitor.ts";
+import { DRAIN_MILLIS } from "../wan/queueing/constants.ts";
+import type { FlowQueue } from "../wan/queueing/flow-queue.ts";
+import { DOUBT_MILLIS } from "../wan/resumption/timeouts.ts";
+import type { LoadMonitor } from "./base/load-monitor.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { GreetingEvents } from "./dialing/dial-limiter.ts";
 import { suspectOf } from "./failover/diagnosis.ts";

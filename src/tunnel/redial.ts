@@ -6,13 +6,13 @@
 // The old connection may also run through another tunnel of this region, so those tunnels are notified.
 // Specification: docs/develop/protocol/tunnel.md §3.
 
-import { loginFor } from "../accounts/passwords.ts";
+import { loginFor } from "../access/accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
 import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
-import type { TunnelContext } from "./common/host.ts";
+import type { TunnelContext } from "./base/host.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";

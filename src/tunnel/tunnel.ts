@@ -7,22 +7,22 @@
 // README.md in this folder, which follows a connection through the files.
 
 import { isDeepStrictEqual } from "node:util";
-import { configuredRules } from "../border/rules.ts";
+import { configuredRules } from "../access/border/rules.ts";
+import type { DialRequest } from "../connection/gateway/dial-request.ts";
+import { isRemoved, optionsOf, pendingMaxOf } from "../connection/gateway/options.ts";
+import { type BudgetUser, RegionBudgets } from "../connection/gateway/region-budgets.ts";
+import type { DialFailure } from "../connection/session/close.ts";
+import type { Address, Session } from "../connection/session/session.ts";
+import { type CertificateNames, CLEAR } from "../connection/session/transport.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
-import type { Egress } from "../sending/egress.ts";
-import { type Demand, RateShares } from "../sending/rate-shares.ts";
-import type { DialFailure } from "../sessions/common/close.ts";
-import type { Address, Session } from "../sessions/common/session.ts";
-import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
-import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
-import { isRemoved, optionsOf, pendingMaxOf } from "../sessions/gateway-common/options.ts";
-import { type BudgetUser, RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
-import type { TunnelHost } from "./common/host.ts";
-import { LoadMonitor } from "./common/load-monitor.ts";
-import { hopAddress } from "./common/loopback.ts";
-import type { TunnelOptions } from "./common/options.ts";
-import { SeenNames } from "./common/seen-names.ts";
+import type { Egress } from "../wan/queueing/egress.ts";
+import { type Demand, RateShares } from "../wan/queueing/rate-shares.ts";
+import type { TunnelHost } from "./base/host.ts";
+import { LoadMonitor } from "./base/load-monitor.ts";
+import { hopAddress } from "./base/loopback.ts";
+import type { TunnelOptions } from "./base/options.ts";
+import { SeenNames } from "./base/seen-names.ts";
 import { type AdmittedConnection, DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
 import { Destination } from "./dialing/destination.ts";
 import type { Dial } from "./dialing/dial.ts";

@@ -52,8 +52,8 @@ test("a failed assertion ends the process, also in a socket handler", async () =
   const ends = [
     `setTimeout(() => assert(false, "one and one are two"), 1);`,
     `
-    import { socketHandlers } from "${ROOT}/net/socket-handlers.ts";
-    import { Link } from "${ROOT}/net/link/link.ts";
+    import { socketHandlers } from "${ROOT}/connection/net/socket-handlers.ts";
+    import { Link } from "${ROOT}/connection/link/link.ts";
     const session = { receive: () => assert(false, "one and one are two"), onException: (e) => { throw e; } };
     const open = (socket) => { socket.data = Object.assign(new Link(log.clock, socket), { session }); };
     const handlers = { ...socketHandlers({ wake() {} }), open };

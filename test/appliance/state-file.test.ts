@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stateFileOf } from "../../src/appliance/state-file.ts";
 import { loadText } from "../../src/config/load.ts";
-import { Incidents } from "../../src/status/incidents/incidents.ts";
-import { STATE_BYTES_MAX } from "../../src/status/incidents/saved-state.ts";
+import { Incidents } from "../../src/monitoring/status/incidents/incidents.ts";
+import { STATE_BYTES_MAX } from "../../src/monitoring/status/incidents/saved-state.ts";
 import { TestServer } from "../support/test-server.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-state-"));

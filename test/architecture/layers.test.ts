@@ -42,7 +42,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /** Files that may use clocks, random numbers, sockets and the process. */
 const WORLDLY =
-  /^src\/(net|monitoring|cli|systemd|demo|survey|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
+  /^src\/(connection\/net|monitoring|cli|appliance)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
   /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 
@@ -67,12 +67,12 @@ test("a file imports from its own folder and from lower layers only", () => {
 });
 
 test("the rest of src imports two files of failover", () => {
-  const isFailover = (path: string): boolean => path.startsWith("src/sidecar/failover/");
+  const isFailover = (path: string): boolean => path.startsWith("src/router/sidecar/failover/");
   const outside = sources.filter(({ path }) => !isFailover(path));
   const used = outside.flatMap(({ imports }) => imports.map(({ file }) => file));
   expect([...new Set(used.filter(isFailover))].sort()).toEqual([
-    "src/sidecar/failover/failover.ts",
-    "src/sidecar/failover/status.ts",
+    "src/router/sidecar/failover/failover.ts",
+    "src/router/sidecar/failover/status.ts",
   ]);
 });
 
@@ -85,7 +85,7 @@ test("the tunnel imports nothing of a router, not even its gateway sessions", ()
 
 test("sessions/common has at most 20 files", () => {
   // What only some kinds of sessions use belongs in another folder of sessions.
-  expect(filesOf("src/sessions/common").length).toBeLessThanOrEqual(20);
+  expect(filesOf("src/connection/session").length).toBeLessThanOrEqual(20);
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {

@@ -28,7 +28,7 @@ function routerPartsOf(path: string): string[] {
 
 test("a tunnel's core loads no part of a router, and so constructs none", () => {
   expect(routerPartsOf("src/server/tunnel-core.ts")).toEqual([]);
-  const parts = routerPartsOf("src/server/core.ts");
+  const parts = routerPartsOf("src/server/router-core.ts");
   expect(OF_ROUTER.filter((part) => !parts.some((file) => part.test(file)))).toEqual([]);
 });
 
@@ -43,5 +43,5 @@ test("the program loads the router's core only on demand", () => {
 
 test("the network code does not ask whether it drives a tunnel", () => {
   const asking = [...sources.values()].filter(({ code }) => /\bisTunnel\b|\bcore\.tunnel\b/.test(code));
-  expect(asking.map(({ path }) => path).filter((path) => path.startsWith("src/net/"))).toEqual([]);
+  expect(asking.map(({ path }) => path).filter((path) => path.startsWith("src/connection/net/"))).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { table } from "../../src/cli/output.ts";
-import { tunnelStatus } from "../../src/systemd/gateway-watch.ts";
+import { tunnelStatus } from "../../src/cli/systemd/gateway-watch.ts";
 import { testUnless, whyNoLinux } from "../lab/skip.ts";
 import { commandLine } from "../support/command-line.ts";
 

@@ -4,9 +4,9 @@ import { expect, test } from "bun:test";
 import { screenOf } from "../../src/cli/screen.ts";
 import { statusLines } from "../../src/cli/status.ts";
 import { estateLines } from "../../src/cli/status-tables.ts";
-import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
-import type { RegionProblem, RegionStatus } from "../../src/monitoring-api/shapes/statusz.ts";
-import { REMEDIES } from "../../src/status/problems/kinds.ts";
+import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
+import type { RegionProblem, RegionStatus } from "../../src/monitoring/api/shapes/statusz.ts";
+import { REMEDIES } from "../../src/monitoring/status/problems/kinds.ts";
 
 const SCREEN = screenOf({});
 const report = { active: "west/1", standbys: 1, accounts: 3, accounts_up: 1 };

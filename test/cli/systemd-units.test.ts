@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { BUILT_IN, droppedRestrictions, inheritedRestrictions } from "../../src/systemd/confinement.ts";
+import { BUILT_IN, droppedRestrictions, inheritedRestrictions } from "../../src/cli/systemd/confinement.ts";
 import {
   commandDropInText,
   environmentFileText,
@@ -13,12 +13,12 @@ import {
   type TunnelChoices,
   type TunnelSetup,
   tunnelDropInText,
-} from "../../src/systemd/drop-ins.ts";
-import { awaitRegions } from "../../src/systemd/gateway-watch.ts";
-import { natsFlagsOf } from "../../src/systemd/nats-flags.ts";
-import { commandOf, natsUnitOf, refusalsOf } from "../../src/systemd/nats-unit.ts";
-import { propertiesOf } from "../../src/systemd/systemctl.ts";
-import { quoted, unitSettings, wordsOf } from "../../src/systemd/unit-syntax.ts";
+} from "../../src/cli/systemd/drop-ins.ts";
+import { awaitRegions } from "../../src/cli/systemd/gateway-watch.ts";
+import { natsFlagsOf } from "../../src/cli/systemd/nats-flags.ts";
+import { commandOf, natsUnitOf, refusalsOf } from "../../src/cli/systemd/nats-unit.ts";
+import { propertiesOf } from "../../src/cli/systemd/systemctl.ts";
+import { quoted, unitSettings, wordsOf } from "../../src/cli/systemd/unit-syntax.ts";
 import { readPage } from "../lab/page.ts";
 import { unitText } from "../lab/systemd/nats-hosts.ts";
 

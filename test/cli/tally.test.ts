@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Tally } from "../../src/load/tally.ts";
+import { Tally } from "../../src/cli/load/tally.ts";
 
 test("each number is received, lost, duplicated or reordered, however many were sent", () => {
   const tally = new Tally();

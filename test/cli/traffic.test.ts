@@ -1,7 +1,7 @@
 // What `isthmus traffic` makes of the responses of servers: one screen, and sums.
 
 import { expect, test } from "bun:test";
-import type { Trafficz } from "../../src/monitoring-api/shapes/trafficz.ts";
+import type { Trafficz } from "../../src/monitoring/api/shapes/trafficz.ts";
 import { commandLine } from "../support/command-line.ts";
 import { trafficzOf } from "../support/traffic-rows.ts";
 

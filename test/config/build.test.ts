@@ -1,7 +1,7 @@
 // A configuration file becomes the Configuration of Isthmus, with nats-server's defaults.
 
 import { describe, expect, test } from "bun:test";
-import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
 import { linkOf } from "../../src/config/blocks/link.ts";
 import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";

@@ -11,7 +11,7 @@ import { coreOptions } from "../../src/appliance/core-options.ts";
 import { TlsContexts } from "../../src/appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
-import type { TlsContext } from "../../src/net/tls/context.ts";
+import type { TlsContext } from "../../src/connection/tls/context.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import type { JsonObject } from "../lab/member.ts";
 import { describeUnless } from "../lab/skip.ts";
@@ -45,7 +45,7 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
   [/^admin$/, "test/cli/admin.test.ts", "needs no monitoring port"],
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
   [/^state_dir$/, "test/interop/dashboard/losses.test.ts", "a restart forgets neither"],
-  [/^lame_duck_/, "test/server/lame-duck.test.ts", "connections stay open for the grace period"],
+  [/^lame_duck_/, "test/router/peers/lame-duck.test.ts", "connections stay open for the grace period"],
 ];
 
 const why = whyNoCertificates();

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { createAccount, createUser } from "@nats-io/nkeys";
-import type { UserOptions } from "../../src/server/auth/options.ts";
+import type { UserOptions } from "../../src/router/auth/options.ts";
 import { configuration, diagnostics } from "./support.ts";
 
 const ALL = { allow: null, deny: [] };

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { optionsOf } from "../../src/sessions/gateway-common/options.ts";
+import { optionsOf } from "../../src/connection/gateway/options.ts";
 import { diagnostics } from "./support.ts";
 
 const BESIDE = "\nleafnodes: {remotes: [{url: nats://127.0.0.1}]}";

@@ -1,7 +1,7 @@
 // Passwords and tokens in files, and second ones that are accepted too.
 
 import { expect, test } from "bun:test";
-import { currentOf } from "../../src/accounts/passwords.ts";
+import { currentOf } from "../../src/access/accounts/passwords.ts";
 import { passwordMatches } from "../../src/appliance/password.ts";
 import { configuration, diagnostics, read } from "./support.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { Allowance } from "../../src/border/budgets/allowance.ts";
-import { InterestCharge } from "../../src/border/budgets/interest-charge.ts";
+import { Allowance } from "../../src/access/budgets/allowance.ts";
+import { InterestCharge } from "../../src/access/budgets/interest-charge.ts";
 import { InterestStore } from "../../src/interest/store.ts";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import { isPrefixedSpace } from "../../src/protocol/subject/reserved.ts";

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { $ } from "bun";
 import type { Service } from "kubernetes-types/core/v1";
-import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
+import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";

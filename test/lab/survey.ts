@@ -2,7 +2,7 @@
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import { payloadOf } from "../../bench/lib/payloads.ts";
-import type { Survey, SurveyLink } from "../../src/survey/shape.ts";
+import type { Survey, SurveyLink } from "../../src/cli/survey/shape.ts";
 import { seeded } from "../corpus/s2/generate/traffic.ts";
 import { isthmus } from "./admin.ts";
 import type { Member } from "./member.ts";

@@ -2,9 +2,9 @@
 
 import { expect, test } from "bun:test";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/endpoints/accstatz.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { MonitoredInstance } from "./support.ts";
 
 interface Account {

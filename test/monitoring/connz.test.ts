@@ -1,11 +1,11 @@
 // /connz: clients and leaf nodes, open and closed.
 
 import { describe, expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { QueryError } from "../../src/monitoring/common/query.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { CONNZ_OPTIONS, connz } from "../../src/monitoring/endpoints/connz.ts";
 import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/endpoints/subsz.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { QueryError } from "../../src/monitoring/query/query.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { dialing, MonitoredInstance, OPTIONS, START } from "./support.ts";
 
 interface Shown {

@@ -1,8 +1,8 @@
 // Dates in monitoring after the wall clock was set: they follow it, and durations do not.
 
 import { expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { HttpAnswer, JSON_TYPE, requestAt } from "../../src/monitoring/requests.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 

@@ -3,11 +3,11 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Count } from "../../src/lib/counters.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import type { ExplainedReceiver, ExplainedSubject } from "../../src/monitoring/api/shapes/explainz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
-import type { ExplainedReceiver, ExplainedSubject } from "../../src/monitoring-api/shapes/explainz.ts";
-import type { ImportOptions } from "../../src/routing/imports/options.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import type { ImportOptions } from "../../src/router/routing/imports/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 const TRAFFIC: readonly ImportOptions[] = [

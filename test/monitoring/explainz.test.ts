@@ -2,13 +2,13 @@
 // effects.
 
 import { beforeEach, describe, expect, test } from "bun:test";
-import type { RemoteRuleOptions } from "../../src/border/rules.ts";
+import type { RemoteRuleOptions } from "../../src/access/border/rules.ts";
+import type { Session } from "../../src/connection/session/session.ts";
 import { Count } from "../../src/lib/counters.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import type { Explainz } from "../../src/monitoring/api/shapes/explainz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
-import type { Explainz } from "../../src/monitoring-api/shapes/explainz.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 
 let instance: MonitoredInstance;

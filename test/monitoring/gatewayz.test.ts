@@ -1,9 +1,9 @@
 // /gatewayz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
 

@@ -1,12 +1,12 @@
 // What the server remembers: traffic, and events.
 
 import { describe, expect, test } from "bun:test";
+import type { Session } from "../../src/connection/session/session.ts";
+import type { EventKind } from "../../src/monitoring/api/shapes/history.ts";
+import type { RegionProblem, Statusz } from "../../src/monitoring/api/shapes/statusz.ts";
 import { StatusEvents } from "../../src/monitoring/history/status-events.ts";
 import { EVENTS_MAX, Timeline } from "../../src/monitoring/history/timeline.ts";
 import { SAMPLES_MAX, SERIES_MAX } from "../../src/monitoring/history/traffic.ts";
-import type { EventKind } from "../../src/monitoring-api/shapes/history.ts";
-import type { RegionProblem, Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 const MESSAGE = "LMSG a 10\r\n0123456789\r\n";

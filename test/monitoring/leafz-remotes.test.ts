@@ -1,10 +1,10 @@
 // /leafz: the hubs that Isthmus dials, and loops.
 
 import { describe, expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
 import { varz } from "../../src/monitoring/endpoints/varz.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 

@@ -1,9 +1,9 @@
 // /leafz: the fields of nats-server, and additional ones.
 
 import { describe, expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
 import { dialing, leafConnectLine, listening, MonitoredInstance, OPTIONS } from "./support.ts";
 

@@ -1,9 +1,9 @@
 // Paged lists of accounts, leaf nodes and subjects. Without the parameters they have nats-server's format.
 
 import { expect, test } from "bun:test";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import type { JsonObject } from "../../src/monitoring/common/response.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import type { JsonObject } from "../../src/monitoring/query/response.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { MonitoredInstance } from "./support.ts";
 

@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { printable, printableLines } from "../../src/lib/printable.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { labelsOf, MetricsText, NO_LABELS, withLabels } from "../../src/monitoring/metrics/text.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { readPrometheus } from "./prometheus.ts";
 
 const textOf = (text: MetricsText<string>): string => new TextDecoder().decode(runAtOnce(text.bytes()));

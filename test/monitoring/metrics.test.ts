@@ -4,11 +4,11 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { METRICS_PAGE, metricsPage } from "../../scripts/metrics-doc.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCOUNT_SERIES_MAX } from "../../src/monitoring/metrics/accounts.ts";
 import { METRICS } from "../../src/monitoring/metrics/catalogue.ts";
 import { LEAF_SERIES_MAX } from "../../src/monitoring/metrics/leafs.ts";
 import { metrics } from "../../src/monitoring/metrics/metrics.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { type ReadFamily, readPrometheus } from "./prometheus.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 

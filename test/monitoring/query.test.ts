@@ -1,7 +1,7 @@
 // Parameters are parsed and refused like in nats-server.
 
 import { describe, expect, test } from "bun:test";
-import { Query, QueryError } from "../../src/monitoring/common/query.ts";
+import { Query, QueryError } from "../../src/monitoring/query/query.ts";
 
 const query = (text: string): Query => new Query(new URLSearchParams(text));
 

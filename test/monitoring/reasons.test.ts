@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 const read = (path: string): string => readFileSync(`${import.meta.dir}/../../${path}`, "utf8");
 const PAGE = read("docs/operate/troubleshooting.md");
 
-const SOURCE = read("src/sessions/common/close.ts");
+const SOURCE = read("src/connection/session/close.ts");
 
 /** From the types of the reasons. */
 const REASONS = ["CloseReason", "DownReason"].flatMap((type) => {

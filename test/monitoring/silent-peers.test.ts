@@ -1,8 +1,8 @@
 // Peers that fall silent without closing their connections, in virtual time.
 
 import { expect, test } from "bun:test";
-import { problemsOf } from "../../src/status/problems/problems.ts";
-import { severityOf } from "../../src/status/problems/severity.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
+import { severityOf } from "../../src/monitoring/status/problems/severity.ts";
 import { TestServer } from "../support/test-server.ts";
 
 const kindsAt = ({ core }: TestServer): string[] => problemsOf(core).map(({ kind }) => kind);

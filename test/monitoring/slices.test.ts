@@ -2,17 +2,17 @@
 // each. The tests count the work in virtual time.
 
 import { describe, expect, test } from "bun:test";
-import { jsonInSlices } from "../../src/monitoring/common/answer-text.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { pick } from "../../src/monitoring/common/pick.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { type BudgetClock, TimeBudget } from "../../src/monitoring/common/time-budget.ts";
+import type { Session } from "../../src/connection/session/session.ts";
 import { accstatz } from "../../src/monitoring/endpoints/accstatz.ts";
 import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/endpoints/subsz.ts";
 import { varz } from "../../src/monitoring/endpoints/varz.ts";
+import { jsonInSlices } from "../../src/monitoring/query/answer-text.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { pick } from "../../src/monitoring/query/pick.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import { type BudgetClock, TimeBudget } from "../../src/monitoring/query/time-budget.ts";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 /** Number of clients, of leaf nodes' subjects, of a gateway's subjects and of the queue groups of one. */

@@ -1,31 +1,31 @@
 // A core without sockets that gets its input as bytes, and the data that the monitoring reads from its
 // surroundings.
 
-import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
 import type { Running } from "../../src/config/running.ts";
+import type { DialRequest } from "../../src/connection/gateway/dial-request.ts";
+import type { Session } from "../../src/connection/session/session.ts";
+import type { SessionTransport } from "../../src/connection/session/transport.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import type { RouterSource } from "../../src/monitoring/common/source.ts";
 import { History } from "../../src/monitoring/history/history.ts";
-import { ONE_LANE } from "../../src/sending/options.ts";
-import { Core } from "../../src/server/core.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import type { RouterSource } from "../../src/monitoring/query/source.ts";
+import { Incidents } from "../../src/monitoring/status/incidents/incidents.ts";
+import { PROBLEM_CHECK_MILLIS } from "../../src/monitoring/status/problems/log.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
+import type { ClientSession } from "../../src/router/client/session.ts";
+import type { GatewayInbound } from "../../src/router/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../src/router/gateway/outbound.ts";
+import type { LeafListenOptions, LeafRemoteOptions } from "../../src/router/leaf/options.ts";
+import type { LeafDialRequest } from "../../src/router/leaf/remotes.ts";
+import type { LeafSession } from "../../src/router/leaf/session.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { ClientSession } from "../../src/sessions/client/session.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
-import type { SessionTransport } from "../../src/sessions/common/transport.ts";
-import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
-import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
-import type { DialRequest } from "../../src/sessions/gateway-common/dial-request.ts";
-import type { LeafListenOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
-import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
-import type { LeafSession } from "../../src/sessions/leaf/session.ts";
-import { Incidents } from "../../src/status/incidents/incidents.ts";
-import { PROBLEM_CHECK_MILLIS } from "../../src/status/problems/log.ts";
-import { problemsOf } from "../../src/status/problems/problems.ts";
-import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
+import { Core } from "../../src/server/router-core.ts";
+import { PLAIN_LINK } from "../../src/wan/options.ts";
+import { ONE_LANE } from "../../src/wan/queueing/options.ts";
 import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);

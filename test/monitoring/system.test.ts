@@ -3,10 +3,10 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../../src/lib/random.ts";
-import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import { OtherServers } from "../../src/monitoring/query/other-servers.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
-import type { ClientSession } from "../../src/sessions/client/session.ts";
+import type { ClientSession } from "../../src/router/client/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { TestServer } from "../support/test-server.ts";
 import { MonitoredInstance } from "./support.ts";

@@ -2,8 +2,8 @@
 // there is little to do.
 
 import { expect, test } from "bun:test";
-import { inOneStep } from "../../src/monitoring/common/slices.ts";
-import { TimeBudget } from "../../src/monitoring/common/time-budget.ts";
+import { inOneStep } from "../../src/monitoring/query/slices.ts";
+import { TimeBudget } from "../../src/monitoring/query/time-budget.ts";
 import { rejectionOf } from "../lab/wait.ts";
 
 /** A clock that work and sleep advance. */

@@ -1,13 +1,13 @@
 // Bytes sent to a remote cluster in /gatewayz: by day and month, and the part of each account.
 
 import { expect, test } from "bun:test";
+import { Period } from "../../src/connection/gateway/wire-usage.ts";
 import type { Encoder } from "../../src/lib/encoder.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
+import type { OutboundGateway } from "../../src/monitoring/api/shapes/gatewayz.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
-import type { OutboundGateway } from "../../src/monitoring-api/shapes/gatewayz.ts";
-import { ONE_LANE } from "../../src/sending/options.ts";
-import { Period } from "../../src/server/statistics/wire-usage.ts";
+import { inUrl } from "../../src/monitoring/query/options.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import { ONE_LANE } from "../../src/wan/queueing/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 interface Bytes {

@@ -11,7 +11,7 @@ export interface SoakMutation extends Mutation {
 
 /** Changes what a resumable link does with the first chunk that arrives on a later connection. */
 const afterResumption = (code: string) => ({
-  file: "src/net/resumable-transport.ts",
+  file: "src/connection/net/resumable-transport.ts",
   from: "limits, events.data,",
   to: `limits, (plain) => {
     const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code} },`,
@@ -53,7 +53,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   },
   {
     what: "late: the failover timeout is 6 seconds instead of 2",
-    file: "src/sidecar/failover/times.ts",
+    file: "src/router/sidecar/failover/times.ts",
     from: "FAILOVER_TIMEOUT_MILLIS: Millis = 2_000",
     to: "FAILOVER_TIMEOUT_MILLIS: Millis = 6_000",
     options: ["--hours=0.003", "--only=freeze: the active server$"],
@@ -61,7 +61,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   },
   {
     what: "not counted: a full link says nothing of each tenth message that it drops",
-    file: "src/sending/losses.ts",
+    file: "src/wan/queueing/losses.ts",
     from: "count.messages += messages;",
     to: "count.messages += this.messages % 10 === 0 ? 0 : messages;",
     options: ["--hours=0", "--only=full link"],

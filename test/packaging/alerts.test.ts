@@ -1,5 +1,5 @@
 // Which alerts each failure fires, as Prometheus evaluates the rules. interop/failover/monitoring.test.ts
-// gives them the metrics of real servers, and status/reports.test.ts decides what is critical.
+// gives them the metrics of real servers, and monitoring/status/reports.test.ts decides what is critical.
 
 import { expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";

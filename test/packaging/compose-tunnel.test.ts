@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
+import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { isthmus } from "../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../lab/member.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { compiled, MODULES, targetOf } from "../../scripts/compile.ts";
-import { FastPathMemory } from "../../src/routing/fast-path/memory.ts";
+import { FastPathMemory } from "../../src/router/routing/fast-path/memory.ts";
 
 /** The compiler is slow on a busy machine. */
 const COMPILE_MILLIS = 60_000;

@@ -60,7 +60,11 @@ const isSlow = matching(
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");
 
-const CHECKS = ["tsc --noEmit", "tsc --noEmit -p src/dashboard", "biome check --error-on-warnings ."];
+const CHECKS = [
+  "tsc --noEmit",
+  "tsc --noEmit -p src/monitoring/dashboard",
+  "biome check --error-on-warnings .",
+];
 
 const PARTS: Readonly<Record<string, Part>> = {
   quick: {

@@ -2,7 +2,7 @@
 // the connection as stale.
 
 import { describe, expect, test } from "bun:test";
-import type { Session } from "../../src/sessions/common/session.ts";
+import type { Session } from "../../src/connection/session/session.ts";
 import { BytePeer } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";
 import { connectOf, TestServer } from "../support/test-server.ts";

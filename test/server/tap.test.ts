@@ -2,9 +2,9 @@
 // behind.
 
 import { describe, expect, test } from "bun:test";
-import { Egress } from "../../src/sending/egress.ts";
 import { Tap, type TapEnd, type TapOptions } from "../../src/server/tap.ts";
 import type { TapEvent } from "../../src/server/tap-events.ts";
+import { Egress } from "../../src/wan/queueing/egress.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 const ALL: TapOptions = {

@@ -1,9 +1,9 @@
 // Leaf node options of a simulated appliance: its listener and its remotes.
 
-import { DEFAULT_LANE, type LinkOptions } from "../../src/sending/options.ts";
-import type { CompressionMode } from "../../src/sessions/inter-server/compression.ts";
-import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
-import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
+import type { CompressionMode } from "../../src/router/inter-server/compression.ts";
+import type { LeafOptions, LeafRemoteOptions } from "../../src/router/leaf/options.ts";
+import { PLAIN_LINK } from "../../src/wan/options.ts";
+import { DEFAULT_LANE, type LinkOptions } from "../../src/wan/queueing/options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";
 

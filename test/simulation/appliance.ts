@@ -1,11 +1,11 @@
 // An Isthmus server of a plan, with checks of its output buffers at each turn.
 
-import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
+import type { GatewayOptions } from "../../src/connection/gateway/options.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
-import { WINDOW_MILLIS_MAX } from "../../src/sending/constants.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { GatewayOptions } from "../../src/sessions/gateway-common/options.ts";
-import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
+import type { ResumableOptions } from "../../src/wan/options.ts";
+import { WINDOW_MILLIS_MAX } from "../../src/wan/queueing/constants.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";
 import { READS_MILLIS } from "./process.ts";

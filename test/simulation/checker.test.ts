@@ -1,8 +1,8 @@
 // Tests of the simulation's checker: each invariant is violated deliberately, and the checker must report it.
 
 import { expect, test } from "bun:test";
+import type { Session } from "../../src/connection/session/session.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
 import { VirtualClock } from "./clock.ts";
 import { Ledger, type SubscriptionPeriod, type User } from "./ledger.ts";
 import { PlannedWorld } from "./planned-world.ts";

@@ -2,9 +2,9 @@
 // the wire.
 
 import { Count } from "../../src/lib/counters.ts";
-import { ClientSession } from "../../src/sessions/client/session.ts";
-import { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
-import { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
+import { ClientSession } from "../../src/router/client/session.ts";
+import { GatewayInbound } from "../../src/router/gateway/inbound.ts";
+import { GatewayOutbound } from "../../src/router/gateway/outbound.ts";
 import type { SimulatedAppliance } from "./appliance.ts";
 import type { Line } from "./frames.ts";
 import type { Ledger } from "./ledger.ts";

@@ -1,7 +1,7 @@
 // Lets a simulated server look for lost messages, as src/appliance does.
 
+import { Incidents } from "../../src/monitoring/status/incidents/incidents.ts";
 import type { AnyCore } from "../../src/server/any-core.ts";
-import { Incidents } from "../../src/status/incidents/incidents.ts";
 import type { SimulatedServer } from "./server.ts";
 
 /** Until the server's process ends. */

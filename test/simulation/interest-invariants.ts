@@ -1,9 +1,9 @@
 // Checks each server's view of remote interest at the end of a run. It must be correct, with no state left
 // over and all gateways connected.
 
-import type { Core } from "../../src/server/core.ts";
-import { InterestKind } from "../../src/sessions/common/kind.ts";
-import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
+import { InterestKind } from "../../src/connection/session/kind.ts";
+import type { GatewayOutbound } from "../../src/router/gateway/outbound.ts";
+import type { Core } from "../../src/server/router-core.ts";
 import type { SimulatedAppliance } from "./appliance.ts";
 import type { ExpectedInterest } from "./expected-interest.ts";
 import { covers, type Ledger } from "./ledger.ts";

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../src/lib/bytes.ts";
-import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import type { LeafSession } from "../../src/router/leaf/session.ts";
 import { ExpectedInterest } from "./expected-interest.ts";
 import { FLEET, HYBRID, link, SIDECARS, TWO } from "./leaf-worlds.ts";
 import { Ledger } from "./ledger.ts";

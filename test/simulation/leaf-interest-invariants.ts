@@ -1,8 +1,8 @@
 // Checks both ends of each leaf node link at the end of a run. They must be connected and hold the peer's
 // correct interest and queue weights, and nothing may remain of closed links.
 
+import { InterestKind, Kind } from "../../src/connection/session/kind.ts";
 import { PRESENCE_PREFIX } from "../../src/protocol/subject/reserved.ts";
-import { InterestKind, Kind } from "../../src/sessions/common/kind.ts";
 import type { SimulatedAppliance } from "./appliance.ts";
 import { ExpectedInterest, type Interest } from "./expected-interest.ts";
 import { rowsOf } from "./interest-invariants.ts";

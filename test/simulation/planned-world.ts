@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../src/lib/clock.ts";
 import { below } from "../../src/lib/random.ts";
-import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
+import { PLAIN_LINK } from "../../src/wan/options.ts";
 import type { Actor } from "./actor.ts";
 import { SimulatedAppliance } from "./appliance.ts";
 import type { ApplianceLeafOptions } from "./appliance-leaf.ts";

@@ -2,10 +2,10 @@
 // time. Nothing runs after the process has ended.
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
+import type { Link } from "../../src/connection/link/link.ts";
+import type { Sockets } from "../../src/connection/link/sockets.ts";
 import { type Clock, type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
-import type { Link } from "../../src/net/link/link.ts";
-import type { Sockets } from "../../src/net/link/sockets.ts";
 import type { End } from "./network.ts";
 import type { World } from "./world.ts";
 

@@ -1,16 +1,16 @@
 // An Isthmus server in the simulated world: the real core and the real driver in a simulated process.
 
-import { allOf } from "../../src/accounts/passwords.ts";
+import { allOf } from "../../src/access/accounts/passwords.ts";
+import { Driver } from "../../src/connection/net/driver.ts";
+import { callsOf } from "../../src/connection/net/driver-calls.ts";
 import { Log } from "../../src/lib/log.ts";
 import { makeServerId, type Random } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
-import { Driver } from "../../src/net/driver.ts";
-import { callsOf } from "../../src/net/driver-calls.ts";
 import type { AnyCore } from "../../src/server/any-core.ts";
-import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
+import { Core } from "../../src/server/router-core.ts";
 import { TunnelCore } from "../../src/server/tunnel-core.ts";
-import { ALL_CLEAR } from "../net/fake-core.ts";
+import { ALL_CLEAR } from "../connection/net/fake-core.ts";
 import { type ClockError, SimulatedProcess } from "./process.ts";
 import type { World } from "./world.ts";
 

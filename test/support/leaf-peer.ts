@@ -4,8 +4,8 @@ import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import type { CompressibleSession } from "../../src/sessions/inter-server/compressible-session.ts";
-import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import type { CompressibleSession } from "../../src/router/inter-server/compressible-session.ts";
+import type { LeafSession } from "../../src/router/leaf/session.ts";
 import type { Peer } from "./peer.ts";
 
 /** The received interest lines, without loop detection subjects ($LDS) and routed replies. */

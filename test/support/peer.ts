@@ -1,9 +1,9 @@
 // The remote end of one session: sends text, and reads the session's pending output.
 
+import type { CloseReason } from "../../src/connection/session/close.ts";
+import type { Session } from "../../src/connection/session/session.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { NEVER } from "../../src/lib/clock.ts";
-import type { CloseReason } from "../../src/sessions/common/close.ts";
-import type { Session } from "../../src/sessions/common/session.ts";
 
 /** What a peer needs from Isthmus that it is connected to. */
 interface World {
@@ -68,7 +68,7 @@ export class Peer<S extends Session> {
     this.world.settle();
   }
 
-  /** The end of an event loop turn: does what net/link/link.ts does for a socket. */
+  /** The end of an event loop turn: does what connection/link/link.ts does for a socket. */
   flush(): void {
     const { session, world } = this;
     const { egress } = session;

@@ -1,7 +1,8 @@
 // Tables of the features that change how a message is delivered. Add a row for a new feature: what each peer
-// sends beforehand, and which peers then receive the message. test/routing/repeated.test.ts does the rest.
+// sends beforehand, and which peers then receive the message. test/router/routing/repeated.test.ts does the
+// rest.
 
-import type { DirectionRules } from "../../src/border/rules.ts";
+import type { DirectionRules } from "../../src/access/border/rules.ts";
 import { hash6 } from "../../src/lib/digest.ts";
 import type { Feature, RepeatedWorld } from "./repeated-world.ts";
 import { complete, start, type TestServerOptions } from "./test-server.ts";

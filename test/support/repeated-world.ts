@@ -1,7 +1,7 @@
 // Publishes the same message many times with one feature configured, and records what every peer receives. A
 // message must be treated alike the first and the two hundredth time.
 
-import type { Session } from "../../src/sessions/common/session.ts";
+import type { Session } from "../../src/connection/session/session.ts";
 import type { Peer } from "./peer.ts";
 import { complete, start, TestServer, type TestServerOptions } from "./test-server.ts";
 

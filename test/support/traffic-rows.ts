@@ -1,7 +1,7 @@
 // Rows and responses of /trafficz, for tests of what is made of them.
 
-import { type TrafficRow, type Trafficz, VERDICTS } from "../../src/monitoring-api/shapes/trafficz.ts";
-import { linkText, sumOfVolumes } from "../../src/monitoring-api/traffic.ts";
+import { type TrafficRow, type Trafficz, VERDICTS } from "../../src/monitoring/api/shapes/trafficz.ts";
+import { linkText, sumOfVolumes } from "../../src/monitoring/api/traffic.ts";
 
 export function trafficRow(keys: Partial<TrafficRow>): TrafficRow {
   const subjects = { region: "west", direction: "outbound", account: "SHOP", pattern: "orders" } as const;

@@ -1,6 +1,6 @@
 // Imports and mappings for tests, with defaults for most options.
 
-import type { ImportOptions, ServiceImportOptions } from "../../src/routing/imports/options.ts";
+import type { ImportOptions, ServiceImportOptions } from "../../src/router/routing/imports/options.ts";
 
 export const traffic = (account: string, more: Partial<ImportOptions>): ImportOptions => ({
   account,

@@ -2,7 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import { problemsOf } from "../../src/status/problems/problems.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { type Notice, noticeLine } from "../../src/tunnel/lines/extensions.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";

@@ -3,8 +3,8 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { BATCH_BYTES, BURST_WRITES } from "../../src/sending/constants.ts";
 import type { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
+import { BATCH_BYTES, BURST_WRITES } from "../../src/wan/queueing/constants.ts";
 import { wholeInterest } from "../lab/raw/raw-gateway.ts";
 import { READS_MILLIS } from "../simulation/process.ts";
 import { CLIENT_PORT, SimulatedServer } from "../simulation/server.ts";

@@ -2,8 +2,8 @@
 // depend on them are in test/interop/tunnel/delivery.test.ts.
 
 import { expect, spyOn, test } from "bun:test";
-import { deliveriesOf } from "../../src/status/delivery/delivery.ts";
-import { problemsOf } from "../../src/status/problems/problems.ts";
+import { deliveriesOf } from "../../src/monitoring/status/delivery/delivery.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { routesIn } from "../../src/tunnel/server-probe.ts";
 import type { Layout } from "../simulation/tunnel/failover/regions.ts";
 import { Failing } from "./failing.ts";

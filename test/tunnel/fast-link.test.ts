@@ -2,13 +2,13 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { problemsOf } from "../../src/status/problems/problems.ts";
-import { TrafficPeriods } from "../../src/status/traffic/periods.ts";
-import { trafficOf } from "../../src/status/traffic/report.ts";
-import { ChunkWriter } from "../../src/wan/resumable/chunk-writer.ts";
-import { EncoderPool } from "../../src/wan/resumable/compression.ts";
-import { FrameType } from "../../src/wan/resumable/frame.ts";
+import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
+import { TrafficPeriods } from "../../src/monitoring/status/traffic/periods.ts";
+import { trafficOf } from "../../src/monitoring/status/traffic/report.ts";
+import { EncoderPool } from "../../src/wan/compression/compression.ts";
+import { FrameType } from "../../src/wan/frame.ts";
+import { ChunkWriter } from "../../src/wan/resumption/chunk-writer.ts";
 import { message, type Peer, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(120_000);

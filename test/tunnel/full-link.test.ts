@@ -2,8 +2,8 @@
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { TESTED_NATS_LINES } from "../../src/lib/version.ts";
-import { Incidents } from "../../src/status/incidents/incidents.ts";
-import { problemsOf } from "../../src/status/problems/problems.ts";
+import { Incidents } from "../../src/monitoring/status/incidents/incidents.ts";
+import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { NATS_LINES } from "../lab/tools/nats-server.ts";
 import { LOGIN, message, Tunneled } from "./tunneled.ts";
 

@@ -1,7 +1,7 @@
 // What a tunnel changes in the lines that pass: addresses, and what its rules deny.
 
 import { describe, expect, test } from "bun:test";
-import { TUNNEL_CHECKS } from "../../src/status/problems/tunnel.ts";
+import { TUNNEL_CHECKS } from "../../src/monitoring/status/problems/tunnel.ts";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
 import { message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 

@@ -1,7 +1,7 @@
 // A tunnel at rest ticks seldom, and still keeps its times.
 
 import { expect, spyOn, test } from "bun:test";
-import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS } from "../../src/wan/resumable/timeouts.ts";
+import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS } from "../../src/wan/resumption/timeouts.ts";
 import { message, Tunneled } from "./tunneled.ts";
 
 /** The interval of regular ticks, and the delay of the simulated paths. */

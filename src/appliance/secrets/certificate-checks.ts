@@ -1,12 +1,12 @@
 // Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
 
 import { X509Certificate } from "node:crypto";
+import { isAddress } from "../../connection/dialing/tls-name.ts";
+import { leadsToAuthority, validityOf } from "../../connection/tls/certificate.ts";
+import { isFor } from "../../connection/tls/context.ts";
+import type { TlsFiles } from "../../connection/tls/options.ts";
+import { unsupportedInChain, unsupportedInOwn } from "../../connection/tls/unsupported.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { leadsToAuthority, validityOf } from "../../net/tls/certificate.ts";
-import { isFor } from "../../net/tls/context.ts";
-import type { TlsFiles } from "../../net/tls/options.ts";
-import { unsupportedInChain, unsupportedInOwn } from "../../net/tls/unsupported.ts";
-import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import type { TlsUse } from "./tls-contexts.ts";
 
 const FOREIGN = "is not signed by an authority of ca_file";

@@ -1,8 +1,8 @@
 // Watches certificate files: reloads renewed ones and warns before they expire.
 
+import { checkOptions } from "../../connection/tls/options.ts";
 import { type Clock, dateOf, type Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
-import { checkOptions } from "../../net/tls/options.ts";
 import {
   aboutCertificate,
   certificateWarnings,

@@ -1,9 +1,9 @@
 // Reads one .creds file, with which a leaf node connection logs in at its hub.
 
-import { parseCredentials } from "../../accounts/credentials.ts";
-import { readClaims } from "../../accounts/jwt/claims.ts";
+import { parseCredentials } from "../../access/accounts/credentials.ts";
+import { readClaims } from "../../access/jwt/claims.ts";
 import { readFile } from "../../config/load.ts";
-import type { LeafCredentials } from "../../sessions/leaf/options.ts";
+import type { LeafCredentials } from "../../router/leaf/options.ts";
 import { isSpecial, stateOf } from "./watched-files.ts";
 
 export interface FileContent {

@@ -4,11 +4,11 @@
 import type { Configuration } from "../../config/blocks/config.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
-import { runAtOnce, runSlice } from "../../monitoring/common/slices.ts";
-import type { Core } from "../../server/core.ts";
-import type { LeafRemoteOptions } from "../../sessions/leaf/options.ts";
-import type { LeafDialRequest, LeafRemote } from "../../sessions/leaf/remotes.ts";
-import type { Pair } from "../../sidecar/failover/failover.ts";
+import { runAtOnce, runSlice } from "../../monitoring/query/slices.ts";
+import type { LeafRemoteOptions } from "../../router/leaf/options.ts";
+import type { LeafDialRequest, LeafRemote } from "../../router/leaf/remotes.ts";
+import type { Pair } from "../../router/sidecar/failover/failover.ts";
+import type { Core } from "../../server/router-core.ts";
 import { type CredentialsSet, readCredentials, type TenantCheck } from "./credentials.ts";
 import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 

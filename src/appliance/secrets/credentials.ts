@@ -5,9 +5,9 @@ import { readdirSync } from "node:fs";
 import type { Configuration } from "../../config/blocks/config.ts";
 import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import { nameProblem } from "../../config/schema/kinds.ts";
-import type { Sliced } from "../../monitoring/common/slices.ts";
-import type { CredentialsStatus } from "../../server/auth/credentials-problems.ts";
-import type { LeafCredentials, LeafRemoteOptions } from "../../sessions/leaf/options.ts";
+import type { Sliced } from "../../monitoring/query/slices.ts";
+import type { CredentialsStatus } from "../../router/auth/credentials-problems.ts";
+import type { LeafCredentials, LeafRemoteOptions } from "../../router/leaf/options.ts";
 import { type FileContent, readCredentialsFile } from "./credentials-file.ts";
 
 const ENDING = ".creds";

@@ -7,10 +7,10 @@ import type { LeafConfiguration } from "../../config/blocks/leafnodes.ts";
 import type { CallerTlsConfiguration } from "../../config/blocks/resolver.ts";
 import type { ListenerTlsConfiguration, TlsConfiguration } from "../../config/blocks/tls.ts";
 import type { Running } from "../../config/running.ts";
-import type { ResolverTls } from "../../net/account-fetch.ts";
-import { TlsContext } from "../../net/tls/context.ts";
-import { checkOptions, type TlsFiles, type TlsOptions } from "../../net/tls/options.ts";
-import type { LeafTls, ListenerTls, TlsSettings } from "../../net/tls/settings.ts";
+import type { ResolverTls } from "../../connection/net/account-fetch.ts";
+import { TlsContext } from "../../connection/tls/context.ts";
+import { checkOptions, type TlsFiles, type TlsOptions } from "../../connection/tls/options.ts";
+import type { LeafTls, ListenerTls, TlsSettings } from "../../connection/tls/settings.ts";
 import { checkSupported } from "./certificate-checks.ts";
 
 /** A tls block and its context. */

@@ -1,7 +1,7 @@
 // The `accounts` and `authorization` blocks: accounts, their limits, and the ways to log in.
 
-import type { AccountBounds } from "../../accounts/login.ts";
-import type { AccountsOptions, UserOptions } from "../../server/auth/options.ts";
+import type { AccountBounds } from "../../access/accounts/login.ts";
+import type { AccountsOptions, UserOptions } from "../../router/auth/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, name, PROXY_REQUIRED, secret, size, text } from "../schema/kinds.ts";

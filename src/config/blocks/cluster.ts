@@ -1,6 +1,6 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
-import { isHash } from "../../accounts/passwords.ts";
+import { isHash } from "../../access/accounts/passwords.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";

@@ -1,6 +1,6 @@
 // The `compression` of leaf node connections and routes.
 
-import type { CompressionMode, CompressionOptions } from "../../sessions/inter-server/compression.ts";
+import type { CompressionMode, CompressionOptions } from "../../router/inter-server/compression.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration } from "../schema/kinds.ts";

@@ -1,6 +1,6 @@
 // The `budget` block of `gateway` and of its entries: what one region may use of this server.
 
-import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../border/budgets/region-budget.ts";
+import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../access/budgets/region-budget.ts";
 import { size } from "../schema/kinds.ts";
 import { block, key, type ValueOf } from "../schema/schema.ts";
 

@@ -1,15 +1,15 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
-import type { BudgetOptions } from "../../border/budgets/region-budget.ts";
 import {
   configuredRules,
   type GatewayRuleOptions,
   hasAnyAllowList,
   type RemoteRuleOptions,
-} from "../../border/rules.ts";
+} from "../../access/border/rules.ts";
+import type { BudgetOptions } from "../../access/budgets/region-budget.ts";
+import type { ByRemote, GatewayOptions } from "../../connection/gateway/options.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
-import type { ByRemote, GatewayOptions } from "../../sessions/gateway-common/options.ts";
-import { isOnHop } from "../../tunnel/common/loopback.ts";
+import { isOnHop } from "../../tunnel/base/loopback.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag, name, port } from "../schema/kinds.ts";

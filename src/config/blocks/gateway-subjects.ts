@@ -1,7 +1,7 @@
 // Rules for subjects that may cross to other regions, for all accounts or single ones. nats-server has no
 // such keys.
 
-import type { DirectionRules, RemoteRuleOptions, RuleOptions } from "../../border/rules.ts";
+import type { DirectionRules, RemoteRuleOptions, RuleOptions } from "../../access/border/rules.ts";
 import { subjects } from "../schema/kinds.ts";
 import { block, key, table, type ValueOf } from "../schema/schema.ts";
 import { listOf } from "./permissions.ts";

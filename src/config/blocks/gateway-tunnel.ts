@@ -3,7 +3,7 @@
 
 import { namesServer } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
-import type { LoopbackHop } from "../../tunnel/common/loopback.ts";
+import type { LoopbackHop } from "../../tunnel/base/loopback.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";

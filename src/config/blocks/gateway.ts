@@ -1,6 +1,6 @@
 // The `gateway` block: the name of this cluster, and its listener for other clusters.
 
-import { isHash } from "../../accounts/passwords.ts";
+import { isHash } from "../../access/accounts/passwords.ts";
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";

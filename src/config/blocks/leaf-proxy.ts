@@ -1,6 +1,6 @@
 // The `proxy` of a leaf node remote: an HTTP proxy on the way to the hub.
 
-import type { LeafProxy } from "../../sessions/dialing/targets.ts";
+import type { LeafProxy } from "../../connection/dialing/targets.ts";
 import { isSecure, type Parsed, parseProxyUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";

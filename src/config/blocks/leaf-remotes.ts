@@ -1,7 +1,7 @@
 // The `remotes` of `leafnodes`: hubs that this server connects to.
 
-import { isSeed } from "../../accounts/jwt/nkey.ts";
-import type { LeafUrl } from "../../sessions/dialing/targets.ts";
+import { isSeed } from "../../access/jwt/nkey.ts";
+import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";

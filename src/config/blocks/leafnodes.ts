@@ -1,6 +1,6 @@
 // The `leafnodes` block: the listener for leaf nodes and their logins.
 
-import type { LeafAuthorization, LeafUser } from "../../sessions/leaf/options.ts";
+import type { LeafAuthorization, LeafUser } from "../../router/leaf/options.ts";
 import { isWebSocket, type Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import {

@@ -1,7 +1,7 @@
 // The keys of a `link` block that have an effect between two Isthmus servers only:
 // compression, and what happens when a connection breaks.
 
-import type { LinkCompression, ResumableOptions } from "../../wan/resumable/options.ts";
+import type { LinkCompression, ResumableOptions } from "../../wan/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import { duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { block, choice, key, scalar, type ValueOf } from "../schema/schema.ts";

@@ -1,7 +1,7 @@
 // The `link` block of gateways and leaf nodes: how a link to another server is used when messages arrive
 // faster than it can send them.
 
-import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../sending/options.ts";
+import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../wan/queueing/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";

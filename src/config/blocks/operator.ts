@@ -1,11 +1,11 @@
 // Operator mode: trusted operators, whose JWTs define accounts and users. Source: nats-server 2.15,
 // validateTrustedOperators.
 
-import { type OperatorClaims, readClaims } from "../../accounts/jwt/claims.ts";
-import { isPublicKey } from "../../accounts/jwt/nkey.ts";
-import { isRefusal } from "../../accounts/jwt/refusal.ts";
-import { hasNoRights } from "../../accounts/jwt/rights.ts";
-import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accounts/jwt/trust.ts";
+import { type OperatorClaims, readClaims } from "../../access/jwt/claims.ts";
+import { isPublicKey } from "../../access/jwt/nkey.ts";
+import { isRefusal } from "../../access/jwt/refusal.ts";
+import { hasNoRights } from "../../access/jwt/rights.ts";
+import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../access/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";

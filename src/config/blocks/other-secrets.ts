@@ -1,7 +1,7 @@
 // `other_password`: a second password with which a gateway or route may log in while the first is being
 // changed at both ends.
 
-import { withOther } from "../../accounts/passwords.ts";
+import { withOther } from "../../access/accounts/passwords.ts";
 import { secret } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 

@@ -1,8 +1,8 @@
 // The `permissions` block: subjects that a user may publish and subscribe to.
 
-import { allowedResponses, publishWithResponses } from "../../accounts/jwt/rights.ts";
-import type { Permission } from "../../accounts/permissions/permission.ts";
-import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
+import { allowedResponses, publishWithResponses } from "../../access/jwt/rights.ts";
+import type { Permission } from "../../access/permissions/permission.ts";
+import type { AllowedResponses } from "../../access/permissions/response-permissions.ts";
 import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
 

@@ -1,7 +1,7 @@
 // The `resolver` of operator mode, where account JWTs come from. Source: nats-server 2.15, opts.go.
 
-import { STORED_ACCOUNTS_MAX } from "../../accounts/jwt/limits.ts";
-import type { ResolverOptions } from "../../server/auth/options.ts";
+import { STORED_ACCOUNTS_MAX } from "../../access/jwt/limits.ts";
+import type { ResolverOptions } from "../../router/auth/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";

@@ -11,7 +11,7 @@ import {
   type StreamImportOptions,
   THRESHOLD_MILLIS,
   withJetStream,
-} from "../../routing/imports/options.ts";
+} from "../../router/routing/imports/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Path } from "../schema/diagnostic.ts";
 import { duration, flag, HOUR_MILLIS, name, OFF, subject, text } from "../schema/kinds.ts";

@@ -1,7 +1,7 @@
 // The keys of a user, and one list of all users, whether `accounts` or `authorization` defines them.
 
-import { isPublicUserKey } from "../../accounts/jwt/nkey.ts";
-import { CONNECTION_TYPES, type ConnectionType } from "../../accounts/jwt/user-login.ts";
+import { isPublicUserKey } from "../../access/jwt/nkey.ts";
+import { CONNECTION_TYPES, type ConnectionType } from "../../access/jwt/user-login.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";

@@ -1,6 +1,6 @@
 // Warnings about who can connect, and about passwords.
 
-import { isHash } from "../../accounts/passwords.ts";
+import { isHash } from "../../access/accounts/passwords.ts";
 import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";

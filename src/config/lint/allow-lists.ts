@@ -1,7 +1,7 @@
 // Warnings about entries of allow lists that give another region more access than they appear to. The
 // subjects are those of jetstream_api.go, stream.go and events.go of nats-server 2.15.4.
 
-import { SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { intersection } from "../../protocol/subject/match.ts";
 import type { RemoteSettings } from "../blocks/gateway-remotes.ts";

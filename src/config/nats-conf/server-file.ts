@@ -2,8 +2,8 @@
 // its `gateway` block: of two blocks with one name, the later one counts.
 
 import { dirname, relative, resolve } from "node:path";
-import { isAddress } from "../../sessions/dialing/tls-name.ts";
-import { hopAddress, hopUrls } from "../../tunnel/common/loopback.ts";
+import { isAddress } from "../../connection/dialing/tls-name.ts";
+import { hopAddress, hopUrls } from "../../tunnel/base/loopback.ts";
 import type { GatewayConfiguration } from "../blocks/gateway.ts";
 import { type BoundAddress, formatAddress, parseListen } from "../schema/address.ts";
 import { parseDurationMillis } from "../schema/units.ts";

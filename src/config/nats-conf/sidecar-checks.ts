@@ -3,7 +3,7 @@
 
 import { NATS_VERSION } from "../../lib/version.ts";
 import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";
-import { trafficKeptBy } from "../../sidecar/inspector/wide-imports.ts";
+import { trafficKeptBy } from "../../router/sidecar/inspector/wide-imports.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import { systemAccountOf } from "./sidecar-logins.ts";

@@ -2,10 +2,10 @@
 // only Isthmus knows from a YAML file.
 
 import { isDeepStrictEqual } from "node:util";
-import { isRefusal } from "../../accounts/jwt/refusal.ts";
-import { operatorOf } from "../../accounts/jwt/trust.ts";
+import { isRefusal } from "../../access/jwt/refusal.ts";
+import { operatorOf } from "../../access/jwt/trust.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
-import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/common/loopback.ts";
+import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/base/loopback.ts";
 import { checkAccountNames } from "../blocks/gateway-tunnel.ts";
 import { isLoopback } from "../blocks/listeners.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";

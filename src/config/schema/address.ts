@@ -1,7 +1,7 @@
 // Addresses and URLs in a configuration.
 
-import type { LeafUrl } from "../../sessions/dialing/targets.ts";
-import { leafSchemeOf, parseLeafUrl as readLeafUrl } from "../../sessions/leaf/leaf-url.ts";
+import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import { leafSchemeOf, parseLeafUrl as readLeafUrl } from "../../router/leaf/leaf-url.ts";
 
 /** A listen address as written. `host` null: not given. `port` 0: any free port (nats-server writes -1). */
 export interface ListenAddress {

@@ -1,5 +1,5 @@
 // Counts the match cost of interest: an upper bound of the work that the interest causes for one message. The
-// cost is counted for each account and *payer*, such as a region (src/border/budgets/match-budget.ts). See
+// cost is counted for each account and *payer*, such as a region (src/access/budgets/match-budget.ts). See
 // docs/develop/decisions/0051-match-cost.md.
 //
 // A subject matches at most one pattern of each shape. So the cost of a shape is the sum of two maxima over

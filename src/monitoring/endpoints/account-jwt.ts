@@ -2,10 +2,10 @@
 
 import { dateOf } from "../../lib/clock.ts";
 import { dateText } from "../../lib/go-time.ts";
-import type { AccountDetail, IdentityFields } from "../../monitoring-api/shapes/clients.ts";
-import type { Core } from "../../server/core.ts";
+import type { Core } from "../../server/router-core.ts";
 import type { ShownIdentity } from "../../server/statistics/ended.ts";
-import { omitEmpty } from "../common/response.ts";
+import type { AccountDetail, IdentityFields } from "../api/shapes/clients.ts";
+import { omitEmpty } from "../query/response.ts";
 
 const MILLIS = 1_000;
 

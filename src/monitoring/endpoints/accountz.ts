@@ -1,13 +1,13 @@
 // /accountz: the list of accounts, and details of one account. Source: monitoring.md.
 
-import type { AccountDetail, Accountz } from "../../monitoring-api/shapes/clients.ts";
-import type { Core } from "../../server/core.ts";
-import { declared, type OptionValue, text } from "../common/options.ts";
-import { pick } from "../common/pick.ts";
-import { QueryError } from "../common/query.ts";
-import { head } from "../common/response.ts";
-import type { Sliced } from "../common/slices.ts";
-import type { RouterSource } from "../common/source.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { AccountDetail, Accountz } from "../api/shapes/clients.ts";
+import { declared, type OptionValue, text } from "../query/options.ts";
+import { pick } from "../query/pick.ts";
+import { QueryError } from "../query/query.ts";
+import { head } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
+import type { RouterSource } from "../query/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
 import { isPaged, listingOptions, selectionOf } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";

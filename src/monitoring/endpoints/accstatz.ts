@@ -1,18 +1,18 @@
 // /accstatz: connections, subscriptions and traffic of each account. Source: monitoring.md.
 
-import type { AccountStat, Accstatz, DataStatsByKind } from "../../monitoring-api/shapes/clients.ts";
-import { addVolume } from "../../routing/receivers/targets.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import type { Session } from "../../connection/session/session.ts";
+import { AccountVolumes } from "../../router/account-volumes.ts";
+import { addVolume } from "../../router/routing/receivers/targets.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { Core } from "../../server/core.ts";
-import { AccountVolumes } from "../../server/statistics/account-volumes.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import { linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
-import { declared, flag, type OptionValue, texts } from "../common/options.ts";
-import { pick } from "../common/pick.ts";
-import { head } from "../common/response.ts";
-import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { AccountStat, Accstatz, DataStatsByKind } from "../api/shapes/clients.ts";
+import { linkAccounts, totalsOfAccount } from "../query/account-totals.ts";
+import { declared, flag, type OptionValue, texts } from "../query/options.ts";
+import { pick } from "../query/pick.ts";
+import { head } from "../query/response.ts";
+import { forEachInSlices, rowsOf, type Sliced } from "../query/slices.ts";
+import type { MonitorSource } from "../query/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { isPaged, listingOptions, selectionOf, WHOLE } from "./listing.ts";
 

@@ -1,10 +1,18 @@
 // Connections in /connz, /gatewayz and /leafz: which are listed, and their fields. Source: monitoring.md,
 // gateway.md §9.1.
 
+import { Kind } from "../../connection/session/kind.ts";
+import type { Session } from "../../connection/session/session.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { dateText, rttText, timeText, uptimeText } from "../../lib/go-time.ts";
-import type { GatewayConnection } from "../../monitoring-api/shapes/gatewayz.ts";
+import type { ClientSession } from "../../router/client/session.ts";
+import type { CompressibleSession } from "../../router/inter-server/compressible-session.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import type { EndedSession } from "../../server/statistics/ended.ts";
+import type { Losses } from "../../wan/queueing/losses.ts";
+import type { GatewayConnection } from "../api/shapes/gatewayz.ts";
 import type {
   ConnectionInfo,
   LaneFields,
@@ -12,18 +20,10 @@ import type {
   TlsFields,
   TrafficFields,
   WireFields,
-} from "../../monitoring-api/shapes/parts.ts";
-import type { Losses } from "../../sending/losses.ts";
-import type { AnyCore } from "../../server/any-core.ts";
-import type { EndedSession } from "../../server/statistics/ended.ts";
-import type { ClientSession } from "../../sessions/client/session.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { sumOf } from "../../status/tunnel-status.ts";
-import { omitEmpty } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+} from "../api/shapes/parts.ts";
+import { omitEmpty } from "../query/response.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { sumOf } from "../status/tunnel-status.ts";
 
 /**
  * Returns the fields that all connections have. For a closed connection, `now` is the time at which it

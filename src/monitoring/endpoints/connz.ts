@@ -1,21 +1,21 @@
 // /connz: open and closed connections of clients and leaf nodes. Gateways are in /gatewayz. Source:
 // monitoring.md, nats-server 2.15.
 
+import { Kind } from "../../connection/session/kind.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { timeText } from "../../lib/go-time.ts";
-import type { Client, Connz } from "../../monitoring-api/shapes/clients.ts";
-import type { SubjectFields } from "../../monitoring-api/shapes/parts.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
-import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
-import type { Core } from "../../server/core.ts";
+import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
+import { ClientSession } from "../../router/client/session.ts";
+import { LeafSession } from "../../router/leaf/session.ts";
+import { LeafSolicited } from "../../router/leaf/solicited.ts";
+import type { Core } from "../../server/router-core.ts";
 import { EndedSession, type ShownIdentity } from "../../server/statistics/ended.ts";
-import { ClientSession } from "../../sessions/client/session.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import { LeafSession } from "../../sessions/leaf/session.ts";
-import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
+import type { Client, Connz } from "../api/shapes/clients.ts";
+import type { SubjectFields } from "../api/shapes/parts.ts";
 import {
   declared,
   flag,
@@ -26,12 +26,12 @@ import {
   SUBS,
   text,
   uint,
-} from "../common/options.ts";
-import { pick } from "../common/pick.ts";
-import { QueryError, type Subs } from "../common/query.ts";
-import { Budget, head, omitEmpty, page } from "../common/response.ts";
-import { forEachInSlices, Pace, rowsOf, type Sliced } from "../common/slices.ts";
-import type { RouterSource } from "../common/source.ts";
+} from "../query/options.ts";
+import { pick } from "../query/pick.ts";
+import { QueryError, type Subs } from "../query/query.ts";
+import { Budget, head, omitEmpty, page } from "../query/response.ts";
+import { forEachInSlices, Pace, rowsOf, type Sliced } from "../query/slices.ts";
+import type { RouterSource } from "../query/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
 import { orderNamed } from "./listing.ts";

@@ -1,10 +1,10 @@
 // /estatez and /estatez/traffic: all regions and servers, as a tunnel has just asked them.
 
-import type { Estate } from "../../estate/estate.ts";
-import type { Estatez } from "../../monitoring-api/shapes/estatez.ts";
-import type { Trafficz } from "../../monitoring-api/shapes/trafficz.ts";
-import { declared, type OptionValue, parsed, text } from "../common/options.ts";
-import { QueryError } from "../common/query.ts";
+import type { Estatez } from "../api/shapes/estatez.ts";
+import type { Trafficz } from "../api/shapes/trafficz.ts";
+import { declared, type OptionValue, parsed, text } from "../query/options.ts";
+import { QueryError } from "../query/query.ts";
+import type { Estate } from "../super-cluster/estate.ts";
 import { TRAFFIC_FILTERS } from "./trafficz.ts";
 
 const price = parsed(text("price"), (given) => {

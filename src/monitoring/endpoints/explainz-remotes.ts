@@ -1,28 +1,28 @@
 // The parts of /explainz that concern other servers: whether each region would get the message and why, which
 // patterns of gateways and leaf nodes match its subject, and the bytes that it would take.
 
-import { rulesOf } from "../../border/rules.ts";
+import { rulesOf } from "../../access/border/rules.ts";
+import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { InterestKind, Source } from "../../connection/session/kind.ts";
 import { MatchList } from "../../interest/store.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
-import type { DeniedRegion, ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
 import type { ProblemGroup, Report } from "../../protocol/report.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import { ROUTING_PREFIX_BYTES } from "../../protocol/subject/reserved.ts";
-import type { TargetSet } from "../../routing/receivers/targets.ts";
-import type { Core } from "../../server/core.ts";
+import type { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import { shownMode } from "../../router/gateway/outbound-account.ts";
+import type { GatewayRemote } from "../../router/gateway/remotes.ts";
+import type { TargetSet } from "../../router/routing/receivers/targets.ts";
 import type { ServerReport } from "../../server/region-view.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import { InterestKind, Source } from "../../sessions/common/kind.ts";
-import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { shownMode } from "../../sessions/gateway/outbound-account.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import type { OutboundMode } from "../../sessions/gateway-common/outbound-modes.ts";
-import { isStandby, lacksAccount, receivedReports } from "../../status/problems/all-regions.ts";
-import { remoteState } from "../../status/remote-state.ts";
-import { omitEmpty } from "../common/response.ts";
-import { forEachInSlices, type Sliced } from "../common/slices.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { DeniedRegion, ExplainedRegion } from "../api/shapes/explainz.ts";
+import { omitEmpty } from "../query/response.ts";
+import { forEachInSlices, type Sliced } from "../query/slices.ts";
+import { isStandby, lacksAccount, receivedReports } from "../status/problems/all-regions.ts";
+import { remoteState } from "../status/remote-state.ts";
 import { costFields } from "./usage.ts";
 
 /** The keys are stable, for tools; the texts in `says` are for people. */

@@ -2,19 +2,19 @@
 // stores no interest. So the response says only what happens to a message if it is sent: the rules of both
 // ends, the lane and the cost.
 
-import { rulesOf } from "../../border/rules.ts";
+import { rulesOf } from "../../access/border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
-import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
 import { behindPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
-import { Lane } from "../../sending/lane.ts";
-import { DEFAULT_LANE } from "../../sending/options.ts";
+import { shownMode } from "../../router/gateway/outbound-account.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import { shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import { outageAt, socketsTo } from "../../tunnel/dialing/outages.ts";
-import { QueryError } from "../common/query.ts";
-import { omitEmpty } from "../common/response.ts";
+import { Lane } from "../../wan/queueing/lane.ts";
+import { DEFAULT_LANE } from "../../wan/queueing/options.ts";
+import type { ExplainedRegion, ExplainedSubject, Explainz } from "../api/shapes/explainz.ts";
+import { QueryError } from "../query/query.ts";
+import { omitEmpty } from "../query/response.ts";
 import { Cost, explainedRegion, isDenied } from "./explainz-remotes.ts";
 import { costFields } from "./usage.ts";
 

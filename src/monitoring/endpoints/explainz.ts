@@ -1,27 +1,22 @@
 // /explainz: who would receive a message, by which rule and connection, and how many bytes it would take.
 // Uses the same resolver as real messages, but changes no counters.
 
+import { Kind, Source } from "../../connection/session/kind.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
-import type {
-  ExplainedQueue,
-  ExplainedReceiver,
-  ExplainedReply,
-  ExplainedSubject,
-  Explainz,
-  MappedReceivers,
-  ServiceReceivers,
-} from "../../monitoring-api/shapes/explainz.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
+import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
+import type { Subscription } from "../../router/client/subscriptions.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
 import {
   isMemberSkipped,
   isSkipped,
   isWanted,
   type Origin,
   originBehindService,
-} from "../../routing/receivers/origin.ts";
-import { Resolver } from "../../routing/receivers/resolve.ts";
+} from "../../router/routing/receivers/origin.ts";
+import { Resolver } from "../../router/routing/receivers/resolve.ts";
 import type {
   ImportedLeaf,
   ImportedSubscription,
@@ -30,18 +25,23 @@ import type {
   QueueTarget,
   RouteTarget,
   TargetSet,
-} from "../../routing/receivers/targets.ts";
-import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
-import type { Core } from "../../server/core.ts";
-import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { Kind, Source } from "../../sessions/common/kind.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { problemsOfAccount } from "../../status/problems/problems.ts";
-import { declared, type OptionValue, parsed, text, uint } from "../common/options.ts";
-import { QueryError } from "../common/query.ts";
-import { head, omitEmpty } from "../common/response.ts";
-import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+} from "../../router/routing/receivers/targets.ts";
+import type { Core } from "../../server/router-core.ts";
+import type {
+  ExplainedQueue,
+  ExplainedReceiver,
+  ExplainedReply,
+  ExplainedSubject,
+  Explainz,
+  MappedReceivers,
+  ServiceReceivers,
+} from "../api/shapes/explainz.ts";
+import { declared, type OptionValue, parsed, text, uint } from "../query/options.ts";
+import { QueryError } from "../query/query.ts";
+import { head, omitEmpty } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { problemsOfAccount } from "../status/problems/problems.ts";
 import { linkedLeafs } from "./connection.ts";
 import {
   Cost,

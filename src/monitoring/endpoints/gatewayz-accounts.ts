@@ -1,28 +1,28 @@
 // Accounts of one gateway connection in /gatewayz: interest mode, traffic and subjects.
 
+import { changesOf } from "../../connection/gateway/mode-history.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import type { GatewayInbound } from "../../router/gateway/inbound.ts";
+import type { InboundAccount } from "../../router/gateway/inbound-account.ts";
+import { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import { type OutboundAccount, shownMode } from "../../router/gateway/outbound-account.ts";
+import type { OutboundAccounts } from "../../router/gateway/outbound-accounts.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
 import type {
   GatewayAccountInfo,
   GatewayAccounts,
   ModeFields,
   TransitionFields,
-} from "../../monitoring-api/shapes/gatewayz.ts";
-import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
-import type { AnyCore } from "../../server/any-core.ts";
-import type { Core } from "../../server/core.ts";
-import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
-import { InterestKind } from "../../sessions/common/kind.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound-account.ts";
-import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
-import { changesOf } from "../../sessions/gateway-common/mode-history.ts";
-import { pick } from "../common/pick.ts";
-import type { Subs } from "../common/query.ts";
-import { type Budget, omitEmpty } from "../common/response.ts";
-import { Pace, type Sliced } from "../common/slices.ts";
+} from "../api/shapes/gatewayz.ts";
+import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
+import { pick } from "../query/pick.ts";
+import type { Subs } from "../query/query.ts";
+import { type Budget, omitEmpty } from "../query/response.ts";
+import { Pace, type Sliced } from "../query/slices.ts";
 import { isPaged, type Listing, type Orders, selectionOf } from "./listing.ts";
 import { type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";

@@ -1,8 +1,14 @@
 // /gatewayz of a tunnel. A tunnel forwards the connections of several nats-servers to each region. A region's
 // entry is the sum of these connections since the start, and `tunnel.connections` lists the open ones.
 
+import { urlKey } from "../../connection/gateway/options.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
+import type { AdmittedConnection } from "../../tunnel/connection.ts";
+import type { Destination } from "../../tunnel/dialing/destination.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
 import type {
   GatewayAccountInfo,
   GatewayAccounts,
@@ -11,21 +17,15 @@ import type {
   Gatewayz,
   OutboundGateway,
   TunneledConnection,
-} from "../../monitoring-api/shapes/gatewayz.ts";
-import type { RemoteFields } from "../../monitoring-api/shapes/parts.ts";
-import type { AnyCore } from "../../server/any-core.ts";
-import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import { serverNameOf, sumOf } from "../../status/tunnel-status.ts";
-import type { AdmittedConnection } from "../../tunnel/connection.ts";
-import type { Destination } from "../../tunnel/dialing/destination.ts";
-import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
-import { pick } from "../common/pick.ts";
-import { remoteFields, remoteHistory } from "../common/remote.ts";
-import { omitEmpty } from "../common/response.ts";
-import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+} from "../api/shapes/gatewayz.ts";
+import type { RemoteFields } from "../api/shapes/parts.ts";
+import { type LinkAccount, linkAccounts, totalsOfAccount } from "../query/account-totals.ts";
+import { pick } from "../query/pick.ts";
+import { remoteFields, remoteHistory } from "../query/remote.ts";
+import { omitEmpty } from "../query/response.ts";
+import { forEachInSlices, rowsOf, type Sliced } from "../query/slices.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { serverNameOf, sumOf } from "../status/tunnel-status.ts";
 import { gatewayFields, laneFields, noConnection, trafficFields } from "./connection.ts";
 import { type AccountOptions, modeFields, transitionFields } from "./gatewayz-accounts.ts";
 import { isPaged, type Orders, selectionOf } from "./listing.ts";

@@ -1,27 +1,27 @@
 // /gatewayz: nats-server's fields of gateway connections, plus the history of each remote. Source: gateway.md
 // §9.1.
 
+import { urlKey } from "../../connection/gateway/options.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import type { GatewayInbound } from "../../router/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import type { GatewayRemote } from "../../router/gateway/remotes.ts";
+import type { Core } from "../../server/router-core.ts";
+import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
 import type {
   GatewayAccounts,
   GatewayConnection,
   GatewayEntry,
   Gatewayz,
   OutboundGateway,
-} from "../../monitoring-api/shapes/gatewayz.ts";
-import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
-import type { Core } from "../../server/core.ts";
-import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
-import { remoteFields, remoteHistory } from "../common/remote.ts";
-import { Budget, head, omitEmpty } from "../common/response.ts";
-import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource, RouterSource } from "../common/source.ts";
+} from "../api/shapes/gatewayz.ts";
+import type { LaneFields } from "../api/shapes/parts.ts";
+import { declared, flag, type OptionValue, SUBS, text } from "../query/options.ts";
+import { remoteFields, remoteHistory } from "../query/remote.ts";
+import { Budget, head, omitEmpty } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
+import type { MonitorSource, RouterSource } from "../query/source.ts";
 import { gatewayFields, laneFields, noConnection } from "./connection.ts";
 import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { tunnelGateways } from "./gatewayz-tunnel.ts";

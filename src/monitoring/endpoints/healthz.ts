@@ -1,11 +1,11 @@
 // /healthz, /livez and /readyz: whether the server accepts connections, and whether it is ready. Problems are
 // listed in the details but do not make the server unhealthy: a restart would not help.
 
-import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
-import { problemsOfServer } from "../../status/problems/problems.ts";
-import { declared, flag, text } from "../common/options.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { Healthz } from "../api/shapes/servers.ts";
+import { declared, flag, text } from "../query/options.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { problemsOfServer } from "../status/problems/problems.ts";
 import { whyInactive } from "./region.ts";
 
 export interface Health {
@@ -67,8 +67,8 @@ export const READYZ_OPTIONS = declared({
 });
 
 /**
- * Returns why the server is not ready: a listener does not accept, or src/server/readiness.ts has a reason.
- * Returns null if it is ready.
+ * Returns why the server is not ready: a listener does not accept, or src/server/router-readiness.ts has a
+ * reason. Returns null if it is ready.
  */
 export function whyNotReady(source: MonitorSource, anyRules = false): string | null {
   const { core } = source;

@@ -1,12 +1,12 @@
 // /historyz and /eventz: the traffic of the last hour, and what has happened.
 
-import { causesText, lossAmount, lossPlace } from "../../monitoring-api/losses.ts";
-import type { Eventz, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
-import type { RegionLoss } from "../../monitoring-api/shapes/statusz.ts";
-import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import { declared, type OptionValue, text } from "../common/options.ts";
-import { head } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+import { causesText, lossAmount, lossPlace } from "../api/losses.ts";
+import type { Eventz, Historyz, ServerEvent } from "../api/shapes/history.ts";
+import type { RegionLoss } from "../api/shapes/statusz.ts";
+import { declared, type OptionValue, text } from "../query/options.ts";
+import { head } from "../query/response.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { lossesOfRegions } from "../status/problems/region-losses.ts";
 
 /** Number of samples in the overview of all series: five minutes. */
 const OVERVIEW_SAMPLES = 60;

@@ -1,26 +1,26 @@
 // /leafz: nats-server's fields of leaf node connections, plus traffic, errors and configured remotes. Source:
 // monitoring.md.
 
+import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import { urlKey } from "../../connection/gateway/options.ts";
+import { Kind } from "../../connection/session/kind.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
-import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../monitoring-api/shapes/leafz.ts";
-import type { Core } from "../../server/core.ts";
+import { LeafAccepted } from "../../router/leaf/accepted.ts";
+import type { LeafRemote } from "../../router/leaf/remotes.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
+import { LeafSolicited } from "../../router/leaf/solicited.ts";
+import type { Core } from "../../server/router-core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { LeafUrl } from "../../sessions/dialing/targets.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { remoteState } from "../../status/remote-state.ts";
-import { declared, flag, type Option, type OptionValue, text, uint } from "../common/options.ts";
-import { pick } from "../common/pick.ts";
-import { remoteFields, remoteHistory } from "../common/remote.ts";
-import { Budget, head, omitEmpty } from "../common/response.ts";
-import { rowsOf, type Sliced } from "../common/slices.ts";
-import type { RouterSource } from "../common/source.ts";
+import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../api/shapes/leafz.ts";
+import { declared, flag, type Option, type OptionValue, text, uint } from "../query/options.ts";
+import { pick } from "../query/pick.ts";
+import { remoteFields, remoteHistory } from "../query/remote.ts";
+import { Budget, head, omitEmpty } from "../query/response.ts";
+import { rowsOf, type Sliced } from "../query/slices.ts";
+import type { RouterSource } from "../query/source.ts";
+import { remoteState } from "../status/remote-state.ts";
 import {
   inAccount,
   laneFields,

@@ -1,10 +1,10 @@
 // Paging, sorting and filtering of long lists of accounts or leaf nodes. Without these parameters an answer
 // equals nats-server's.
 
-import { declared, int, type Option, parsed, text } from "../common/options.ts";
-import type { Selection, SortKey } from "../common/pick.ts";
-import { QueryError } from "../common/query.ts";
-import { LIST_MAX } from "../common/response.ts";
+import { declared, int, type Option, parsed, text } from "../query/options.ts";
+import type { Selection, SortKey } from "../query/pick.ts";
+import { QueryError } from "../query/query.ts";
+import { LIST_MAX } from "../query/response.ts";
 
 export interface Listing<Order extends string> {
   /** "": nats-server's order. */

@@ -1,14 +1,14 @@
 // Subjects that the peers of leaf node connections and routes want. Each account's interest is scanned once,
 // whatever its number of connections.
 
-import type { SubjectFields } from "../../monitoring-api/shapes/parts.ts";
-import type { Core } from "../../server/core.ts";
-import { InterestKind, Kind } from "../../sessions/common/kind.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import type { RouteSession } from "../../sessions/route/session.ts";
-import type { Subs } from "../common/query.ts";
-import type { Budget } from "../common/response.ts";
-import { Pace, type Sliced } from "../common/slices.ts";
+import { InterestKind, Kind } from "../../connection/session/kind.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
+import type { RouteSession } from "../../router/route/session.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { SubjectFields } from "../api/shapes/parts.ts";
+import type { Subs } from "../query/query.ts";
+import type { Budget } from "../query/response.ts";
+import { Pace, type Sliced } from "../query/slices.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
 
 /** The subjects of one connection. */

@@ -1,9 +1,9 @@
 // Which server of our region is active, since when and why.
 
 import { timeText } from "../../lib/go-time.ts";
-import type { OwnRegion } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { Core } from "../../server/core.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 
 /** The `region` field of /gatewayz. Empty if the gateway name has no slash. */
 export function regionFields({ pair, world }: AnyCore): { region?: OwnRegion } {

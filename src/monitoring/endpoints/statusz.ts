@@ -5,18 +5,18 @@ import { dateText, rttText } from "../../lib/go-time.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
-import type { Problem } from "../../monitoring-api/shapes/servers.ts";
-import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
+import type { GatewayOutbound } from "../../router/gateway/outbound.ts";
 import type { ServerReport } from "../../server/region-view.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { deliveriesOf } from "../../status/delivery/delivery.ts";
-import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
-import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
-import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import { deniedMessagesOf } from "../../status/tunnel-status.ts";
-import { omitEmpty } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { Problem } from "../api/shapes/servers.ts";
+import type { RegionReport, RegionStatus, Statusz } from "../api/shapes/statusz.ts";
+import { omitEmpty } from "../query/response.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { deliveriesOf } from "../status/delivery/delivery.ts";
+import { problemsOfRegions, reportsByRegion } from "../status/problems/all-regions.ts";
+import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
+import { lossesOfRegions } from "../status/problems/region-losses.ts";
+import { deniedMessagesOf } from "../status/tunnel-status.ts";
 
 /** Why a region has no report. */
 const UNKNOWN = {

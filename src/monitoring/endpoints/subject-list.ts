@@ -2,16 +2,16 @@
 // wants, with paging and a filter. Source: monitoring.md.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
-import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
 import { collides } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
-import type { Core } from "../../server/core.ts";
-import type { ClientSession } from "../../sessions/client/session.ts";
-import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { declared, int, type Option, parsed, text } from "../common/options.ts";
-import type { Subs } from "../common/query.ts";
-import type { Budget } from "../common/response.ts";
-import { Pace, type Sliced } from "../common/slices.ts";
+import type { ClientSession } from "../../router/client/session.ts";
+import type { Subscription } from "../../router/client/subscriptions.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
+import { declared, int, type Option, parsed, text } from "../query/options.ts";
+import type { Subs } from "../query/query.ts";
+import type { Budget } from "../query/response.ts";
+import { Pace, type Sliced } from "../query/slices.ts";
 
 export interface SubjectOptions {
   /** "": all. */

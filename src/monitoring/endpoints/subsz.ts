@@ -2,16 +2,16 @@
 // of remote clusters is not included (gateway.md §9.2).
 
 import { bytesOf } from "../../lib/bytes.ts";
-import type { AccountSubscription, SublistStats, Subsz } from "../../monitoring-api/shapes/clients.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
-import type { Core } from "../../server/core.ts";
-import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { declared, flag, int, type OptionValue, parsed, text } from "../common/options.ts";
-import { QueryError } from "../common/query.ts";
-import { head, page } from "../common/response.ts";
-import { Pace, type Sliced } from "../common/slices.ts";
-import type { RouterSource } from "../common/source.ts";
+import type { Subscription } from "../../router/client/subscriptions.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { AccountSubscription, SublistStats, Subsz } from "../api/shapes/clients.ts";
+import { declared, flag, int, type OptionValue, parsed, text } from "../query/options.ts";
+import { QueryError } from "../query/query.ts";
+import { head, page } from "../query/response.ts";
+import { Pace, type Sliced } from "../query/slices.ts";
+import type { RouterSource } from "../query/source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
 import { subscriptionDetail, subscriptionsIn } from "./subject-list.ts";
 

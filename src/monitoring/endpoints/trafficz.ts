@@ -1,18 +1,12 @@
 // /trafficz: which subjects have crossed between this server and the other regions.
 
-import {
-  DIRECTIONS,
-  PERIODS,
-  TRAFFIC_SORTS,
-  type Trafficz,
-  VERDICTS,
-} from "../../monitoring-api/shapes/trafficz.ts";
-import { trafficOf } from "../../status/traffic/report.ts";
-import { declared, type Option, type OptionValue, parsed, text, uint } from "../common/options.ts";
-import { QueryError } from "../common/query.ts";
-import { head } from "../common/response.ts";
-import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, type Trafficz, VERDICTS } from "../api/shapes/trafficz.ts";
+import { declared, type Option, type OptionValue, parsed, text, uint } from "../query/options.ts";
+import { QueryError } from "../query/query.ts";
+import { head } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { trafficOf } from "../status/traffic/report.ts";
 
 const DEFAULT_ROWS = 1_024;
 

@@ -1,9 +1,9 @@
 // Answers for features that do not exist here: JetStream, Raft, Go's queues and stacks. They have the
 // shape that a nats-server without these features returns, so that tools can parse them.
 
-import { declared, flag, int, text } from "../common/options.ts";
-import { head, type JsonObject } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+import { declared, flag, int, text } from "../query/options.ts";
+import { head, type JsonObject } from "../query/response.ts";
+import type { MonitorSource } from "../query/source.ts";
 
 /** The answer of a nats-server without JetStream. */
 export function jsz(source: MonitorSource): JsonObject {

@@ -1,10 +1,10 @@
 // What was sent to a remote cluster by day and month, in the bytes that a provider bills.
 
-import type { ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
-import type { Sent, UsageByDate } from "../../monitoring-api/shapes/gatewayz.ts";
-import { GB } from "../../monitoring-api/traffic.ts";
+import type { Period } from "../../connection/gateway/wire-usage.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { Period } from "../../server/statistics/wire-usage.ts";
+import type { ExplainedRegion } from "../api/shapes/explainz.ts";
+import type { Sent, UsageByDate } from "../api/shapes/gatewayz.ts";
+import { GB } from "../api/traffic.ts";
 
 /**
  * Returns the usage by day and month (UTC), leaving out periods without traffic. `account`: "" for the total

@@ -3,15 +3,15 @@
 import { advertisedAddress, type ListenerAddresses } from "../../config/blocks/listener.ts";
 import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import type { Running } from "../../config/running.ts";
+import { urlKey } from "../../connection/gateway/options.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../../lib/go-time.ts";
-import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import type { MonitorListener, MonitorSource } from "../common/source.ts";
+import type { CountsByKind, Varz } from "../api/shapes/servers.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import type { MonitorListener, MonitorSource } from "../query/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { countSubscriptions } from "./subsz.ts";
 

@@ -1,11 +1,11 @@
 // Derives events from what connections already record: closes, and changes of interest mode. All closes with
 // the same reason since the last sample become one event, as do all changes to the same mode.
 
+import type { CloseReason } from "../../connection/session/close.ts";
+import { KIND_WORDS, Kind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import { type Happening, listText } from "./timeline.ts";
 
 /** Close reasons that result from a failover or reload, which has its own event. */

@@ -2,7 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
-import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
+import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
 import { listText, type Timeline } from "./timeline.ts";
 
 /** The problems or notices of one kind in one region, whatever their number. */

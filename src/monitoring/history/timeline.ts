@@ -4,7 +4,7 @@
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { Ring } from "../../lib/ring.ts";
-import type { ServerEvent } from "../../monitoring-api/shapes/history.ts";
+import type { ServerEvent } from "../api/shapes/history.ts";
 
 /** Maximum number of events kept for each source. */
 export const EVENTS_MAX = 200;

@@ -2,14 +2,14 @@
 // node connections. All connections to one peer share a series, so memory use does not grow with the number
 // of connections.
 
+import type { Session } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import { SERIES_COLUMNS, type Series } from "../../monitoring-api/shapes/history.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { pick } from "../common/pick.ts";
-import { forEachInSlices, type Sliced } from "../common/slices.ts";
+import { SERIES_COLUMNS, type Series } from "../api/shapes/history.ts";
+import { pick } from "../query/pick.ts";
+import { forEachInSlices, type Sliced } from "../query/slices.ts";
 
 /** Number of samples kept: one hour, at one sample every five seconds. */
 export const SAMPLES_MAX = 720;

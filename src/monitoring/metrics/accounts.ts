@@ -1,15 +1,15 @@
 // Metrics of accounts on gateway connections. Remote clusters choose account names, so the number of series
 // is bounded, and a metric counts the accounts left out.
 
+import type { TransitionCause } from "../../connection/gateway/mode-history.ts";
+import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";
 import { ACCOUNT_COUNT_MAX } from "../../lib/limits.ts";
+import type { InboundMode } from "../../router/gateway/inbound-account.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
-import type { InboundMode } from "../../sessions/gateway/inbound-account.ts";
-import type { TransitionCause } from "../../sessions/gateway-common/mode-history.ts";
-import type { OutboundMode } from "../../sessions/gateway-common/outbound-modes.ts";
-import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
-import { pick } from "../common/pick.ts";
-import type { Sliced } from "../common/slices.ts";
+import { type LinkAccount, linkAccounts, totalsOfAccount } from "../query/account-totals.ts";
+import { pick } from "../query/pick.ts";
+import type { Sliced } from "../query/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type GatewayLink, gatewayLabels } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";

@@ -1,17 +1,17 @@
 // Metrics of gateway connections. A configured remote has series whether it is connected or not, and counters
 // include closed connections.
 
+import type { Session } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { Losses } from "../../sending/losses.ts";
-import type { LinkOptions } from "../../sending/options.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import { outageOfRemote, remoteState } from "../../status/remote-state.ts";
-import type { Sliced } from "../common/slices.ts";
+import type { Losses } from "../../wan/queueing/losses.ts";
+import type { LinkOptions } from "../../wan/queueing/options.ts";
+import type { Sliced } from "../query/slices.ts";
+import { outageOfRemote, remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 

@@ -3,13 +3,13 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import { ONE_LANE } from "../../sending/options.ts";
-import type { Core } from "../../server/core.ts";
+import type { LeafRemote } from "../../router/leaf/remotes.ts";
+import type { LeafSession } from "../../router/leaf/session.ts";
+import type { Core } from "../../server/router-core.ts";
 import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";
-import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
-import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { remoteState } from "../../status/remote-state.ts";
-import { forEachInSlices, type Sliced } from "../common/slices.ts";
+import { ONE_LANE } from "../../wan/queueing/options.ts";
+import { forEachInSlices, type Sliced } from "../query/slices.ts";
+import { remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeLanes, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";

@@ -1,13 +1,13 @@
 // A tunnel's own share of the estate, by the link from one region to another. No other tunnel exports the
 // same bytes or losses, so sums over all tunnels are those of /estatez. A scrape asks no other server.
 
-import type { Estate } from "../../estate/estate.ts";
-import { countAt, type LedgerTotals } from "../../estate/ledgers.ts";
-import { LOSS_COUNTS } from "../../monitoring-api/losses.ts";
-import type { Delivery } from "../../monitoring-api/shapes/delivery.ts";
-import { GB } from "../../monitoring-api/traffic.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import { deliveriesOf } from "../../status/delivery/delivery.ts";
+import { LOSS_COUNTS } from "../api/losses.ts";
+import type { Delivery } from "../api/shapes/delivery.ts";
+import { GB } from "../api/traffic.ts";
+import { deliveriesOf } from "../status/delivery/delivery.ts";
+import type { Estate } from "../super-cluster/estate.ts";
+import { countAt, type LedgerTotals } from "../super-cluster/ledgers.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 

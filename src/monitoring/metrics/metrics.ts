@@ -1,7 +1,7 @@
 // /metrics: one scrape of all metrics in the catalogue.
 
-import type { Sliced } from "../common/slices.ts";
-import type { MonitorListener, MonitorSource } from "../common/source.ts";
+import type { Sliced } from "../query/slices.ts";
+import type { MonitorListener, MonitorSource } from "../query/source.ts";
 import { scrapeAccounts } from "./accounts.ts";
 import { METRICS } from "./catalogue.ts";
 import { scrapeGateways } from "./gateways.ts";

@@ -6,9 +6,9 @@ import { Count } from "../../lib/counters.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
-import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { whyNotReady } from "../endpoints/healthz.ts";
 import { routerCounts } from "../endpoints/varz.ts";
+import type { MonitorListener, MonitorSource } from "../query/source.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 

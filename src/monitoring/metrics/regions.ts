@@ -2,16 +2,16 @@
 // problems and losses that `isthmus status` shows.
 
 import { regionOf } from "../../lib/region-name.ts";
-import { LOSS_COUNTS, lossCountsOf } from "../../monitoring-api/losses.ts";
-import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
+import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../router/sidecar/failover/status.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../sidecar/failover/status.ts";
-import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
-import { isKnownKind } from "../../status/problems/kinds.ts";
-import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
-import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import type { MonitorSource } from "../common/source.ts";
+import { LOSS_COUNTS, lossCountsOf } from "../api/losses.ts";
+import type { RegionProblem } from "../api/shapes/statusz.ts";
 import { whyInactive } from "../endpoints/region.ts";
+import type { MonitorSource } from "../query/source.ts";
+import { problemsOfRegions, reportsByRegion } from "../status/problems/all-regions.ts";
+import { isKnownKind } from "../status/problems/kinds.ts";
+import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
+import { lossesOfRegions } from "../status/problems/region-losses.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
 import { labelsOf, withLabels } from "./text.ts";

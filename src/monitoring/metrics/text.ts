@@ -2,8 +2,8 @@
 // TYPE; label values are escaped, since peers choose some of them.
 
 import { printable, printableLines } from "../../lib/printable.ts";
-import { AnswerText } from "../common/answer-text.ts";
-import { forEachInSlices, type Sliced } from "../common/slices.ts";
+import { AnswerText } from "../query/answer-text.ts";
+import { forEachInSlices, type Sliced } from "../query/slices.ts";
 
 /** The content type that scrapers request. */
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -1,13 +1,13 @@
 // Commands to the server through the system account: kick, lame duck mode and reload. Source: nats-server
 // 2.15, events.go, server.go.
 
-import type { Core } from "../../server/core.ts";
+import type { Session } from "../../connection/session/session.ts";
+import { clientInfoLine } from "../../router/client/info.ts";
+import { ClientSession } from "../../router/client/session.ts";
+import { LeafSession } from "../../router/leaf/session.ts";
 import type { ServerCommands } from "../../server/options.ts";
-import { clientInfoLine } from "../../sessions/client/info.ts";
-import { ClientSession } from "../../sessions/client/session.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import { LeafSession } from "../../sessions/leaf/session.ts";
-import { type BodyShape, RequestError, readValues } from "../common/request-body.ts";
+import type { Core } from "../../server/router-core.ts";
+import { type BodyShape, RequestError, readValues } from "../query/request-body.ts";
 
 const KICK: BodyShape = { outer: "KickClientReq", inner: "KickClientReq", members: { cid: "uint64" } };
 

@@ -1,21 +1,21 @@
 // Events about connections in the system account: connects, disconnects, failed logins and counts per
 // account. Published only if there is interest. Source: nats-server 2.15, events.go.
 
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { Session } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { nanosOf, timeText } from "../../lib/go-time.ts";
-import type { AccountStat } from "../../monitoring-api/shapes/clients.ts";
-import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
-import type { Core } from "../../server/core.ts";
-import { ClientSession } from "../../sessions/client/session.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import { LeafSession } from "../../sessions/leaf/session.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import type { Sliced } from "../common/slices.ts";
+import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
+import { ClientSession } from "../../router/client/session.ts";
+import { LeafAccepted } from "../../router/leaf/accepted.ts";
+import { LeafSession } from "../../router/leaf/session.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { AccountStat } from "../api/shapes/clients.ts";
 import { identityFields, nameTag } from "../endpoints/account-jwt.ts";
 import { accstatz } from "../endpoints/accstatz.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

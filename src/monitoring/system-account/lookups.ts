@@ -1,22 +1,22 @@
 // Requests about one user or account: the user's own identity, and the number of subscribers of a subject.
 // Source: nats-server 2.15, events.go.
 
-import { expiryOf } from "../../accounts/login.ts";
-import type { Permission } from "../../accounts/permissions/permission.ts";
+import { expiryOf } from "../../access/accounts/login.ts";
+import type { Permission } from "../../access/permissions/permission.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { nanosOf } from "../../lib/go-time.ts";
 import { covers, matches } from "../../protocol/subject/match.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
-import { requestInfo } from "../../routing/imports/request-info.ts";
-import type { InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
-import type { Core } from "../../server/core.ts";
-import { ClientSession } from "../../sessions/client/session.ts";
-import { InterestKind } from "../../sessions/common/kind.ts";
-import { parsedObject, RequestError } from "../common/request-body.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import { Pace, type Sliced } from "../common/slices.ts";
+import { ClientSession } from "../../router/client/session.ts";
+import { requestInfo } from "../../router/routing/imports/request-info.ts";
+import type { InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
+import type { Core } from "../../server/router-core.ts";
 import { nameTag } from "../endpoints/account-jwt.ts";
+import { parsedObject, RequestError } from "../query/request-body.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import { Pace, type Sliced } from "../query/slices.ts";
 
 /** The account in `$SYS.REQ.ACCOUNT.<account>.<name>`. */
 export function requestedAccount(subject: string): string {

@@ -2,9 +2,9 @@
 
 import { timeText } from "../../lib/go-time.ts";
 import { base62 } from "../../lib/random.ts";
-import type { ServerProperties } from "../common/request-body.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import type { RouterSource } from "../common/source.ts";
+import type { ServerProperties } from "../query/request-body.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import type { RouterSource } from "../query/source.ts";
 
 const EVENT_ID_CHARACTERS = 22;
 

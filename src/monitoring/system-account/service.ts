@@ -1,20 +1,20 @@
 // The server's part in the system account, like a nats-server's: answers requests, publishes events and
 // tracks other servers. Source: nats-server 2.15, events.go.
 
+import { Kind } from "../../connection/session/kind.ts";
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import type { Handler, InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import { jsonInSlices } from "../common/answer-text.ts";
-import { inBody, NO_OPTIONS } from "../common/options.ts";
-import { OtherServers } from "../common/other-servers.ts";
-import { QueryError } from "../common/query.ts";
-import { isSelected, RequestError, readValues } from "../common/request-body.ts";
-import type { JsonObject } from "../common/response.ts";
-import { inOneStep, type Sliced } from "../common/slices.ts";
-import type { MonitorListener, RouterSource } from "../common/source.ts";
-import { TimeBudget } from "../common/time-budget.ts";
+import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
+import { jsonInSlices } from "../query/answer-text.ts";
+import { inBody, NO_OPTIONS } from "../query/options.ts";
+import { OtherServers } from "../query/other-servers.ts";
+import { QueryError } from "../query/query.ts";
+import { isSelected, RequestError, readValues } from "../query/request-body.ts";
+import type { JsonObject } from "../query/response.ts";
+import { inOneStep, type Sliced } from "../query/slices.ts";
+import type { MonitorListener, RouterSource } from "../query/source.ts";
+import { TimeBudget } from "../query/time-budget.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";

@@ -3,15 +3,15 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import type { CountsByKind } from "../../monitoring-api/shapes/servers.ts";
-import type { Core } from "../../server/core.ts";
-import type { RouteSession } from "../../sessions/route/session.ts";
-import type { OtherServers } from "../common/other-servers.ts";
-import { type JsonObject, omitEmpty } from "../common/response.ts";
-import { inOneStep } from "../common/slices.ts";
-import type { MonitorListener, RouterSource } from "../common/source.ts";
+import type { RouteSession } from "../../router/route/session.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { CountsByKind } from "../api/shapes/servers.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
 import { varz } from "../endpoints/varz.ts";
+import type { OtherServers } from "../query/other-servers.ts";
+import { type JsonObject, omitEmpty } from "../query/response.ts";
+import { inOneStep } from "../query/slices.ts";
+import type { MonitorListener, RouterSource } from "../query/source.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 

@@ -20,7 +20,7 @@ export const ROUTING_PREFIX_BYTES = 19;
 const OLD_ROUTING_PREFIX_BYTES = 9;
 
 /** Prefix of the presence subscriptions by which the active sidecar announces itself in its cluster:
- *  src/sidecar/failover/presence.ts. */
+ *  src/router/sidecar/failover/presence.ts. */
 export const PRESENCE_PREFIX = "$LDS.REGION.";
 
 /** @hot Returns the length of the prefix of a routed reply, or 0 when the subject is not one. */

@@ -1,18 +1,18 @@
 // What monitoring keeps of a closed connection: copied values only, so that the session's memory is released.
 
-import type { Identity } from "../../accounts/login.ts";
+import type { Identity } from "../../access/accounts/login.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { Kind } from "../../connection/session/kind.ts";
+import type { Address, Session } from "../../connection/session/session.ts";
 import { keptText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
-import { ClientSession } from "../../sessions/client/session.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import type { Kind } from "../../sessions/common/kind.ts";
-import type { Address, Session } from "../../sessions/common/session.ts";
-import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import { LeafSession } from "../../sessions/leaf/session.ts";
-import { RouteSession } from "../../sessions/route/session.ts";
+import { ClientSession } from "../../router/client/session.ts";
+import { GatewayInbound } from "../../router/gateway/inbound.ts";
+import { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import { LeafAccepted } from "../../router/leaf/accepted.ts";
+import { LeafSession } from "../../router/leaf/session.ts";
+import { RouteSession } from "../../router/route/session.ts";
 import { TunnelSession } from "../../tunnel/sockets/session.ts";
 
 /** A closed connection, as monitoring shows it. */

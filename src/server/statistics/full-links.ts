@@ -2,7 +2,7 @@
 // long. Even under a steady overload the backlog comes and goes, so the result is kept for a while.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { type Filler, fillerOf } from "../../sending/filler.ts";
+import { type Filler, fillerOf } from "../../wan/queueing/filler.ts";
 import type { RegionConnection } from "./region-connection.ts";
 
 /** A message is late after this time in the backlog. An ordinary burst is sent sooner. */

@@ -1,12 +1,12 @@
 // A gateway connection with another region, as statistics and monitoring see it. The shape is the same
 // whether the connection ends at this server or passes through it as a tunnel.
 
-import type { Session } from "../../sessions/common/session.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
-import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
+import type { ModeHistory } from "../../connection/gateway/mode-history.ts";
+import type { Session } from "../../connection/session/session.ts";
+import type { GatewayInbound } from "../../router/gateway/inbound.ts";
+import type { InboundAccount } from "../../router/gateway/inbound-account.ts";
+import { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import type { OutboundAccount } from "../../router/gateway/outbound-account.ts";
 import type { AdmittedConnection } from "../../tunnel/connection.ts";
 import { TunnelAccount } from "../../tunnel/relay/accounts.ts";
 

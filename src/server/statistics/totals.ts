@@ -1,22 +1,22 @@
 // Sums of the counters of connections, open and closed: by kind, by link, and by account on a gateway link.
 // Closed connections stay counted, so that totals continue after a reconnect.
 
+import type { TransitionCause } from "../../connection/gateway/mode-history.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { KIND_WORDS, Kind } from "../../connection/session/kind.ts";
+import type { Session } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { addCounters, Count, makeCounters } from "../../lib/counters.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { CLOSED_MAX } from "../../lib/limits.ts";
 import { Ring } from "../../lib/ring.ts";
-import { Losses } from "../../sending/losses.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
-import type { Session } from "../../sessions/common/session.ts";
-import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { TransitionCause } from "../../sessions/gateway-common/mode-history.ts";
-import { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
-import { LeafSession } from "../../sessions/leaf/session.ts";
-import { RouteSession } from "../../sessions/route/session.ts";
-import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
+import { AccountVolumes, type CountedKind } from "../../router/account-volumes.ts";
+import { GatewayInbound } from "../../router/gateway/inbound.ts";
+import { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import { CompressibleSession } from "../../router/inter-server/compressible-session.ts";
+import { LeafSession } from "../../router/leaf/session.ts";
+import { RouteSession } from "../../router/route/session.ts";
+import { Losses } from "../../wan/queueing/losses.ts";
 import { type Closed, EndedSession } from "./ended.ts";
 import {
   type Direction,

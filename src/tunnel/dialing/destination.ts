@@ -1,18 +1,18 @@
 // A place that a tunnel dials: either a remote region or the local cluster. A destination chooses the URL for
 // each new connection, tracks whether any of its URLs is reachable, and probes them during an outage.
 
+import { pauseFactor } from "../../connection/dialing/outage.ts";
+import { type LinkWords, ResumableRemote } from "../../connection/dialing/resumable-remotes.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { isAddress } from "../../connection/dialing/tls-name.ts";
+import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
+import type { CloseReason, DialFailure, DownReason } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { Fields } from "../../protocol/documents.ts";
-import type { CloseReason, DialFailure, DownReason } from "../../sessions/common/close.ts";
-import { pauseFactor } from "../../sessions/dialing/outage.ts";
-import { type LinkWords, ResumableRemote } from "../../sessions/dialing/resumable-remotes.ts";
-import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
-import { isAddress } from "../../sessions/dialing/tls-name.ts";
-import { parseGatewayUrl, urlKey } from "../../sessions/gateway-common/options.ts";
-import type { TunnelContext } from "../common/host.ts";
+import type { TunnelContext } from "../base/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";

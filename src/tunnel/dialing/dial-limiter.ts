@@ -5,14 +5,14 @@
 //
 // An INFO is never cached for later peers, because remote tunnels take it as proof that the server responds.
 
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import type { DialFailure } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { DialFailure } from "../../sessions/common/close.ts";
-import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { DialEvents } from "./dial.ts";
 
 /** This many peers per window get a dedicated dial. Each dial holds a file descriptor until the login
- *  timeout, so together they must fit into the reserve in net/descriptors.ts. */
+ *  timeout, so together they must fit into the reserve in connection/net/descriptors.ts. */
 const DEDICATED_DIALS_MAX = 10;
 const WINDOW_MILLIS: Millis = 1_000;
 

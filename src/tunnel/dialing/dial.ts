@@ -1,14 +1,14 @@
 // One attempt to reach one URL of a destination. It succeeds when the peer's first INFO arrives and names the
 // expected gateway. Otherwise it reports why it failed.
 
+import type { Outage } from "../../connection/dialing/outage.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { tlsNameOf } from "../../connection/dialing/tls-name.ts";
+import { urlKey } from "../../connection/gateway/options.ts";
+import { type CloseReason, closedEarly, type DialFailure } from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
-import { type CloseReason, closedEarly, type DialFailure } from "../../sessions/common/close.ts";
-import type { Outage } from "../../sessions/dialing/outage.ts";
-import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
-import { tlsNameOf } from "../../sessions/dialing/tls-name.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import type { TunnelContext } from "../common/host.ts";
+import type { TunnelContext } from "../base/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";

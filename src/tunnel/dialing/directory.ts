@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { IMPLICIT_REMOTE_MAX, KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
 import { type Fields, number, text } from "../../protocol/documents.ts";
-import { SeenNames } from "../common/seen-names.ts";
+import { SeenNames } from "../base/seen-names.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination, type DestinationContext } from "./destination.ts";
 

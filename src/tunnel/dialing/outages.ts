@@ -1,8 +1,8 @@
 // Tells monitoring whether a destination is reachable, and if not, why. Having no connection is not always an
 // outage: on a dedicated host, the nats-servers may simply have chosen other tunnels.
 
+import { type DownReason, reasonOfError } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { type DownReason, reasonOfError } from "../../sessions/common/close.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 import type { Destination } from "./destination.ts";
 

@@ -6,12 +6,12 @@
 // peer is whatever answers the dialed socket: usually a remote tunnel, but possibly a nats-server.
 // Specification: docs/develop/protocol/tunnel.md §6.
 
+import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
-import type { FlowQueue } from "../../sending/flow-queue.ts";
-import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
-import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
-import { SILENT_MILLIS } from "../common/round-trips.ts";
+import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
+import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumption/timeouts.ts";
+import { SILENT_MILLIS } from "../base/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/extensions.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";

@@ -3,7 +3,7 @@
 // newer ones.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { blockedMillisMax } from "../common/options.ts";
+import { blockedMillisMax } from "../base/options.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
 /** The most that the sending and the receiving socket can buffer together, with the Linux defaults for

@@ -2,11 +2,11 @@
 // slow, in lame duck mode or stopped, and it returns the messages that it can no longer deliver. The dialing
 // tunnel makes the decisions; see failover.ts.
 
+import type { CloseReason } from "../../connection/session/close.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import type { LoadMonitor } from "../common/load-monitor.ts";
+import type { LoadMonitor } from "../base/load-monitor.ts";
 import { takeUnsentMessages } from "../lines/copy.ts";
 import { type Notice, noticeLine } from "../lines/extensions.ts";
 import type { Pings } from "../relay/pings.ts";

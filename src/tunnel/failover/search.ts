@@ -6,11 +6,11 @@
 // abandoned sooner than a plain gateway would abandon it; see plain-gateway.ts.
 
 import { isDeepStrictEqual } from "node:util";
-import { loginFor } from "../../accounts/passwords.ts";
+import { loginFor } from "../../access/accounts/passwords.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { urlKey } from "../../connection/gateway/options.ts";
+import type { DialFailure } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { DialFailure } from "../../sessions/common/close.ts";
-import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
 import type { Destination } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";

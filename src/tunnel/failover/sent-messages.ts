@@ -3,8 +3,8 @@
 // unconfirmed messages are counted as possibly lost, and are never sent twice.
 
 import type { Frame } from "../../protocol/frame.ts";
-import { memoryOf } from "../../sending/backlog-bound.ts";
-import type { FlowQueue } from "../../sending/flow-queue.ts";
+import { memoryOf } from "../../wan/queueing/backlog-bound.ts";
+import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 

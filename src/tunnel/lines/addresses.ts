@@ -2,11 +2,11 @@
 // nats-server dials any URL that it learns, and gossips it to the rest of its cluster. Source: gateway.md
 // §5.2.
 
+import { urlKey } from "../../connection/gateway/options.ts";
 import { authority } from "../../lib/system-error.ts";
 import { type Fields, gatewayInfo, text } from "../../protocol/documents.ts";
-import { urlKey } from "../../sessions/gateway-common/options.ts";
-import { hopUrls, isOnHop, type LoopbackHop } from "../common/loopback.ts";
-import type { TunnelOptions } from "../common/options.ts";
+import { hopUrls, isOnHop, type LoopbackHop } from "../base/loopback.ts";
+import type { TunnelOptions } from "../base/options.ts";
 
 /** The two sides of a tunnel: towards the local cluster, and towards the other regions. */
 export type Side = "cluster" | "wan";

@@ -6,8 +6,8 @@ import { CR, LF, SP } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { Egress } from "../../sending/egress.ts";
-import { WrittenLine } from "../../sending/written-line.ts";
+import type { Egress } from "../../wan/queueing/egress.ts";
+import { WrittenLine } from "../../wan/queueing/written-line.ts";
 
 const RMSG = bytesOf("RMSG");
 const HMSG = bytesOf("HMSG");

@@ -5,7 +5,7 @@
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
 import { type Fields, flag, number } from "../../protocol/documents.ts";
-import type { TunnelOptions } from "../common/options.ts";
+import type { TunnelOptions } from "../base/options.ts";
 
 export const TUNNEL_FIELD = "isthmus_tunnel";
 

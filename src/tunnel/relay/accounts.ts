@@ -2,19 +2,19 @@
 // modes mirror those in the dialing nats-server, and follow the state table of an outbound gateway
 // connection.
 
-import type { Charge } from "../../border/budgets/allowance.ts";
-import type { SubjectRules } from "../../border/rules.ts";
-import type { Millis } from "../../lib/clock.ts";
-import type { NameTable } from "../../lib/intern.ts";
-import { NO_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
-import { type ModeChange, ModeHistory, Transitions } from "../../sessions/gateway-common/mode-history.ts";
+import type { SubjectRules } from "../../access/border/rules.ts";
+import type { Charge } from "../../access/budgets/allowance.ts";
+import { type ModeChange, ModeHistory, Transitions } from "../../connection/gateway/mode-history.ts";
 import {
   causeOfStart,
   nextOutbound,
   type OutboundEvent,
   type OutboundMode,
-} from "../../sessions/gateway-common/outbound-modes.ts";
-import type { RulesChange } from "../../sessions/gateway-common/waiting-denied.ts";
+} from "../../connection/gateway/outbound-modes.ts";
+import type { RulesChange } from "../../connection/gateway/waiting-denied.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { NO_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 
 /** An estimate of the memory for one account, without its name. */
 const ACCOUNT_BYTES = 400;

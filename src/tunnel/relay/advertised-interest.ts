@@ -14,8 +14,8 @@
 // Each subscription is a row in the shared store of interest-cache.ts. Only the last two cases need rows for
 // allowed non-queue subscriptions, so inbound connections do not store those.
 
-import { Charge } from "../../border/budgets/allowance.ts";
-import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budget.ts";
+import { Charge } from "../../access/budgets/allowance.ts";
+import { MEMORY_KEY, type RegionBudget } from "../../access/budgets/region-budget.ts";
 import { type InterestRow, MatchList } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";

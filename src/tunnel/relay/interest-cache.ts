@@ -6,7 +6,7 @@ import { InterestStore } from "../../interest/store.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
-import type { TunnelHost } from "../common/host.ts";
+import type { TunnelHost } from "../base/host.ts";
 
 /** The limits of one slice. Most steps take a microsecond, but matching a subject against an account with
  *  very many wildcard subscriptions can take milliseconds. */

@@ -4,7 +4,7 @@
 // do with plain gateways.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { RoundTrips } from "../common/round-trips.ts";
+import { RoundTrips } from "../base/round-trips.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 
 /** The tunnel sends no more heartbeats while this many are unanswered. */

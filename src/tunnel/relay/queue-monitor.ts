@@ -3,9 +3,9 @@
 // it.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { FlowQueue } from "../../sending/flow-queue.ts";
-import { type Overdue, overdueIn } from "../../sending/overdue.ts";
-import type { RoundTrips } from "../common/round-trips.ts";
+import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
+import { type Overdue, overdueIn } from "../../wan/queueing/overdue.ts";
+import type { RoundTrips } from "../base/round-trips.ts";
 
 const CHECK_MILLIS: Millis = 500;
 

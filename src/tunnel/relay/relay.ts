@@ -2,17 +2,17 @@
 // socket to the dialed socket, and interest in the opposite direction. It applies the rules to both, and
 // rewrites the addresses in each INFO.
 
-import { Charge } from "../../border/budgets/allowance.ts";
-import type { RegionBudget } from "../../border/budgets/region-budget.ts";
-import { configuredRules, OPEN_RULES, rulesOf } from "../../border/rules.ts";
-import { Crossing } from "../../border/traffic-meter.ts";
+import { configuredRules, OPEN_RULES, rulesOf } from "../../access/border/rules.ts";
+import { Crossing } from "../../access/border/traffic-meter.ts";
+import { Charge } from "../../access/budgets/allowance.ts";
+import type { RegionBudget } from "../../access/budgets/region-budget.ts";
+import { denyWaiting } from "../../connection/gateway/waiting-denied.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/documents.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import { denyWaiting } from "../../sessions/gateway-common/waiting-denied.ts";
-import type { TunnelContext, TunnelHost } from "../common/host.ts";
+import type { TunnelContext, TunnelHost } from "../base/host.ts";
 import type { Destination } from "../dialing/destination.ts";
 import type { Directory } from "../dialing/directory.ts";
 import { addressesTowards, hasAddresses } from "../lines/addresses.ts";

@@ -5,8 +5,19 @@
 // The handshake has two halves, which are at the end of this file: LoginHandshake checks the CONNECT, and
 // AdmittedHandshake takes over once the connection has both of its sockets. Source: gateway.md §1.2, §1.4.
 
-import type { RegionBudget } from "../../border/budgets/region-budget.ts";
-import type { UnfinishedMessage } from "../../border/budgets/unfinished-message.ts";
+import type { RegionBudget } from "../../access/budgets/region-budget.ts";
+import type { UnfinishedMessage } from "../../access/budgets/unfinished-message.ts";
+import { ownerOf } from "../../connection/gateway/admission.ts";
+import { offersResumable, optionsOf } from "../../connection/gateway/options.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import {
+  type ActionOf,
+  BEFORE_LOGIN,
+  Handshake,
+  type HandshakeTable,
+} from "../../connection/session/handshake.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import type { Connection } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
@@ -14,18 +25,7 @@ import { connect } from "../../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { Connection } from "../../sessions/common/session.ts";
-import { ownerOf } from "../../sessions/gateway-common/admission.ts";
-import { offersResumable, optionsOf } from "../../sessions/gateway-common/options.ts";
-import {
-  type ActionOf,
-  BEFORE_LOGIN,
-  Handshake,
-  type HandshakeTable,
-} from "../../sessions/inter-server/handshake.ts";
-import { carriedBy } from "../../wan/resumable/line-owners.ts";
+import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { copyMessage } from "../lines/copy.ts";
 import { NOTICE_FIELD, readNotice, readPurpose, tunnelField } from "../lines/extensions.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";

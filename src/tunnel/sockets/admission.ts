@@ -1,15 +1,15 @@
 // Decides whether a peer may connect to a tunnel. The login is checked as on any gateway. In addition, the
 // peer's region must be allowed on the port that it dialed.
 
-import type { Fields } from "../../protocol/documents.ts";
-import { isAddress } from "../../sessions/dialing/tls-name.ts";
+import { isAddress } from "../../connection/dialing/tls-name.ts";
 import {
   type GatewayLogin,
   type GatewayRefusal,
   loginRefusal,
   type PasswordCheck,
-} from "../../sessions/gateway-common/admission.ts";
-import type { TunnelOptions } from "../common/options.ts";
+} from "../../connection/gateway/admission.ts";
+import type { Fields } from "../../protocol/documents.ts";
+import type { TunnelOptions } from "../base/options.ts";
 import type { Purpose } from "../lines/extensions.ts";
 
 export interface TunnelLogin extends GatewayLogin {

@@ -5,7 +5,15 @@
 // Probes, queries, redial notices and peer searches use this class too, without a connection. The two halves
 // of the handshake are at the end of this file.
 
-import { loginFor } from "../../accounts/passwords.ts";
+import { loginFor } from "../../access/accounts/passwords.ts";
+import type { DialRequest } from "../../connection/gateway/dial-request.ts";
+import { optionsOf } from "../../connection/gateway/options.ts";
+import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
+import { aliveAt } from "../../connection/session/keepalive.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import type { Successor } from "../../connection/session/resumable-state.ts";
+import type { Address, Connection, Session } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
@@ -16,17 +24,9 @@ import { Op } from "../../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
 import { resumableField } from "../../protocol/resumable-field.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import { UNSORTED_BYTES_MAX } from "../../sending/constants.ts";
-import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts";
-import { aliveAt } from "../../sessions/common/keepalive.ts";
-import { Kind } from "../../sessions/common/kind.ts";
-import type { Successor } from "../../sessions/common/resumable-state.ts";
-import type { Address, Connection, Session } from "../../sessions/common/session.ts";
-import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
-import { optionsOf } from "../../sessions/gateway-common/options.ts";
-import { type ActionOf, Handshake, type HandshakeTable } from "../../sessions/inter-server/handshake.ts";
-import { carriedBy } from "../../wan/resumable/line-owners.ts";
-import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
+import { carriedBy } from "../../wan/compression/line-owners.ts";
+import { isPlain, type ResumableOptions } from "../../wan/options.ts";
+import { UNSORTED_BYTES_MAX } from "../../wan/queueing/constants.ts";
 import type { Side } from "../lines/addresses.ts";
 import {
   NOTICE_FIELD,

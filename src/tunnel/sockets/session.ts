@@ -1,16 +1,16 @@
 // The base class of a connection's two sockets, AcceptedSession and DialedSession. It has the read loop, the
 // backpressure between the two sockets, and the parsing of INFO and -ERR.
 
+import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import { aliveAt } from "../../connection/session/keepalive.ts";
+import { ProtocolSession } from "../../connection/session/protocol-session.ts";
+import type { Connection } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts";
-import { aliveAt } from "../../sessions/common/keepalive.ts";
-import { ProtocolSession } from "../../sessions/common/protocol-session.ts";
-import type { Connection } from "../../sessions/common/session.ts";
-import type { TunnelContext, TunnelHost } from "../common/host.ts";
-import type { SeenNames } from "../common/seen-names.ts";
+import type { TunnelContext, TunnelHost } from "../base/host.ts";
+import type { SeenNames } from "../base/seen-names.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
 

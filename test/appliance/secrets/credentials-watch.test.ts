@@ -8,7 +8,7 @@ import { createUser } from "@nats-io/nkeys";
 import type { CredentialsSet } from "../../../src/appliance/secrets/credentials.ts";
 import { CredentialsWatch } from "../../../src/appliance/secrets/credentials-watch.ts";
 import { Log } from "../../../src/lib/log.ts";
-import type { Core } from "../../../src/server/core.ts";
+import type { Core } from "../../../src/server/router-core.ts";
 import { configuration } from "../../config/support.ts";
 import { until } from "../../lab/wait.ts";
 

@@ -8,8 +8,8 @@ import { encodeUser, fmtCreds } from "@nats-io/jwt";
 import { createAccount, createUser } from "@nats-io/nkeys";
 import { coreOptions } from "../../../src/appliance/core-options.ts";
 import { type CredentialsSet, readCredentials } from "../../../src/appliance/secrets/credentials.ts";
-import { runAtOnce } from "../../../src/monitoring/common/slices.ts";
-import { credentialsProblems } from "../../../src/server/auth/credentials-problems.ts";
+import { runAtOnce } from "../../../src/monitoring/query/slices.ts";
+import { credentialsProblems } from "../../../src/router/auth/credentials-problems.ts";
 import { configuration } from "../../config/support.ts";
 import { type AccountKeys, Operator, type UserOptions } from "../../lab/operator.ts";
 

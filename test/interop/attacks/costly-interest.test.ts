@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import type { Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { loopback as at } from "../../lab/ports.ts";

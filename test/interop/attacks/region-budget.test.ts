@@ -3,8 +3,8 @@
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { FrameType, openFrame } from "../../../src/wan/resumable/frame.ts";
-import { ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
+import { ZstdEncoder } from "../../../src/wan/compression/zstd.ts";
+import { FrameType, openFrame } from "../../../src/wan/frame.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";

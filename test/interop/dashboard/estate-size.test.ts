@@ -2,7 +2,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,

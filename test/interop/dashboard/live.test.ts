@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { bytes, count } from "../../../src/monitoring-api/format.ts";
+import { bytes, count } from "../../../src/monitoring/api/format.ts";
 import { gatewayz, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -3,8 +3,8 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import {
   describeInBrowser,
   launchBrowser,

@@ -3,9 +3,9 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
-import type { Eventz, Historyz } from "../../../src/monitoring-api/shapes/history.ts";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import type { Eventz, Historyz } from "../../../src/monitoring/api/shapes/history.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../../lab/tools/browser.ts";
 import { withLogin } from "../../lab/topology/sidecars.ts";

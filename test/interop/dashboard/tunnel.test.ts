@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
-import { type Trafficz, VERDICTS } from "../../../src/monitoring-api/shapes/trafficz.ts";
+import { type Trafficz, VERDICTS } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {

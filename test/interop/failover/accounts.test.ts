@@ -2,7 +2,7 @@
 // gaps.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
+import { LOGINS_MAX } from "../../../src/router/leaf/login-queue.ts";
 import { freeze } from "../../lab/faults/faults.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

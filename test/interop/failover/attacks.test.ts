@@ -3,14 +3,14 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { HEARTBEAT_FIELD } from "../../../src/protocol/gateway-writer.ts";
-import type { Heartbeat } from "../../../src/sidecar/failover/heartbeat.ts";
+import type { Heartbeat } from "../../../src/router/sidecar/failover/heartbeat.ts";
 import {
   hasValidMac,
   type Presence,
   presenceSubject,
   readPresence,
-} from "../../../src/sidecar/failover/presence.ts";
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+} from "../../../src/router/sidecar/failover/presence.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";

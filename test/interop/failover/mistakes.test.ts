@@ -3,7 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import { cut } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { direct } from "../../lab/scenarios/pair/cuts.ts";

@@ -2,9 +2,9 @@
 // fails: endpoints, metrics, alerts, commands and the log.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -1,10 +1,14 @@
 // A leaf node of one account attacks the election. The other account goes on.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { PRESENCE_PREFIX } from "../../../src/protocol/subject/reserved.ts";
-import { type Presence, presenceSubject, readPresence } from "../../../src/sidecar/failover/presence.ts";
-import { DEGRADED_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import {
+  type Presence,
+  presenceSubject,
+  readPresence,
+} from "../../../src/router/sidecar/failover/presence.ts";
+import { DEGRADED_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import type { Member } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

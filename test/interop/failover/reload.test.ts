@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { ServerClient } from "../../../src/cli/server-client.ts";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";

@@ -3,7 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";

@@ -1,9 +1,9 @@
 // What an operator plans: yields, stops and reloads of a pair of sidecars under traffic.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

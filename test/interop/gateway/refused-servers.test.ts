@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
+import { keyDigestOf } from "../../../src/connection/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Kind, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { loopback as at } from "../../lab/ports.ts";

@@ -2,7 +2,7 @@
 // scaled down with the transfers, so that each exceeds `max_pending`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";

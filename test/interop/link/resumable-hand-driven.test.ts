@@ -1,9 +1,9 @@
 // A peer that begins resumable links by hand: who may continue them, and what ends them.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { ChunkFrame } from "../../../src/wan/resumable/frame.ts";
-import { acknowledgeFrame, End, FrameType, openFrame } from "../../../src/wan/resumable/frame.ts";
-import { ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
+import { ZstdEncoder } from "../../../src/wan/compression/zstd.ts";
+import type { ChunkFrame } from "../../../src/wan/frame.ts";
+import { acknowledgeFrame, End, FrameType, openFrame } from "../../../src/wan/frame.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";

@@ -2,8 +2,8 @@
 // rate, and the problems of a link that is connected but sends too little.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import type { Leafz } from "../../../src/monitoring-api/shapes/leafz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Leafz } from "../../../src/monitoring/api/shapes/leafz.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { lose, mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";

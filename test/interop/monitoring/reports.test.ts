@@ -1,10 +1,10 @@
 // What one region learns of the problems of another: /statusz, the metric and `isthmus explain`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { type ExplanationLine, explanationOf } from "../../../src/monitoring-api/explanation.ts";
-import type { Explainz } from "../../../src/monitoring-api/shapes/explainz.ts";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import { type ExplanationLine, explanationOf } from "../../../src/monitoring/api/explanation.ts";
+import type { Explainz } from "../../../src/monitoring/api/shapes/explainz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { REPORT_FIELD, REPORT_PROBLEMS_MAX } from "../../../src/protocol/report.ts";
 import { cut, gatewayCables } from "../../lab/faults/faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";

@@ -1,8 +1,8 @@
 // `isthmus traffic`, and the trial of new rules by `isthmus plan`, on sidecars and on tunnels.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { RuleTrial } from "../../../src/monitoring-api/shapes/rule-trial.ts";
-import type { Trafficz } from "../../../src/monitoring-api/shapes/trafficz.ts";
+import type { RuleTrial } from "../../../src/monitoring/api/shapes/rule-trial.ts";
+import type { Trafficz } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { commandAt } from "../../lab/monitoring/commands.ts";

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Trafficz } from "../../../src/monitoring-api/shapes/trafficz.ts";
+import type { Trafficz } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import { type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";

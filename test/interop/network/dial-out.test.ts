@@ -4,7 +4,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parse } from "yaml";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { kill } from "../../lab/faults/faults.ts";
 import { dialOutOnly, renumber } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";

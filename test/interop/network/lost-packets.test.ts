@@ -1,7 +1,7 @@
 // Sidecars beside nats-servers, on a packet network that loses some packets, or all large ones.
 
 import { expect, test } from "bun:test";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { lose, mtuBlackHole } from "../../lab/faults/packet-faults.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";

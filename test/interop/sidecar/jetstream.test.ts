@@ -10,7 +10,7 @@ import {
   RetentionPolicy,
 } from "@nats-io/jetstream";
 import { type NatsConnection, nanos } from "@nats-io/transport-node";
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { headers, type NatsConnection } from "@nats-io/transport-node";
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { untilStatus } from "../../lab/monitoring/commands.ts";

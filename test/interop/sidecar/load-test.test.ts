@@ -4,7 +4,7 @@ import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test"
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
-import type { Result } from "../../../src/load/load-test.ts";
+import type { Result } from "../../../src/cli/load/load-test.ts";
 import { Authority } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND, type JsonObject } from "../../lab/member.ts";
 import { Operator } from "../../lab/operator.ts";

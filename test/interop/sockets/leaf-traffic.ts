@@ -3,8 +3,8 @@
 
 import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { FakeSession, Rig } from "../../connection/net/fake-core.ts";
 import { until, within } from "../../lab/wait.ts";
-import type { FakeSession, Rig } from "../../net/fake-core.ts";
 
 const COUNT = 40;
 const BYTES = 500_000;

@@ -1,7 +1,7 @@
 // Which of the sampled subjects the survey takes for the traffic that crosses a link.
 
 import { expect, test } from "bun:test";
-import { bestPartialFit } from "../../../src/survey/amount.ts";
+import { bestPartialFit } from "../../../src/cli/survey/amount.ts";
 
 const rate = (messages: number, size: number) => ({ messages, bytes: messages * size });
 

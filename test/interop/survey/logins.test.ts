@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { credsAuthenticator } from "@nats-io/transport-node";
 import { Out } from "../../../src/cli/output.ts";
 import { runCommandLine } from "../../../src/cli/run.ts";
-import type { Survey } from "../../../src/survey/shape.ts";
+import type { Survey } from "../../../src/cli/survey/shape.ts";
 import { during, freeze } from "../../lab/faults/faults.ts";
 import { Operator } from "../../lab/operator.ts";
 import { blocksOf, readPage } from "../../lab/page.ts";

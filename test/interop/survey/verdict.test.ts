@@ -2,7 +2,7 @@
 // ceiling of one tunnel.
 
 import { expect, test } from "bun:test";
-import { verdictOf } from "../../../src/survey/verdict.ts";
+import { verdictOf } from "../../../src/cli/survey/verdict.ts";
 
 type Findings = Parameters<typeof verdictOf>[0];
 

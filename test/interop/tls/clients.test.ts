@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NatsConnection, NodeConnectionOptions } from "@nats-io/transport-node";
-import { keyDigestOf } from "../../../src/net/tls/certificate.ts";
+import { keyDigestOf } from "../../../src/connection/tls/certificate.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Kind, type Member, whyAbsent } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";

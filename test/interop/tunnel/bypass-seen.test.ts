@@ -1,8 +1,8 @@
 // How other hosts see a nats-server that has lost its tunnel. West has only that one server.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
-import { announceRemoval } from "../../../src/systemd/gateway-watch.ts";
+import { announceRemoval } from "../../../src/cli/systemd/gateway-watch.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import type { Member } from "../../lab/member.ts";
 import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
 import { metricsAt } from "../../lab/monitoring/endpoints.ts";

@@ -3,8 +3,8 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { connect, createServer } from "node:net";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
-import type { RegionProblem } from "../../../src/monitoring-api/shapes/statusz.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { untilEstate } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";

@@ -4,8 +4,8 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
-import type { Trafficz } from "../../../src/monitoring-api/shapes/trafficz.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { Trafficz } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import type { Member } from "../../lab/member.ts";
 import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";

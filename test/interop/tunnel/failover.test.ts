@@ -1,7 +1,7 @@
 // A gateway connection outlives its far server. bench/tunnel/failover.ts measures how long that takes.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { cut, delay, during, freeze } from "../../lab/faults/faults.ts";
 import { type Member, whyAbsent } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";

@@ -4,7 +4,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { isOnHop } from "../../../src/tunnel/common/loopback.ts";
+import { isOnHop } from "../../../src/tunnel/base/loopback.ts";
 import { Authority } from "../../lab/certificates.ts";
 import { commandFor } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";

@@ -2,8 +2,8 @@
 // grows by gossip.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { commandAt, untilNoProblem } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";

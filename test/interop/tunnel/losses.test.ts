@@ -1,7 +1,7 @@
 // What `isthmus status` reports as lost, compared with what became of numbered messages between clients.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";

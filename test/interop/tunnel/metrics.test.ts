@@ -2,7 +2,7 @@
 // servers and west one, each with a tunnel. North's server has none.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

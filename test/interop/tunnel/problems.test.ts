@@ -2,8 +2,8 @@
 // at least one of them is idle.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { RegionProblem } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";

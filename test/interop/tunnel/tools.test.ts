@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import {
   commandAt,

@@ -1,8 +1,8 @@
 // The commands of the isthmus program, run against a member that has an admin socket.
 
-import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
-import type { RegionProblem, Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { RegionProblem, Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { isthmus } from "../admin.ts";
 import type { Member } from "../member.ts";
 import { until } from "../wait.ts";

@@ -1,6 +1,6 @@
 // What the monitoring endpoints of a server respond.
 
-import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
+import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import type { Member } from "../member.ts";
 
 /** One monitoring response of a server, such as `varz`. Throws unless the status is 200. */

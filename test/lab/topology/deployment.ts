@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { whyNoCertificates } from "../certificates.ts";
 import { startWithFile } from "../member.ts";
 import type { ServerProcess } from "../process.ts";

@@ -2,8 +2,8 @@
 // all is well in the end.
 
 import type { Millis } from "../../../src/lib/clock.ts";
-import type { RegionRole } from "../../../src/sidecar/failover/status.ts";
-import { DOUBT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import type { RegionRole } from "../../../src/router/sidecar/failover/status.ts";
+import { DOUBT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 

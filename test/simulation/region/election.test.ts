@@ -1,7 +1,7 @@
 // The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim replay SEED` shows one.
 
 import { expect, test } from "bun:test";
-import type { Incidents } from "../../../src/status/incidents/incidents.ts";
+import type { Incidents } from "../../../src/monitoring/status/incidents/incidents.ts";
 import { Deployment } from "../deployment.ts";
 import { watchLosses } from "../incidents.ts";
 import { seeds } from "../support.ts";

@@ -2,8 +2,8 @@
 
 import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import { presenceSubject, readPresence } from "../../../src/sidecar/failover/presence.ts";
-import { DOUBT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import { presenceSubject, readPresence } from "../../../src/router/sidecar/failover/presence.ts";
+import { DOUBT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import type { DeployedServer } from "../deployment.ts";
 import { Outlet } from "../frames.ts";
 import type { End } from "../network.ts";

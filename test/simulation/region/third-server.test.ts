@@ -1,7 +1,7 @@
 // A third server appears in a region. No file lists it: it has the file of the others, with another name.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { problemsOf } from "../../../src/status/problems/problems.ts";
+import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import type { DeployedServer } from "../deployment.ts";
 import { RegionDeployment } from "./deployment.ts";
 import { REGION_FAULTS } from "./faults.ts";

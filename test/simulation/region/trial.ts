@@ -1,7 +1,7 @@
 // One run of the election: a layout, its faults, and what the clients have noticed.
 
 import type { Millis } from "../../../src/lib/clock.ts";
-import type { LeafSession } from "../../../src/sessions/leaf/session.ts";
+import type { LeafSession } from "../../../src/router/leaf/session.ts";
 import type { Disturbance } from "../probes.ts";
 import type { Trace } from "../trace.ts";
 import { RegionDeployment } from "./deployment.ts";

@@ -6,7 +6,7 @@
 
 import type { ClusterFile } from "../../../src/config/nats-conf/cluster-file.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import type { Losses } from "../../../src/sending/losses.ts";
+import type { Losses } from "../../../src/wan/queueing/losses.ts";
 import { SimulatedTunnel, TUNNEL_PORT } from "../../tunnel/tunneled.ts";
 import type { Path } from "../network.ts";
 import { World } from "../world.ts";

@@ -1,8 +1,8 @@
 // `bun run lab calm [MINUTES]`: a super-cluster with JetStream and tunnels, in which nothing fails. Each
 // tunnel in turn is asked for the estate. The command fails if one lists a problem, a notice, or a new loss.
 
-import type { Estatez } from "../../../../src/monitoring-api/shapes/estatez.ts";
-import { findingsOf } from "../../../../src/monitoring-api/status.ts";
+import type { Estatez } from "../../../../src/monitoring/api/shapes/estatez.ts";
+import { findingsOf } from "../../../../src/monitoring/api/status.ts";
 import { untilEstate } from "../../monitoring/commands.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { whyNoWan } from "../../wan/wan.ts";

@@ -1,8 +1,8 @@
 // Two regions on a packet network, with a tunnel beside each nats-server, and messages from east-1 to west.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Delivery } from "../../../../src/monitoring-api/shapes/delivery.ts";
-import type { RegionProblem, Statusz } from "../../../../src/monitoring-api/shapes/statusz.ts";
+import type { Delivery } from "../../../../src/monitoring/api/shapes/delivery.ts";
+import type { RegionProblem, Statusz } from "../../../../src/monitoring/api/shapes/statusz.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { seededBytes } from "../../seed.ts";
 import type { HostTunnel } from "../../topology/host-tunnel.ts";

@@ -1,6 +1,6 @@
 // The faults of the tour, each with the hop that the tunnel of east-1 must name.
 
-import type { Hop } from "../../../../src/monitoring-api/shapes/delivery.ts";
+import type { Hop } from "../../../../src/monitoring/api/shapes/delivery.ts";
 import { limitCpu } from "../../faults/cpu-limit.ts";
 import { during, freeze, type Repair } from "../../faults/faults.ts";
 import * as packets from "../../faults/packet-faults.ts";

@@ -2,8 +2,8 @@
 // metrics, health and dashboard.
 
 import type { Browser, Page } from "playwright-core";
-import type { Eventz } from "../../../../src/monitoring-api/shapes/history.ts";
-import type { Problem } from "../../../../src/monitoring-api/shapes/servers.ts";
+import type { Eventz } from "../../../../src/monitoring/api/shapes/history.ts";
+import type { Problem } from "../../../../src/monitoring/api/shapes/servers.ts";
 import { metricsAt, monitor } from "../../monitoring/endpoints.ts";
 import { findChromium, launchBrowser, openPage } from "../../tools/browser.ts";
 import type { Subject } from "./failures.ts";

@@ -3,7 +3,7 @@
 
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { PairStatus } from "../../../../src/sidecar/failover/status.ts";
+import type { PairStatus } from "../../../../src/router/sidecar/failover/status.ts";
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/endpoints.ts";

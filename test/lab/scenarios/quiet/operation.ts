@@ -1,6 +1,6 @@
 // Does to one deployment what operators do on ordinary days, and records what its status shows meanwhile.
 
-import type { Statusz } from "../../../../src/monitoring-api/shapes/statusz.ts";
+import type { Statusz } from "../../../../src/monitoring/api/shapes/statusz.ts";
 import type { Member } from "../../member.ts";
 import { commandAt, untilNoProblem } from "../../monitoring/commands.ts";
 import { monitor } from "../../monitoring/endpoints.ts";

@@ -1,6 +1,6 @@
 // One round: traffic, the faults of a seed, the recovery, and the verdict.
 
-import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/sidecar/failover/times.ts";
+import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/router/sidecar/failover/times.ts";
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import type { Delivery } from "../../traffic/delivery.ts";

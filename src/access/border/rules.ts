@@ -1,0 +1,342 @@
+// Rules for which subjects may cross to and from a remote cluster, for each account. nats-server has no such
+// rules. Denied messages are counted under the rule's name; denied interest is never sent.
+//
+// `allow` is a boundary. It passes only the listed subjects, and responses with a valid tag (reply-tag.ts).
+// `deny` only filters out the listed subjects.
+
+import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { PARTS_BYTES_MAX } from "../../lib/limits.ts";
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { collides, intersection } from "../../protocol/subject/match.ts";
+import { behindPrefixes, isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import { allowsNamedSubjects } from "../permissions/named-subjects.ts";
+import type { Permission, SharedFilters, SubjectFilter } from "../permissions/permission.ts";
+import type { ReplyKeys } from "./reply-keys.ts";
+import { ReplyTag } from "./reply-tag.ts";
+import { actsOutside } from "./stream-headers.ts";
+
+/** One rule of the configuration: its lists of subjects, and its location in the file. */
+export interface RuleOptions {
+  /** The rule's path in the configuration: `gateway.gateways[us].accounts.EU.export`. */
+  readonly name: string;
+  readonly permission: Permission;
+}
+
+/** The rules of both directions. A message must pass all rules of its direction. */
+export interface DirectionRules {
+  /** For messages to the remote. */
+  readonly out: readonly RuleOptions[];
+  /** For messages from the remote. */
+  readonly in: readonly RuleOptions[];
+}
+
+/** The rules of one remote, or of all remotes without their own. */
+export interface RemoteRuleOptions extends DirectionRules {
+  /** Additional rules for single accounts. If the map exists, accounts that it does not contain do not cross.
+   *  null: the same rules for all accounts. */
+  readonly accounts: ReadonlyMap<string, DirectionRules> | null;
+  /** The path of the map in the configuration. */
+  readonly accountsName: string;
+}
+
+export interface GatewayRuleOptions {
+  /** For remotes without their own rules, including discovered ones; null: everything crosses. */
+  readonly others: RemoteRuleOptions | null;
+  readonly remotes: ReadonlyMap<string, RemoteRuleOptions>;
+}
+
+interface Rule {
+  readonly name: string;
+  readonly filter: SubjectFilter;
+}
+
+export class RuleHits {
+  /** Messages by the index of the rule; null if none was denied. */
+  #counts: number[] | null = null;
+  /** Messages that were denied before the last reload, by the name of the rule. */
+  #earlier: ReadonlyMap<string, number> | null = null;
+  /** The name of the rule that denied the last message; "" if there is none. */
+  last = "";
+
+  constructor(private readonly rules: SubjectRules) {}
+
+  /** Adds to a rule's count, and returns the object that the caller must use from now on. It is a new object
+   *  at the first hit, because accounts without denied messages share the `noHits` of their rules. `rule` is
+   *  a result of `denyingRule`. */
+  with(rule: number, messages: number): RuleHits {
+    const own = this.#counts === null ? new RuleHits(this.rules) : this;
+    own.#counts ??= this.rules.names.map(() => 0);
+    own.#counts[rule]! += messages;
+    own.last = this.rules.names[rule]!;
+    return own;
+  }
+
+  /** Returns a RuleHits for the new `rules` that includes the counts so far. */
+  under(rules: SubjectRules): RuleHits {
+    if (this.#counts === null) return rules.noHits;
+    const next = new RuleHits(rules);
+    next.#counts = rules.names.map(() => 0);
+    next.#earlier = new Map([...this.byRule()].filter(([, count]) => count > 0));
+    next.last = this.last;
+    return next;
+  }
+
+  get total(): number {
+    let sum = 0;
+    for (const count of this.#counts ?? []) sum += count;
+    for (const count of this.#earlier?.values() ?? []) sum += count;
+    return sum;
+  }
+
+  /** Returns the count of each rule by its name, including zeros. */
+  byRule(): Map<string, number> {
+    const counts = new Map(this.#earlier);
+    for (const [i, name] of this.rules.names.entries())
+      counts.set(name, (counts.get(name) ?? 0) + (this.#counts?.[i] ?? 0));
+    return counts;
+  }
+}
+
+/** The compiled rules for one account in one direction. */
+export class SubjectRules {
+  /** True if nothing is denied or tagged: callers can skip the check. */
+  readonly isOpen: boolean;
+  readonly hasAllowList: boolean;
+  /** The rules of the other direction. */
+  opposite: SubjectRules = this;
+  /** Names of the rules, by index. */
+  readonly names: readonly string[];
+  /** Shared by accounts without denied messages. */
+  readonly noHits = new RuleHits(this);
+
+  /** True if nothing of the account crosses. */
+  get isClosed(): boolean {
+    return this.closed !== null;
+  }
+
+  /** `closed` is the name of the rule that denies the whole account; null if there is none. `tag` is the
+   *  reply tag for responses in this direction; null unless either direction has an allow list. */
+  constructor(
+    private readonly rules: readonly Rule[],
+    private readonly closed: string | null,
+    readonly tag: ReplyTag | null = null,
+  ) {
+    this.hasAllowList = hasAllowList(rules);
+    this.isOpen = closed === null && tag === null && rules.every(({ filter }) => filter.isOpen);
+    this.names = closed === null ? rules.map(({ name }) => name) : [closed];
+  }
+
+  /** Whether these rules and `other` let the same messages and interest cross. Rule names are ignored. */
+  isLike(other: SubjectRules): boolean {
+    if (this.isOpen || this.isClosed) return this.isOpen ? other.isOpen : other.isClosed;
+    const [own, others] = [this, other].map(({ rules }) => rules.map(({ filter }) => filter.toPermission()));
+    return (this.tag === null) === (other.tag === null) && JSON.stringify(own) === JSON.stringify(others);
+  }
+
+  /** @hot Reports whether a message with this literal subject may cross. It is called for every message
+   *  before it is sent to a gateway or accepted from one. A routed reply is checked by the subject after its
+   *  prefix. Otherwise any client could get a message to a denied subject across, by naming that subject as
+   *  the reply of a request. */
+  passes(buf: Uint8Array, from: number, to: number): boolean {
+    return this.isOpen || this.denyingRule(buf, from, to) < 0;
+  }
+
+  /** @hot Reports whether the subject has a valid reply tag for this direction. */
+  hasTag(buf: Uint8Array, from: number, to: number): boolean {
+    return this.tag !== null && this.tag.remove(buf, from, to) !== null;
+  }
+
+  /** Reports whether interest in this pattern may be sent: yes if any message that it matches might cross. */
+  allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
+    if (this.isOpen) return true;
+    if (this.closed !== null) return false;
+    if (!this.hasAllowList && (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to))) return true;
+    return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
+  }
+
+  /** Returns the intersections of a pattern with the allow lists; null if the lists allow the whole pattern.
+   *  If the intersections would exceed PARTS_BYTES_MAX, it returns the list entries that overlap the pattern
+   *  instead. */
+  allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
+    if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
+    const lists = this.rules.map(({ filter }) =>
+      (filter.toPermission().allow ?? [">"]).filter((entry) => {
+        const bytes = bytesOf(entry);
+        return collides(bytes, 0, bytes.length, buf, from, to);
+      }),
+    );
+    const isLong = lists.some((entries) => entries.length * (to - from) > PARTS_BYTES_MAX);
+    let parts = [isLong ? ">" : textOf(buf, from, to)];
+    for (const entries of lists)
+      parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
+    return [...new Set(parts)];
+  }
+
+  /** Returns the patterns to advertise to the remote in place of this one; null to advertise it unchanged. */
+  advertisedParts(buf: Uint8Array, from: number, to: number): Uint8Array[] | null {
+    const parts = this.hasAllowList ? this.allowedParts(buf, from, to) : null;
+    if (parts === null || this.responsePatterns.some((own) => rangeEquals(buf, from, to, own))) return null;
+    return parts.map(bytesOf).filter((part) => this.allowsInterest(part, 0, part.length));
+  }
+
+  /** @hot Returns the index of the rule that denies a subject in the message's reply or headers; -1 if none
+   *  does. */
+  ruleAgainstNamed(frame: Frame): number {
+    if (this.isOpen || this.closed !== null) return -1;
+    const isEntering = this.tag?.way === "in";
+    // Run actsOutside first: it refuses oversized headers, so the later checks need not parse them.
+    for (let i = 0; isEntering && i < this.rules.length; i++) {
+      const { filter } = this.rules[i]!;
+      if (!filter.hasAllowList) continue;
+      if (actsOutside(filter, frame)) return i;
+      // Deny traced messages: a trace would reveal accounts, clients and subscriptions behind the boundary.
+      if (frame.headerBytes > 0 && frame.subjectHeaders().traceBits !== 0) return i;
+    }
+    for (let i = 0; i < this.rules.length; i++)
+      if (!allowsNamedSubjects(this.rules[i]!.filter, frame, !isEntering)) return i;
+    return -1;
+  }
+
+  /** @hot Returns the index of the rule that denies the subject; -1 if none does. A response with its tag
+   *  needs no entry in allow, but deny applies to it. */
+  denyingRule(buf: Uint8Array, from: number, to: number): number {
+    if (this.closed !== null) return 0;
+    const start = behindPrefixes(buf, from, to);
+    const inbox = this.tag === null ? null : this.tag.remove(buf, start, to);
+    for (let i = 0; i < this.rules.length; i++) {
+      const { filter } = this.rules[i]!;
+      if (inbox === null ? !filter.allows(buf, start, to) : filter.denies(inbox, 0, inbox.length)) return i;
+    }
+    return -1;
+  }
+
+  /** Like denyingRule, for a response whose tag was checked and removed. */
+  ruleAgainstResponse(buf: Uint8Array, from: number, to: number): number {
+    const start = behindPrefixes(buf, from, to);
+    return this.isClosed ? 0 : this.rules.findIndex(({ filter }) => filter.denies(buf, start, to));
+  }
+
+  /** Returns the reply of an outgoing request with the tag that its response needs; null if it needs no tag,
+   *  or is not an inbox. Call it on the rules for messages to the remote. */
+  tagLeaving(buf: Uint8Array, from: number, to: number): Uint8Array | null {
+    const back = this.opposite;
+    return !back.hasAllowList || back.passes(buf, from, to) ? null : (back.tag?.add(buf, from, to) ?? null);
+  }
+
+  /** Like tagLeaving, for an incoming request; call it on the rules for messages from the remote. The reply
+   *  is also tagged if the remote may not publish to it. Otherwise the remote could name the inbox of one of
+   *  our clients as its reply, and have the response delivered there. */
+  tagEntering(buf: Uint8Array, from: number, to: number): Uint8Array | null {
+    const back = this.opposite;
+    if (back.tag === null || (this.passes(buf, from, to) && back.passes(buf, from, to))) return null;
+    return back.tag.add(buf, from, to);
+  }
+
+  /** The patterns of tagged responses, which we advertise in place of our interest in inboxes. Read it from
+   *  the rules for messages from the remote. */
+  get responsePatterns(): readonly Uint8Array[] {
+    return this.hasAllowList ? (this.tag?.patterns ?? []) : [];
+  }
+}
+
+function hasAllowList(rules: readonly Rule[]): boolean {
+  return rules.some(({ filter }) => filter.hasAllowList);
+}
+
+export const OPEN_RULES = new SubjectRules([], null);
+
+/** The rules of one remote, compiled for each account on first use. */
+export class RemoteRules {
+  /** The compiled rules for messages to the remote, by account. */
+  readonly #known = new Map<number, SubjectRules>();
+
+  constructor(
+    private readonly options: RemoteRuleOptions | null,
+    private readonly core: RulesCore,
+    private readonly regions: { readonly ownRegion: string; readonly region: string },
+  ) {}
+
+  /** Whether the remote has no rules at all. */
+  get isEmpty(): boolean {
+    return this.options === null;
+  }
+
+  /** Returns the rules for messages to the remote. */
+  out(account: number): SubjectRules {
+    if (this.options === null) return OPEN_RULES;
+    let compiled = this.#known.get(account);
+    if (compiled === undefined) {
+      compiled = this.#compile(this.options, this.core.accounts.text(account));
+      this.#known.set(account, compiled);
+    }
+    return compiled;
+  }
+
+  /** Whether the rules deny the whole account with the name buf[from, to). Unlike out(), it stores
+   *  nothing. */
+  closes(buf: Uint8Array, from: number, to: number): boolean {
+    return this.options?.accounts?.has(textOf(buf, from, to)) === false;
+  }
+
+  /** Returns the rules for messages from the remote. */
+  in(account: number): SubjectRules {
+    return this.out(account).opposite;
+  }
+
+  #compile(options: RemoteRuleOptions, account: string): SubjectRules {
+    const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(account);
+    if (own === undefined) return new SubjectRules([], options.accountsName);
+    const listOf = (way: "in" | "out"): Rule[] =>
+      [...options[way], ...own[way]].map(({ name, permission }) => ({
+        name,
+        filter: this.core.filters.of(permission),
+      }));
+    const lists = { in: listOf("in"), out: listOf("out") };
+    const hasTags = hasAllowList(lists.in) || hasAllowList(lists.out);
+    const compile = (way: "in" | "out"): SubjectRules => {
+      const tag = hasTags ? new ReplyTag(this.core.replyKeys, { account, ...this.regions, way }) : null;
+      return new SubjectRules(lists[way], null, tag);
+    };
+    const out = compile("out");
+    out.opposite = compile("in");
+    out.opposite.opposite = out;
+    return out;
+  }
+}
+
+interface RulesCore {
+  readonly accounts: NameTable;
+  readonly replyKeys: ReplyKeys;
+  readonly filters: SharedFilters;
+}
+
+/** Returns the rules for a gateway of another region; null if everything crosses. */
+export function configuredRules({ others, remotes }: GatewayRuleOptions, gateway: string) {
+  return configuredFor(remotes, gateway) ?? others;
+}
+
+/** Reports whether these rules have an allow list, in any account and direction. */
+export function hasAnyAllowList(options: RemoteRuleOptions | null): boolean {
+  const all = options === null ? [] : [options, ...(options.accounts?.values() ?? [])];
+  return all.some((each) => [...each.in, ...each.out].some(({ permission }) => permission.allow !== null));
+}
+
+/** Rule 10 of src/router/sidecar/failover/failover.ts: no account crosses between the servers of one region,
+ *  because both are connected to the same cluster. */
+const OWN_REGION: RemoteRuleOptions = { in: [], out: [], accounts: new Map(), accountsName: "gateway.name" };
+
+/** Returns the rules of the remote with this name. */
+export function rulesOf(
+  {
+    rules,
+    identity,
+  }: { readonly rules: GatewayRuleOptions; readonly identity: { readonly gateway: string } },
+  gateway: string,
+  core: RulesCore,
+): RemoteRules {
+  const regions = { ownRegion: regionOf(identity.gateway), region: regionOf(gateway) };
+  if (isOwnRegion(identity.gateway, gateway)) return new RemoteRules(OWN_REGION, core, regions);
+  return new RemoteRules(configuredRules(rules, gateway), core, regions);
+}

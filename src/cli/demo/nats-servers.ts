@@ -1,0 +1,95 @@
+// Real nats-servers for the demo, as child processes that never outlive it.
+
+import { causeOf } from "../../lib/system-error.ts";
+import type { DemoSettings, Server, ServerKind } from "./server.ts";
+import { until } from "./wait.ts";
+
+/** A tunnel fails over only between servers since 2.9. */
+const MINOR_VERSION_MIN = 9;
+const VERSION_MILLIS = 10_000;
+
+/**
+ * Runs the nats-server $0 with the configuration $1 in a temporary folder. Each line of input restarts it.
+ * The input ends when the demo does, even by SIGKILL; the shell then removes server and folder.
+ */
+const SUPERVISOR = `trap '' HUP INT TERM PIPE
+folder=$(mktemp -d "\${TMPDIR:-/tmp}/isthmus-demo.XXXXXX") && cd "$folder" || exit
+folder=$PWD
+printf %s "$1" > nats.conf
+while "$0" -c nats.conf & read -r _; do kill $!; wait; done
+kill -KILL $!; wait; cd /; rm -rf "$folder"`;
+
+export class NatsServers implements ServerKind {
+  readonly hasJetStream = true;
+  readonly #supervisors: Bun.Subprocess<"pipe", "ignore", "pipe">[] = [];
+
+  /** Takes a path, or a name in PATH. Throws an Error unless it is a nats-server that the demo can use. */
+  static find(written: string): NatsServers {
+    const refuse = (why: string) =>
+      new Error(`--nats-server ${written}: ${why}; name a nats-server 2.${MINOR_VERSION_MIN} or later`);
+    const path = Bun.which(written);
+    if (path === null) throw refuse("no such program");
+    let said: string;
+    try {
+      const limits = { timeout: VERSION_MILLIS, killSignal: "SIGKILL", maxBuffer: 4_096 };
+      said = Bun.spawnSync([path, "--version"], limits).stdout.toString();
+    } catch (error) {
+      throw refuse(`it does not run: ${causeOf(error as Error)}`);
+    }
+    const version = /^nats-server: v(\d+\.\d+\.\d+)/.exec(said)?.[1];
+    if (version === undefined) throw refuse("its --version is not that of a nats-server");
+    if (Bun.semver.order(version, `2.${MINOR_VERSION_MIN}.0`) < 0) throw refuse(`it has version ${version}`);
+    return new NatsServers(path.startsWith("/") ? path : `${process.cwd()}/${path}`, version);
+  }
+
+  private constructor(
+    private readonly path: string,
+    readonly version: string,
+  ) {}
+
+  /** Throws an Error with the server's own words if it cannot start, as with a port in use. */
+  async start(settings: DemoSettings): Promise<Server> {
+    const conf = JSON.stringify({ ...settings, jetstream: { store_dir: "." } });
+    // Detached, so that a SIGKILL of the demo's process group spares the supervisor.
+    const supervisor = Bun.spawn(["/bin/sh", "-c", SUPERVISOR, this.path, conf], {
+      stdio: ["pipe", "ignore", "pipe"],
+      env: { PATH: "/usr/bin:/bin", ...process.env },
+      detached: true,
+    });
+    this.#supervisors.push(supervisor);
+    const nextStart = followLog(`nats-server ${settings.server_name}`, supervisor.stderr);
+    await nextStart();
+    return {
+      async restart() {
+        const started = nextStart();
+        supervisor.stdin.write("\n");
+        await Promise.all([supervisor.stdin.flush(), started]);
+      },
+    };
+  }
+
+  /** Resolves when all servers and their folders are gone. */
+  async stop(): Promise<void> {
+    for (const { stdin } of this.#supervisors) void stdin.end();
+    await Promise.all(this.#supervisors.map(({ exited }) => exited));
+  }
+}
+
+/** Reads a server's log. Returns a function that waits until the log next says that the server is ready. */
+function followLog(name: string, stream: ReadableStream<Uint8Array>): () => Promise<void> {
+  let log = "";
+  let isStarting = false;
+  void (async () => {
+    for await (const chunk of stream) if (isStarting) log += Buffer.from(chunk).toString();
+  })();
+  return async () => {
+    [log, isStarting] = ["", true];
+    await until(`${name} did not start`, () => {
+      // Errors of the configuration and of the shell lack the "[pid]" with which a line of the log begins.
+      const failure = /(?<=\[FTL\] ).*|^[^[\n].*/m.exec(log);
+      if (failure !== null) throw new Error(`${name} did not start: ${failure[0]}`);
+      return log.includes("Server is ready");
+    });
+    isStarting = false;
+  };
+}

@@ -1,0 +1,63 @@
+// A server of the demo, and the kind that needs nothing but this program: an Isthmus server in this process.
+
+import { IsthmusServer } from "../../appliance/appliance.ts";
+import { loadText } from "../../config/load.ts";
+import type { Gatewayz } from "../../monitoring/api/shapes/gatewayz.ts";
+import { STEP_MILLIS } from "./wait.ts";
+
+/** A configuration, with the keys of nats-server. */
+export interface DemoSettings {
+  readonly server_name: string;
+  readonly http: string;
+  readonly gateway: object;
+  readonly cluster?: object;
+  readonly [key: string]: unknown;
+}
+
+export interface Server {
+  /** Stops it as SIGTERM does, and resolves when it listens again. */
+  restart(): Promise<void>;
+}
+
+/** What runs the servers of a super-cluster. */
+export interface ServerKind {
+  readonly hasJetStream: boolean;
+  /** Resolves when the server listens. */
+  start(settings: DemoSettings): Promise<Server>;
+}
+
+/**
+ * Isthmus servers in the place of nats-servers, without what they would add to a gateway. Their fair queue
+ * has no switch, but it gets no backlog to sort: the WAN and a tunnel both take all bytes at once.
+ */
+export const STAND_INS: ServerKind = {
+  hasJetStream: false,
+  async start(plain) {
+    const gateway = { ...plain.gateway, link: { compression: "off", resume: false } };
+    // A server whose routes may compress unpacks its compressor into the temporary folder.
+    const settings = { ...plain, gateway, cluster: { ...plain.cluster, compression: "off" } };
+    let server = await startIsthmus(settings);
+    return {
+      async restart() {
+        await server.stop();
+        server = await startIsthmus(settings);
+      },
+    };
+  },
+};
+
+/** Resolves when the server listens. It writes no file. */
+export async function startIsthmus(settings: DemoSettings): Promise<IsthmusServer> {
+  const text = JSON.stringify({ ...settings, log_file: "/dev/null" });
+  const load = () => loadText(text, settings.server_name, { environment: {} });
+  const server = new IsthmusServer(load(), async () => load());
+  await server.start();
+  return server;
+}
+
+/** Asks the monitoring port at `http` for the server's gateways, and their interest in one account. */
+export async function gatewayzOf(http: string, account: string): Promise<Gatewayz> {
+  const signal = AbortSignal.timeout(STEP_MILLIS);
+  const response = await fetch(`http://${http}/gatewayz?acc_name=${account}`, { signal });
+  return (await response.json()) as Gatewayz;
+}

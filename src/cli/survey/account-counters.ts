@@ -1,0 +1,111 @@
+// What each account sends to other regions and receives from them, by region. nats-server counts that since
+// 2.11, for all gateways together.
+
+import { isAtLeast } from "../../lib/version.ts";
+import { type Amount, NOTHING, plus, sumOf, times, total, weightOf } from "./amount.ts";
+import type { Field } from "./field.ts";
+import type { ServerIdentity } from "./system-client.ts";
+
+type Way = "sent" | "received";
+type Ends = { readonly from: string; readonly to: string };
+type Counts = Record<Way, Amount>;
+
+export function countsAccounts({ version }: ServerIdentity): boolean {
+  return isAtLeast(version, "2.11.0");
+}
+
+export class AccountCounters {
+  /** The first response of each server, by its id. */
+  readonly #first = new Map<string, { at: number; accounts: Map<string, Counts> }>();
+  /** The ids of the servers that have answered twice. */
+  readonly #complete = new Set<string>();
+  /** By region and account. */
+  readonly #rates = new Map<string, Map<string, Counts>>();
+
+  /** Reads the response to STATZ. Call it twice for each server. */
+  read(statz: Field, { id, region }: ServerIdentity): void {
+    const accounts = new Map<string, Counts>();
+    for (const account of statz.at("account_statz").items) {
+      const [sent, received] = [account.at("sent", "gateways"), account.at("received", "gateways")];
+      if (sent.exists)
+        accounts.set(account.at("acc").name, { sent: amountOf(sent), received: amountOf(received) });
+    }
+    if (accounts.size === 0) return;
+    const at = statz.at("now").time;
+    const first = this.#first.getOrInsert(id, { at, accounts });
+    if (at <= first.at) return;
+    this.#complete.add(id);
+    for (const [name, counts] of accounts) {
+      for (const way of ["sent", "received"] as const) {
+        const step = plus(counts[way], first.accounts.get(name)?.[way] ?? NOTHING, -1);
+        this.add(region, name, way, step, 1 / (at - first.at));
+      }
+    }
+  }
+
+  /** Adds `factor` × `amount` to a rate. */
+  add(region: string, account: string, way: Way, amount: Amount, factor: number): void {
+    const rates = this.#rates.getOrInsert(region, new Map());
+    const rate = rates.getOrInsert(account, { sent: NOTHING, received: NOTHING });
+    rate[way] = plus(rate[way], amount, factor);
+  }
+
+  /** Forgets each region of which one of these servers has not answered twice: its sums would mislead. */
+  dropIncomplete(servers: readonly Pick<ServerIdentity, "id" | "region">[]): void {
+    for (const { id, region } of servers) if (!this.#complete.has(id)) this.#rates.delete(region);
+  }
+
+  knows(region: string): boolean {
+    return this.#rates.has(region);
+  }
+
+  /**
+   * Divides the rate of each link among the accounts; the account "" gets it all if neither end tells. With
+   * more than two regions this is an estimate: what a region sends goes to the others as they receive it.
+   */
+  divide<Link extends Ends>(
+    rates: ReadonlyMap<Link, Amount>,
+  ): { link: Link; account: string; rate: Amount }[] {
+    const left = structuredClone(this.#rates);
+    const endsOf = ([{ from, to }]: [Link, Amount]): number =>
+      Number(this.knows(from)) + Number(this.knows(to));
+    // A link with a silent end gets what the other links leave of the end that tells.
+    return [...rates]
+      .sort((a, b) => endsOf(b) - endsOf(a))
+      .flatMap(([link, rate]) => {
+        const [senders, receivers] = [left.get(link.from), left.get(link.to)];
+        const weights = [...(senders ?? receivers ?? [])]
+          .map(([account, { sent, received }]) => {
+            const weight = senders && receivers ? this.#sentOn(link, account) : senders ? sent : received;
+            return { account, ...weight };
+          })
+          .filter(({ messages }) => messages > 0);
+        const sum = total(weights);
+        // What drains from a backlog was counted for its account before the survey.
+        if (weightOf(sum) <= weightOf(rate) / 2) return { link, account: "", rate };
+        return weights.map(({ account, messages, bytes }) => {
+          const part = {
+            messages: (rate.messages * messages) / sum.messages,
+            bytes: (rate.bytes * bytes) / (sum.bytes || 1),
+          };
+          const [sender, receiver] = [senders?.get(account), receivers?.get(account)];
+          if (sender) sender.sent = plus(sender.sent, part, -1);
+          if (receiver) receiver.received = plus(receiver.received, part, -1);
+          return { link, account, rate: part };
+        });
+      });
+  }
+
+  #sentOn({ from, to }: Ends, account: string): Amount {
+    // The 1 is for responses that take the direct way back, which no receiver counts for an account.
+    const gotIn = (region: string): number =>
+      1 + weightOf(this.#rates.get(region)!.get(account)?.received ?? NOTHING);
+    const receivers = [...this.#rates.keys()].filter((region) => region !== from);
+    const { sent } = this.#rates.get(from)!.get(account)!;
+    return times(sent, gotIn(to) / sumOf(receivers, gotIn));
+  }
+}
+
+function amountOf(counts: Field): Amount {
+  return { messages: counts.at("msgs").number, bytes: counts.at("bytes").number };
+}

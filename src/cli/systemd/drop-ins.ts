@@ -1,0 +1,262 @@
+// The files that join a nats-server's unit to its tunnel. `enable` writes one drop-in in /etc, which copies
+// nothing. All others are in /run, and are written again before each start of the nats-server.
+
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
+import { tunnelSocket } from "../../connection/net/unix-socket.ts";
+import { capabilitiesOf, inheritedRestrictions } from "./confinement.ts";
+import type { NatsUnit } from "./nats-unit.ts";
+import { literal, quoted, unexpanded, wordsOf } from "./unit-syntax.ts";
+
+/** Where the packages put the executable. */
+const ISTHMUS = "/usr/bin/isthmus";
+
+const UNITS = "/etc/systemd/system";
+const RUNTIME_UNITS = "/run/systemd/system";
+const STATE_FOLDERS = "/var/lib/isthmus-tunnel";
+const START_FOLDERS = "/run/isthmus-tunnel-start";
+
+/** Our drop-ins begin with this. systemd applies drop-ins in the order of their names, and ours must win. */
+export const DROP_IN_PREFIX = "zz-isthmus-tunnel";
+
+/** Time for a nats-server's shutdown after its lame duck mode, as in NATS's own unit. Unit: seconds. */
+const SHUTDOWN_SECONDS = 30;
+
+/** The names and paths for the nats-server whose unit has this name. The packaged units and
+ *  packaging/tunnel-supervisor use the same ones. */
+export function placesOf(name: string) {
+  const [tunnelUnit, watchUnit] = [`isthmus-tunnel@${name}.service`, `isthmus-tunnel-watch@${name}.service`];
+  const stateFolder = `${STATE_FOLDERS}/${name}`;
+  const startFolder = `${START_FOLDERS}/${name}`;
+  return {
+    natsUnit: `${name}.service`,
+    startUnit: `isthmus-tunnel-start@${name}.service`,
+    tunnelUnit,
+    watchUnit,
+    /** Belongs to the nats-server's user, as does the folder of the socket. */
+    stateFolder,
+    written: `${stateFolder}/nats.conf`,
+    socket: tunnelSocket(name),
+    /** Belongs to root. */
+    startFolder,
+    /** Exists only if the nats-server was started with its tunnel. */
+    argumentsFile: `${startFolder}/arguments`,
+    environmentFile: `${startFolder}/environment`,
+    /** The arguments with which the supervisor checks that the nats-server would start again. */
+    checkFile: `${startFolder}/check`,
+    /** Says why the nats-server has no tunnel. */
+    bypassFile: `${startFolder}/bypass`,
+    /** The switch: with this file, each start of the nats-server tries to start the tunnel. */
+    natsDropIn: `${UNITS}/${name}.service.d/${DROP_IN_PREFIX}.conf`,
+    commandDropIn: `${RUNTIME_UNITS}/${name}.service.d/${DROP_IN_PREFIX}-command.conf`,
+    tunnelDropIn: `${RUNTIME_UNITS}/${tunnelUnit}.d/nats-server.conf`,
+    watchDropIn: `${RUNTIME_UNITS}/${watchUnit}.d/nats-server.conf`,
+    /** Exists from before a restart until its result is known. */
+    restartDropIn: `${RUNTIME_UNITS}/${name}.service.d/${DROP_IN_PREFIX}-restart.conf`,
+  };
+}
+
+/** The nats-servers' units that have a tunnel, or anything that is left of one. */
+export function namesWithTunnels(): string[] {
+  const entriesOf = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
+  const withDropIns = [UNITS, RUNTIME_UNITS]
+    .flatMap(entriesOf)
+    .flatMap((folder) => /^(.+)\.service\.d$/.exec(folder)?.[1] ?? [])
+    .filter((name) => existsSync(placesOf(name).natsDropIn) || existsSync(placesOf(name).restartDropIn));
+  return [...new Set([...withDropIns, ...entriesOf(STATE_FOLDERS), ...entriesOf(START_FOLDERS)])].sort();
+}
+
+/** What the operator has chosen with `enable`. */
+export interface TunnelChoices {
+  /** The tunnel's own configuration. */
+  readonly config?: string | undefined;
+  /** With "auto", a tunnel fails closed if it has rules, and is bypassed otherwise. */
+  readonly onFailure: "auto" | "bypass" | "stop";
+  /** Whether it had rules when it was enabled. The user of the nats-server cannot revoke that. */
+  readonly hasRules: boolean;
+}
+
+export interface TunnelInputs {
+  readonly natsConf: string;
+  /** The tunnel's own configuration. */
+  readonly config?: string | undefined;
+}
+
+/** The command of a tunnel that writes the nats-server's file to `written`, with its variables escaped. */
+export function tunnelCommand({ natsConf, config }: TunnelInputs, written: string): string[] {
+  const files = [
+    "--nats-conf",
+    natsConf,
+    ...(config === undefined ? [] : ["-c", config]),
+    "--write",
+    written,
+  ];
+  return [ISTHMUS, "tunnel", "run", ...files].map(unexpanded);
+}
+
+/** What the last start has found. `disable` reads it from the drop-in, because nats.conf may be broken. */
+export interface TunnelSetup extends TunnelInputs {
+  /** The URL of the nats-server's own monitoring port; null if it has none. */
+  readonly monitor: string | null;
+  readonly lameDuckMillis: number;
+}
+
+/** The regions with which a nats-server has gateway connections. */
+export interface GatewayRegions {
+  readonly outbound: readonly string[];
+  readonly inbound: readonly string[];
+}
+
+const RUNTIME_HEAD = "# Written by isthmus-tunnel-start@.service before each start of the nats-server.";
+
+/** systemd ignores keys that begin with "X-". */
+const NOTE = "X-Isthmus=";
+
+function startUnitLines(name: string): string[] {
+  const { startUnit } = placesOf(name);
+  return ["[Unit]", `Wants=${startUnit}`, `After=${startUnit}`];
+}
+
+/** `Wants` lets the nats-server start whatever happens to the tunnel. So failing closed is a check in the
+ *  server's own unit, for a permission from packaging/tunnel-supervisor, which also reads the note. */
+export function natsDropInText(name: string, choices: TunnelChoices): string {
+  const { argumentsFile, startFolder } = placesOf(name);
+  const { config, onFailure } = choices;
+  const mayStop = onFailure === "stop" || (onFailure === "auto" && config !== undefined);
+  const check = [
+    `test -s ${argumentsFile}`,
+    `test -e ${startFolder}/may-bypass`,
+    '{ echo "The tunnel could not start, and is set to fail closed. Run isthmus status." >&2; exit 1; }',
+  ];
+  return textOf("# Written by `isthmus tunnel enable`.", startUnitLines(name), "[Service]", [
+    ...(mayStop ? [`ExecStartPre=/bin/sh -c '${check.join(" || ")}'`] : []),
+    NOTE + JSON.stringify(choices),
+  ]);
+}
+
+/** Of two flags `-c`, a nats-server takes the last. Without the file, the variable is no argument at all.
+ *  The start unit is named again, so that no start uses this copy unchecked. */
+export function commandDropInText({ name, settings }: NatsUnit): string {
+  const command = settings.findLast(({ key }) => key === "ExecStart")?.value;
+  return textOf(RUNTIME_HEAD, startUnitLines(name), "[Service]", [
+    `EnvironmentFile=-${placesOf(name).argumentsFile}`,
+    "ExecStart=",
+    `ExecStart=${command} $ISTHMUS_ARGUMENTS`,
+  ]);
+}
+
+export function tunnelDropInText(unit: NatsUnit, setup: TunnelSetup): string {
+  const { written, socket, environmentFile } = placesOf(unit.name);
+  const command = [...tunnelCommand(setup, written), "--admin", socket, "--on-failure", "stop"];
+  const settings = [
+    ...contextOf(unit, environmentFile),
+    ...inheritedRestrictions(unit),
+    ...capabilitiesOf(unit),
+  ];
+  return textOf(RUNTIME_HEAD, "[Service]", settings.map(literal), [
+    "ExecStart=",
+    `ExecStart=${command.map(quoted).join(" ")}`,
+    NOTE + JSON.stringify(setup),
+  ]);
+}
+
+/** The watch connects to addresses that the tunnel has named, so it gets the same network restrictions. */
+export function watchDropInText(unit: NatsUnit): string {
+  const settings = inheritedRestrictions(unit).filter((each) => /^(?:Slice|IP|RestrictNetwork)/.test(each));
+  return textOf(RUNTIME_HEAD, "[Service]", settings.map(literal));
+}
+
+/** Who the unit's commands run as and in which environment, as `KEY=VALUE` without escapes.
+ *  `environmentFile` must hold environmentFileText(). */
+export function contextOf({ name, properties }: NatsUnit, environmentFile: string): string[] {
+  const copied = [
+    "User",
+    "Group",
+    "SupplementaryGroups",
+    "PassEnvironment",
+    "UnsetEnvironment",
+    "LimitNOFILE",
+  ];
+  const files = [...(properties["EnvironmentFiles"] ?? "").matchAll(/^(.*) \(ignore_errors=(yes|no)\)$/gm)]
+    .filter(([, path]) => path !== placesOf(name).argumentsFile)
+    .map(([, path, isOptional]) => `${isOptional === "yes" ? "-" : ""}${path}`);
+  return [
+    ...copied.map((key) => `${key}=${properties[key] ?? ""}`),
+    // `systemctl show` prints "!" for the "-" that allows a missing folder.
+    `WorkingDirectory=${(properties["WorkingDirectory"] ?? "").replace(/^!/, "-")}`,
+    ...[environmentFile, ...files].map((file) => `EnvironmentFile=${file}`),
+  ].filter((setting) => !setting.endsWith("="));
+}
+
+/** The unit's `Environment`. It may hold passwords, so it goes into a file that only root can read. */
+export function environmentFileText({ properties }: NatsUnit): string {
+  const lines = wordsOf(properties["Environment"] ?? "").map((variable) =>
+    variable.replace(/=(.*)$/s, (_, value: string) => `="${value.replace(/["\\$`]/g, "\\$&")}"`),
+  );
+  return textOf(lines);
+}
+
+/** Makes a stop one in lame duck mode, whatever signal the unit would send. `regions` must come back. */
+export function restartDropInText(unit: NatsUnit, lameDuckMillis: number, regions: GatewayRegions): string {
+  const others = unit.settings.filter(
+    ({ key, value }) => key === "ExecStop" && !/kill|nats-server/.test(value),
+  );
+  return textOf("# Written by `isthmus tunnel enable` or `disable`, for one restart.", "[Service]", [
+    "ExecStop=",
+    ...others.map(({ value }) => `ExecStop=${value}`),
+    "KillSignal=SIGUSR2",
+    ...(unit.settings.some(({ key }) => key === "RestartKillSignal") ? ["RestartKillSignal=SIGUSR2"] : []),
+    `TimeoutStopSec=${Math.ceil(lameDuckMillis / 1_000) + SHUTDOWN_SECONDS}`,
+    NOTE + JSON.stringify(regions),
+  ]);
+}
+
+function textOf(...lines: readonly (string | readonly string[])[]): string {
+  return `${lines.flat().join("\n")}\n`;
+}
+
+/** Null if there is no such file. */
+export function readDropIn(path: string): string | null {
+  return existsSync(path) ? readFileSync(path, "utf8") : null;
+}
+
+/** Returns what was noted in one of the drop-ins above; null if that is missing or damaged. */
+export function noteIn<Note extends TunnelChoices | TunnelSetup | GatewayRegions>(
+  text: string | null,
+): Note | null {
+  const line = text?.split("\n").find((each) => each.startsWith(NOTE));
+  try {
+    return line === undefined ? null : JSON.parse(line.slice(NOTE.length));
+  } catch {
+    return null;
+  }
+}
+
+/** The choices with which the unit's tunnel was enabled; null if it has none. */
+export function choicesOf(name: string): TunnelChoices | null {
+  return noteIn<TunnelChoices>(readDropIn(placesOf(name).natsDropIn));
+}
+
+/** Writes the whole file or none. */
+export function writeDropIn(path: string, text: string, mode = 0o644): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.part`, text, { flush: true, mode });
+  chmodSync(`${path}.part`, mode);
+  renameSync(`${path}.part`, path);
+}
+
+/** Also removes its folder, unless the operator has drop-ins there. */
+export function removeDropIn(path: string): void {
+  for (const file of [`${path}.part`, path]) rmSync(file, { force: true });
+  if (existsSync(dirname(path)) && readdirSync(dirname(path)).length === 0) rmdirSync(dirname(path));
+}

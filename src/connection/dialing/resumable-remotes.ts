@@ -1,0 +1,209 @@
+// Dials regions and hubs, whose sessions can outlive a connection. Decides whether a new connection continues
+// the resumable link of the previous session.
+//
+// When the connection of a link breaks, `remote.session` stays, and the remote is dialed again. The new
+// connection has a session of its own for the handshake, `remote.next`. If that session reaches the same
+// server process, it passes its connection to the link and ends. If it reaches another process, it replaces
+// `remote.session`.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { HISTORY_MAX } from "../../lib/limits.ts";
+import type { Log } from "../../lib/log.ts";
+import { Ring } from "../../lib/ring.ts";
+import { RECONNECT_MILLIS } from "../../wan/link-progress.ts";
+import { type CloseReason, reasonOfError } from "../session/close.ts";
+import type { Session } from "../session/session.ts";
+import { Remote, Remotes } from "./remotes.ts";
+
+/** An entry in the history of a remote, for monitoring. */
+export interface RemoteEvent {
+  readonly at: Millis;
+  readonly what: "connected" | "standby" | "closed" | "dial failed" | "paused" | "resumed" | "moved";
+  readonly why: string;
+}
+
+/** The server that a session reached, as named in its INFO. A server has a new id after each start. */
+export interface ReachedServer {
+  readonly id: string;
+  readonly name: string;
+}
+
+/** What the log calls a connection and its peer. */
+export interface LinkWords {
+  readonly connection: string;
+  readonly peer: string;
+}
+
+/** The record of a remote whose links can be resumed. A tunnel keeps the same for its destinations. */
+export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
+  /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
+   *  state is "dialing" meanwhile. */
+  next: S | null = null;
+  everConnected = false;
+  /** `reconnects`: the number of sessions after the first. `sessionId`: the id of the latest session. */
+  reconnects = 0;
+  sessionId = 0;
+  /** Number of connections that continued a resumable link. */
+  resumptions = 0;
+  /** Why and when the last session ended; "" if none has. */
+  lastClose = "";
+  lastCloseAt: Millis = 0;
+  /** The last session that ended in a stall: its server, and when the stall began and the session ended. */
+  stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
+  readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
+
+  /** `detail` is shown in the history. `isNew`: it is not a standby's session that becomes active again. */
+  override connected(log: Log, words: string, now: Millis, detail = "", isNew = true): void {
+    super.connected(log, words, now);
+    if (this.everConnected && isNew) this.reconnects++;
+    this.everConnected = true;
+    this.history.pushOver({ at: now, what: "connected", why: detail });
+  }
+
+  /** Records that the session's resumable link has no connection. Only the moment of the loss is logged. */
+  paused(session: Session, { connection, peer }: LinkWords, why: string, now: Millis): void {
+    const { name, fields, log, disconnectedAt } = session;
+    const text = `${connection} is lost: ${why} - messages wait for the next one`;
+    if (disconnectedAt === now) log.warn(`${name} - ${text}`, { ...fields, peer, reason: why });
+    this.history.pushOver({ at: now, what: "paused", why });
+  }
+
+  /** Records that the link continues on a new connection. Call it before `disconnectedAt` is reset. */
+  resumed(
+    { name, fields, log, disconnectedAt }: Session,
+    { connection, peer }: LinkWords,
+    now: Millis,
+    since = disconnectedAt,
+  ): void {
+    const seconds = ((now - since) / 1_000).toFixed(1);
+    const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
+    log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
+    this.resumptions++;
+    this.history.pushOver({ at: now, what: "resumed", why: "" });
+  }
+}
+
+export abstract class ResumableRemotes<
+  S extends Session,
+  R extends ResumableRemote<S, string>,
+> extends Remotes<S, R> {
+  /** The word that log lines put before a remote's name, such as "gateway". */
+  protected abstract readonly noun: string;
+
+  protected abstract serverOf(session: S): ReachedServer;
+  protected abstract wordsFor(session: S): LinkWords;
+  /** Schedules the next dial. Called when the remote's session has ended and no dial is in progress. */
+  protected abstract lost(remote: R, session: S, now: Millis): void;
+
+  /** Returns undefined for a session that we did not dial, or no longer need. */
+  remoteOf(session: Session): R | undefined {
+    for (const remote of this.all.values()) {
+      if (remote.session === session || remote.next === session) return remote;
+    }
+    return undefined;
+  }
+
+  override opened(remote: R, session: S): void {
+    remote.next = remote.session === null ? null : session;
+    if (remote.next === null) super.opened(remote, session);
+    else remote.enter("dialing");
+  }
+
+  /** A dialed server has sent its INFO. Returns the earlier session if the new connection continues that
+   *  session's resumable link, and null if it does not. If the link cannot continue on the new connection,
+   *  but its old connection still works, closes `session` and returns "elsewhere". `isResumable`: both ends
+   *  want a resumable link. */
+  earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null {
+    const remote = this.remoteOf(session);
+    if (remote?.next !== session) return null;
+    const earlier = remote.session!;
+    const [wanted, reached] = [this.serverOf(earlier), this.serverOf(session)];
+    if (isResumable && reached.id === wanted.id) return earlier;
+    const hasRestarted = reached.name === wanted.name;
+    const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
+    const why = `"${wanted.name}" ${what}`;
+    remote.next = null;
+    // This dial was only to renew the login. The resumable link still has its connection, and keeps it.
+    if (earlier.disconnectedAt === NEVER) {
+      session.isReplaced = true;
+      session.close("Not Resumed", null, true);
+      this.dialFailed(remote, { reason: "Dial Failed", kind: "other", why }, now);
+      return "elsewhere";
+    }
+    earlier.refuse("Not Resumed", why, null);
+    earlier.lastError = why;
+    super.opened(remote, session);
+    return null;
+  }
+
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  paused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    // A session that is closing, for example because it was refused, has no link to continue. ended()
+    // schedules the next dial for it.
+    if (remote?.session !== session || session.closing !== null) return;
+    const isRefused = remote.next?.isReplaced === true;
+    if (!isRefused || session.disconnectedAt === now)
+      remote.paused(session, this.wordsFor(remote.session), why, now);
+    if (isRefused) return this.refused(session, why, now);
+    remote.outage.closed(why, session.lastActivity, now);
+    remote.reason = reasonOfError(why) ?? "Read Error";
+    this.renew(remote, now);
+  }
+
+  /** Dials the resumable link's server at once: either after the connection was lost, or to log in again
+   *  while the old connection still works. */
+  renew(remote: R, now: Millis): void {
+    if (remote.state === "dialing") return;
+    remote.enter("waiting", now);
+    this.tick(now);
+  }
+
+  /** The connection that was to continue a resumable link has failed. The link stays as it is. */
+  refused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    remote.next = null;
+    const ownReason = session.closing === "TLS Handshake Failure" ? session.closing : "Dial Failed";
+    this.dialFailed(remote, { reason: reasonOfError(why) ?? ownReason, kind: "other", why }, now);
+  }
+
+  /** The session's resumable link continues on a new connection. Call it before `disconnectedAt` is reset. */
+  resumed(session: Session, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote?.session !== session) return;
+    remote.resumed(session, this.wordsFor(remote.session), now);
+    remote.next = null;
+    remote.enter("connected");
+    remote.lastError = "";
+    remote.outage.end(now);
+  }
+
+  /** Records that a session has ended. Do not call it for a session that passed its connection to a resumable
+   *  link (`isReplaced`). */
+  ended(session: S, reason: CloseReason, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    const { next, state } = remote;
+    if (session === next) return this.refused(session, session.lastError || reason, now);
+    remote.next = null;
+    remote.lastClose = reason;
+    remote.lastCloseAt = now;
+    const { stalledSince: since } = session.progress;
+    if (since !== NEVER) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
+    this.closed(remote, session, reason, now);
+    // If a dial or handshake is in progress, it now leads to a new session, so no further dial is needed. The
+    // exception is a connection that was already passed to the resumable link: it ended with the link.
+    if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
+    else if (next !== null) this.opened(remote, next);
+  }
+
+  /** Records that the peer accepted the connection. `detail` is shown in the remote's history. */
+  protected connected(remote: R, now: Millis, detail = ""): void {
+    const { name, session, sessionId, stall } = remote;
+    remote.connected(this.log, `${this.noun} "${name}"`, now, detail, session?.id !== sessionId);
+    const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
+    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
+    remote.sessionId = session?.id ?? 0;
+  }
+}

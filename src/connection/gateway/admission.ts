@@ -1,0 +1,105 @@
+// Decides whether a remote gateway may connect, and under which cluster name. The name selects the rules for
+// the connection, so it must belong to the login. Source: gateway.md §6.
+
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import type { Connect } from "../../protocol/connect.ts";
+import { type CertificateNames, userNamesOf } from "../session/transport.ts";
+import { entryOf, type GatewayOptions } from "./options.ts";
+
+/** The credentials that a gateway presented. */
+export interface GatewayLogin {
+  readonly asked: Connect;
+  /** The names in its certificate; null without TLS. */
+  readonly certificate: CertificateNames | null;
+}
+
+export interface GatewayRefusal {
+  readonly reason: "Authentication Failure" | "Wrong Gateway" | "Maximum Connections Exceeded";
+  /** The text of the -ERR that the peer gets. */
+  readonly answer: string;
+  /** The reason for our log; "" if it has been logged already. */
+  readonly why: string;
+}
+
+export type PasswordCheck = (given: string, wanted: string) => boolean | "waits";
+
+/** Returns why a gateway may not connect; null if it may; "waits" while its password is being checked. It is
+ *  called when a gateway connects, and again for connected ones after a configuration change. `matches`
+ *  compares a given password with the wanted one, which may be a hash. */
+export function refusalOf(
+  options: GatewayOptions,
+  login: GatewayLogin,
+  matches: PasswordCheck,
+): GatewayRefusal | "waits" | null {
+  const refusal = loginRefusal(options, login, matches);
+  if (refusal !== null) return refusal;
+  const { gateway } = login.asked;
+  const fault = nameFault(options, gateway);
+  if (fault === null) return null;
+  const answer = `Connection to gateway "${options.identity.gateway}" rejected`;
+  return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
+}
+
+/** Returns why a gateway may not use this name; null if it may. A server of our own region needs an entry in
+ *  `gateways` even without reject_unknown, because we trust it: it can become active in our place, and we
+ *  record the incidents that it reports as our region's. */
+function nameFault(options: GatewayOptions, gateway: string): string | null {
+  const own = options.identity.gateway;
+  const isListed = entryOf(options, gateway) !== undefined;
+  if (!isListed && gateway !== own && regionOf(gateway) === own)
+    return `is of this region, but the name "${own}" is for a region of one gateway; rename one of them`;
+  if (!isOwnRegion(own, gateway))
+    return isListed || !options.rejectUnknown ? null : "is not in gateways (reject_unknown)";
+  if (gateway === own) return "has the name of this server; give each server its own gateway.name";
+  return isListed ? null : "is of this region, which is not in gateways; list it with the URL of each server";
+}
+
+/** Returns a key that is the same for all connections that one gateway opens with the same login. Only a
+ *  connection with the same key may continue a resumable link. */
+export function ownerOf({ asked, certificate }: GatewayLogin): string {
+  return JSON.stringify([asked.gateway, asked.name, asked.user, certificate?.all ?? []]);
+}
+
+/** Checks that credentials, certificate and name belong together. */
+export function loginRefusal(
+  options: GatewayOptions,
+  { asked, certificate }: GatewayLogin,
+  matches: PasswordCheck,
+): GatewayRefusal | "waits" | null {
+  const denied = (fault: string): GatewayRefusal => ({
+    reason: "Authentication Failure",
+    answer: "Authorization Violation",
+    why: `gateway "${asked.gateway}" may not connect: ${fault}`,
+  });
+  const { verifyAndMap, knownHosts, logins } = options;
+  if (asked.account !== "") return denied("its CONNECT has an account, like that of another kind of server");
+  const hosts = (knownHosts && configuredFor(knownHosts, asked.gateway)) ?? [];
+  const named = certificate?.hosts ?? [];
+  if (knownHosts !== null && !named.some((name) => hosts.some((host) => covers(name, host)))) {
+    const fault =
+      hosts.length === 0
+        ? "gateway.gateways has no URL for it"
+        : `its certificate is for ${listed(named)}, but its URLs in gateways have ${listed(hosts)}`;
+    return denied(`${fault} (verify_cert_and_check_known_urls)`);
+  }
+  const { user, password } = configuredFor(logins, asked.gateway) ?? options;
+  if (verifyAndMap) {
+    const isNamed = user !== null && userNamesOf(certificate).includes(user);
+    return isNamed ? null : denied("its certificate does not name authorization.user (verify_and_map)");
+  }
+  if (user === null) return null;
+  const isRight = matches(asked.pass, password ?? "");
+  if (isRight === "waits") return "waits";
+  return isRight && asked.user === user ? null : denied("wrong user or password");
+}
+
+function listed(hosts: readonly string[]): string {
+  return hosts.length === 0 ? "no host" : hosts.join(", ");
+}
+
+/** Reports whether a name in a certificate covers the host. A `*` matches the first label only. */
+function covers(name: string, host: string): boolean {
+  const [wanted, given] = [name, host].map((text) => text.toLowerCase().split("."));
+  if (wanted!.length !== given!.length) return false;
+  return wanted!.every((label, i) => label === given![i] || (i === 0 && label === "*"));
+}

@@ -1,0 +1,111 @@
+// Options of gateway connections, as plain values.
+
+import type { GatewayRuleOptions } from "../../access/border/rules.ts";
+import { type BudgetOptions, PENDING_PART } from "../../access/budgets/region-budget.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import { authority } from "../../lib/system-error.ts";
+import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
+import { isPlain, type ResumableOptions } from "../../wan/options.ts";
+import type { LinkOptions } from "../../wan/queueing/options.ts";
+import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
+
+export interface RemoteOptions {
+  /** The name `west` also covers every server `west/…`. The same holds for the keys of all maps by remote
+   *  name. */
+  readonly name: string;
+  readonly urls: readonly ServerUrl[];
+}
+
+export interface GatewayOptions {
+  readonly identity: GatewayIdentity;
+  /** Credentials that inbound gateways must present, and that outbound ones use if the URL has none. */
+  readonly user: string | null;
+  readonly password: string | null;
+  /** The certificate must name `user`. User and password in CONNECT are ignored. */
+  readonly verifyAndMap: boolean;
+  /** By remote name: logins that replace `user` and `password` for that remote. */
+  readonly logins: ReadonlyMap<string, { readonly user: string; readonly password: string | null }>;
+  /** The hosts of each remote, by its name. A peer that claims to be a remote must have a certificate for one
+   *  of that remote's hosts. null: certificates are not checked against hosts. */
+  readonly knownHosts: ReadonlyMap<string, readonly string[]> | null;
+  readonly remotes: readonly RemoteOptions[];
+  readonly rejectUnknown: boolean;
+  /** Which subjects may cross to and from each remote. */
+  readonly rules: GatewayRuleOptions;
+  /** Whether a region has the same operator as we do. The identities of accounts are compared only with such
+   *  regions. The option is absent unless this server uses credentials to log in at a cluster. */
+  readonly sameOperator?: ByRemote<boolean>;
+  /** Time within which CONNECT and INFO must arrive. */
+  readonly authTimeoutMillis: Millis;
+  /** Number of no-interest subjects after which an account becomes interest-only, for peers without
+   *  gateway_iom. 0: immediately. */
+  readonly interestOnlyThreshold: number;
+  readonly pingMillis: Millis;
+  readonly pingMax: number;
+  /** Dial rounds after which an implicit remote is removed. */
+  readonly connectRetries: number;
+  readonly connectBackoff: boolean;
+  /** The limit of a link's backlog in bytes, unless the region's budget is smaller; see pendingMaxOf. */
+  readonly pendingMax: number;
+  readonly links: ByRemote<LinkOptions>;
+  /** The options of resumable links to other Isthmus servers. */
+  readonly resumable: ByRemote<ResumableOptions>;
+  readonly budgets: ByRemote<BudgetOptions>;
+}
+
+/** Options by remote name, with a default for all other remotes. */
+export interface ByRemote<T> {
+  readonly others: T;
+  readonly remotes: ReadonlyMap<string, T>;
+}
+
+export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): T {
+  return configuredFor(remotes, remote) ?? others;
+}
+
+/** The limit of the backlog for this gateway, in bytes. */
+export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: string): number {
+  return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_PART);
+}
+
+/** Whether we compare the identities of our accounts with those of the gateway. A server of our own region
+ *  always counts as having the same operator. */
+export function comparesAccounts({ sameOperator, identity }: GatewayOptions, gateway: string): boolean {
+  if (sameOperator === undefined) return false;
+  return isOwnRegion(identity.gateway, gateway) || optionsOf(sameOperator, gateway);
+}
+
+type Listed = Pick<GatewayOptions, "remotes">;
+
+/** Returns the entry of `gateway.gateways` that lists this gateway or its region. */
+export function entryOf({ remotes }: Listed, gateway: string): RemoteOptions | undefined {
+  const region = regionOf(gateway);
+  return remotes.find(({ name }) => name === gateway || name === region);
+}
+
+/** Returns the name of the entry whose limits apply to a gateway; "" if it is not listed. */
+export function limitsKeyOf(options: GatewayOptions, gateway: string): string {
+  return entryOf(options, gateway)?.name ?? "";
+}
+
+/** Whether a reload removes the entry of this gateway. */
+export function isRemoved(before: Listed, after: Listed, gateway: string): boolean {
+  return entryOf(before, gateway) !== undefined && entryOf(after, gateway) === undefined;
+}
+
+/** Whether the listener offers resumable links. It does if any remote may use one, because the offer is sent
+ *  before the peer has identified itself. */
+export function offersResumable({ others, remotes }: ByRemote<ResumableOptions>): boolean {
+  return [others, ...remotes.values()].some((options) => !isPlain(options));
+}
+
+/** Parses `host:port`, as in gateway_urls, or a nats:// or tls:// URL. Returns null for anything else. */
+export function parseGatewayUrl(text: string): ServerUrl | null {
+  return parseServerUrl(text.includes("://") ? text : `nats://${text}`, 7222);
+}
+
+/** Returns the same key for all URLs with the same host and port, whatever their credentials. */
+export function urlKey(url: Pick<ServerUrl, "host" | "port">): string {
+  return authority(url.host, url.port);
+}

@@ -1,0 +1,247 @@
+// Connects one transport with one session: writes the output, starts TLS or a resumable link, and closes
+// both. The input half is in link-input.ts.
+
+import { NEVER } from "../../lib/clock.ts";
+import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
+import type { BatchWindow } from "../../wan/queueing/batch-window.ts";
+import { type Egress, OFFERED_BYTES_MAX } from "../../wan/queueing/egress.ts";
+import { isSlowFlush, type OutputBudget } from "../../wan/queueing/output-budget.ts";
+import { UNKNOWN_REGION } from "../../wan/queueing/turn-queue.ts";
+import type { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
+import type { CloseReason } from "../session/close.ts";
+import { Kind } from "../session/kind.ts";
+import type { Session } from "../session/session.ts";
+import type { CertificateNames } from "../session/transport.ts";
+import type { TlsDetails } from "../tls/context.ts";
+import type { TlsPolicy } from "../tls/settings.ts";
+import { LinkInput } from "./link-input.ts";
+import type { TcpConnection } from "./tcp-connection.ts";
+import { closeInOrder, type Transport } from "./transport.ts";
+
+const IGNORE = (): void => {};
+
+/** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
+ *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
+export interface Carried {
+  /** The transport has room again. */
+  drained(): void;
+  /** The connection is closed. */
+  disconnected(reason: CloseReason): void;
+}
+
+export class Link extends LinkInput {
+  /** Shared by all links of a driver; null: slow output never waits. */
+  outputBudget: OutputBudget | null = null;
+  /** Set if the peer may be in another region. */
+  batchWindow: BatchWindow | null = null;
+  /** Keeps the socket's kernel send queue short; null: the system's default applies. */
+  unsentLimit: UnsentLimit | null = null;
+  /** Set for the socket of a gateway or leaf node, on Linux. */
+  tcp: TcpConnection | null = null;
+  /** Details of the current TLS session; null without TLS. */
+  tls: TlsDetails | null = null;
+  /** Returns the current TLS settings for a new connection of this kind; null if Bun does not report this
+   *  connection's TLS state. */
+  tlsPolicy: (() => TlsPolicy) | null = null;
+  /** Begins TLS on the open transport. Calls secured() on success, and closes the link on failure. null: not
+   *  supported by this transport. */
+  startTls: (() => void) | null = null;
+  /** Begins the resumable link that the session requested; null: not supported by this transport. */
+  startResumable: (() => void) | null = null;
+  carried: Carried | null = null;
+  /** For a session that outlives its transport; see moves.ts. Set by the driver. */
+  moves: { park(session: Session): void; passOn(link: Link): void } | null = null;
+  #wasWritePartial = false;
+  /** Set between startTls() and secured(), while nothing may be written. */
+  #isSecuring = false;
+
+  /** Writes to the transport; see Transport.write. */
+  write(buf: Uint8Array, from: number, length: number): number {
+    const taken = this.transport.write(buf, from, length);
+    this.unsentLimit?.wrote(taken, length);
+    this.#wasWritePartial = taken < length;
+    return taken;
+  }
+
+  /** The bytes that TLS has added to a write of this length. */
+  tlsBytesOf(length: number): number {
+    return this.tls === null ? 0 : overheadOf(TLS_RECORD, length);
+  }
+
+  /** The socket has room again after a partial write. */
+  drained(): void {
+    this.unsentLimit?.drained();
+    this.transport.drained?.();
+    this.carried?.drained();
+    this.flush();
+  }
+
+  /** Writes as much output as the transport takes. A slow flush (see #isSlow) is charged to the output
+   *  budget, and may be postponed to a later turn. `isSlow` treats the flush as slow whatever its size. */
+  flush(isSlow = false): void {
+    const { session, outputBudget } = this;
+    if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
+      return this.#flushNow();
+    // Never defer a flush that aborts a connection, detects a slow consumer, or sends heartbeats.
+    const isUrgent = session.abort || session.egress.refuses || session.isUrgent;
+    const isUnknown = session.kind === Kind.GatewayInbound && this.isUnauthenticated;
+    outputBudget.run(this.#flushNow, isUrgent, session.region ?? (isUnknown ? UNKNOWN_REGION : null));
+  }
+
+  /** Whether the output budget has postponed this link's flush. The output then waits for our CPU time, not
+   *  for the peer to read. */
+  get isOutputQueued(): boolean {
+    return this.outputBudget?.isQueued(this.#flushNow) ?? false;
+  }
+
+  /** Whether the output waits for the network or the peer, because the transport takes no more. */
+  get isBlocked(): boolean {
+    return this.transport.isReady === undefined ? this.#wasWritePartial : !this.transport.isReady();
+  }
+
+  /** Whether a flush would be expensive: it writes or compresses much, begins a requested resumable link, or
+   *  produces the next slice of an interest snapshot. */
+  #isSlow(session: Session): boolean {
+    const { egress } = session;
+    const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
+    const isLarge = isSlowFlush(egress.sendableBytes, compresses);
+    return isLarge || Boolean(session.resumable?.request) || !session.isSnapshotSent;
+  }
+
+  readonly #flushNow = (): void => {
+    if (this.session === null || this.isClosed) return;
+    try {
+      this.#flush(this.session);
+    } catch (error) {
+      this.session.onException(error);
+    }
+  };
+
+  #flush(session: Session): void {
+    const { egress } = session;
+    const { transport } = this;
+    const isTls = this.tls !== null && transport.isReady === undefined;
+    egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
+    const isDisconnected = session.disconnectedAt !== NEVER;
+    if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
+    if (this.closeReason !== null && session.closing === null) return;
+    if (this.#isSecuring) return session.closing === null ? undefined : this.#end();
+    const progress = this.#writeOutput(session, isTls);
+    if (progress === null) return this.close("Write Error");
+    const { wireBytes } = transport;
+    if (wireBytes !== undefined) egress.wireBytes = wireBytes;
+    if (progress && egress.isTakenUpToQueue) transport.tookMessages?.(session.sentMessages);
+    const now = this.clock.now();
+    const waits = egress.pendingBytes > 0;
+    if (!waits || isDisconnected) session.blockedSince = NEVER;
+    else if (progress || session.blockedSince === NEVER) session.blockedSince = now;
+    session.isLoginQueued &&= this.hasDeferredInput || this.isOutputQueued;
+    session.flushed(now);
+    if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
+    else if (egress.sendableBytes > 0 || this.hasDeferredInput) return;
+    else if (session.successor !== null) this.moves!.passOn(this);
+    else if (session.wantsTls) this.#secure();
+    else if (session.resumable?.request) this.#startResumable();
+  }
+
+  /** Writes until the transport takes no more, or the turn's time is spent. Returns whether it took anything;
+   *  null if it is closed. */
+  #writeOutput({ egress, region }: Session, isTls: boolean): boolean | null {
+    const { transport } = this;
+    const offered = offeredBytes(transport, egress, isTls);
+    if (egress.queue !== null) egress.queue.begun.bytesMax = transport.unfinishedBytesMax ?? 0;
+    for (let progress = false; ; progress = true) {
+      if (progress && this.outputBudget?.isOver && egress.sendableBytes > 0) {
+        this.outputBudget.queue(this.#flushNow, region);
+        return true;
+      }
+      const isReady = transport.isReady?.() ?? true;
+      const block = egress.head(isReady);
+      if (block === null) {
+        if (isReady && egress.sendPart(transport)) continue;
+        return progress;
+      }
+      const wanted = Math.min(block.to - block.from, offered);
+      const taken = this.write(block.buf, block.from, wanted);
+      if (taken < 0) return null;
+      if (taken > 0) egress.consumed(taken);
+      if (isTls) egress.wireBytes += this.tlsBytesOf(taken);
+      if (taken < wanted) return progress || taken > 0;
+    }
+  }
+
+  /** The TLS handshake that the session waited for is done. */
+  secured(certificate: CertificateNames | null, tls: TlsDetails): void {
+    const { session } = this;
+    if (session === null || this.isClosed) return;
+    this.tls = tls;
+    this.#isSecuring = false;
+    session.wantsTls = false;
+    this.attempt(() => session.tlsEstablished(certificate, this.clock.now()));
+  }
+
+  /** The transport is closed. */
+  close(reason: CloseReason): void {
+    if (this.isClosed) return;
+    const { session } = this;
+    if (session !== null && this.hasDeferredInput && session.closing === null && !session.isLowPriority) {
+      this.closeReason = reason;
+      return;
+    }
+    if (session !== null) this.readLast(session);
+    this.isClosed = true;
+    this.attempt(() => session && this.#part(session, reason));
+    this.transport.terminate();
+    this.carried?.disconnected(reason);
+  }
+
+  #part(session: Session, reason: CloseReason): void {
+    if (!session.survives(reason, this.clock.now())) return session.lost(reason, this.clock.now());
+    this.session = null;
+    this.moves!.park(session);
+  }
+
+  #startResumable(): void {
+    if (this.startResumable === null) return this.close("Protocol Violation");
+    this.startResumable();
+  }
+
+  #secure(): void {
+    if (this.startTls === null) return this.close("TLS Handshake Failure");
+    this.#isSecuring = true;
+    this.startTls();
+  }
+
+  #end(): void {
+    const { session } = this;
+    this.isClosed = true;
+    // To abort, reset the connection, which frees unsent messages at once. Before the login there are no such
+    // messages, so the connection gets an orderly close.
+    if (session?.abort && !session.isUnauthenticated) this.transport.terminate();
+    else this.endOutput();
+    this.attempt(() => session?.lost(session.closing ?? "Client Closed", this.clock.now()));
+  }
+
+  /** Ends a connection whose TLS handshake failed. `answer` is sent first, if there is one. */
+  refuseTls(answer: Uint8Array | null): void {
+    if (answer !== null) this.write(answer, 0, answer.length);
+    this.isClosed = this.#isSecuring = true;
+    this.attempt(() => this.session?.lost("TLS Handshake Failure", this.clock.now()));
+    this.endOutput();
+  }
+
+  /** Begins an orderly close of the transport, and ignores further input. */
+  endOutput(): void {
+    if (this.input === IGNORE) return;
+    this.input = IGNORE;
+    closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
+  }
+}
+
+/** The most that one write offers. A fast link gets several chunks at once, because each write wakes the peer
+ *  and its nats-server. */
+function offeredBytes(transport: Transport, { queue, promptBytes }: Egress, isTls: boolean): number {
+  const { chunkBytes, chunksMax = 1 } = transport;
+  if (chunkBytes === undefined) return isTls && queue !== null ? OFFERED_BYTES_MAX : Infinity;
+  return chunkBytes * Math.max(1, Math.min(Math.floor(promptBytes / chunkBytes), chunksMax));
+}

@@ -1,0 +1,90 @@
+// The TCP connection to a gateway or leaf node: chooses its congestion control, limits its rate, and tells
+// its session what the kernel knows of it.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { TcpSample } from "../../wan/link-progress.ts";
+import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
+import type { Session } from "../session/session.ts";
+import { BottleneckFinder } from "./bottleneck-finder.ts";
+
+/** Unlike CUBIC, BBR does not treat a lost packet as congestion, and does not fill the buffers on the
+ *  path. */
+export const BBR = "bbr";
+
+/** The weight of the last second in the averages of a TcpSample. */
+const WEIGHT = 0.3;
+
+export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
+
+/** Must not be used after the socket is closed: its descriptor may belong to another one by then. */
+export class TcpConnection {
+  readonly congestionControl: string;
+  readonly #finder: BottleneckFinder;
+  #last: TcpInfo;
+  /** The session's `sentBytes` at the last check(). */
+  #sentBytes = -1;
+  #rateMax = 0;
+  readonly #perSecond = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0 };
+
+  constructor(
+    private readonly options: TcpOptions,
+    private readonly fd: number,
+    session: Session,
+    now: Millis,
+  ) {
+    if (session.prefersBbr) options.setCongestionControl(fd, BBR);
+    this.congestionControl = session.progress.congestionControl = options.congestionControl(fd);
+    this.limitRate(session);
+    this.#last = options.tcpInfo(fd);
+    this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
+  }
+
+  get isReset(): boolean {
+    return this.options.isReset(this.fd);
+  }
+
+  /** Call it each second. Applies the rate limit, which a reload may have changed, and updates the session's
+   *  bottleneck. Returns true if the connection is stuck: segments have been in flight since the last call,
+   *  and none was acknowledged. A peer that merely stops reading does not count as stuck, because it closes
+   *  its window, and then no segments are in flight. */
+  check(session: Session, now: Millis): boolean {
+    this.limitRate(session);
+    const before = this.#last;
+    const { sentBytes, pendingBytes } = session.egress;
+    // Skip the system call for an idle connection to the cluster: a sidecar has one for each account.
+    const isIdle = sentBytes === this.#sentBytes && pendingBytes === 0 && before.unacknowledgedSegments === 0;
+    const info = isIdle && !session.isLongDistance ? before : this.options.tcpInfo(this.fd);
+    this.#last = info;
+    this.#sentBytes = sentBytes;
+    session.progress.bottleneck = this.#finder.sample(info, (session.egress.queue?.bytes ?? 0) > 0, now);
+    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info);
+    return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
+  }
+
+  #sample(before: TcpInfo, info: TcpInfo): TcpSample {
+    // What a firewall or a route of this host drops is never in flight.
+    const isRefused = before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
+    const isOwed = before.unacknowledgedSegments > 0 || isRefused;
+    const rates = this.#perSecond;
+    for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
+      rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
+    return {
+      isStuck: isOwed && info.acknowledgedBytes === before.acknowledgedBytes,
+      sendBufferBytes: info.bufferBytes,
+      rttMillis: info.smoothedRttMillis,
+      shortestRttMillis: info.rttMillis,
+      bytesPerSecond: rates.acknowledgedBytes,
+      retransmitted: rates.retransmittedBytes / Math.max(1, rates.sentBytes),
+    };
+  }
+
+  /** Applies the rate limit of the session's queue, except between a sidecar and its cluster, where the
+   *  probes of the election would wait behind paced messages. */
+  limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
+    const rateMax = isLongDistance ? (egress.queue?.rateMax ?? 0) : 0;
+    if (rateMax === this.#rateMax) return;
+    this.#rateMax = rateMax;
+    if (!this.options.limitRate(this.fd, rateMax))
+      log.error(`${name} - link.max_rate has no effect: the system refuses SO_MAX_PACING_RATE`, fields);
+  }
+}

@@ -1,0 +1,62 @@
+// Fetches the JWT of an account from a resolver's URL. Source: client-and-auth.md §4.1.
+
+import { causeOf } from "../../lib/system-error.ts";
+import { checkServerName } from "../tls/context.ts";
+import { fileOptions, type TlsFiles } from "../tls/options.ts";
+
+/** Maximum time of one request, in milliseconds; a login waits no longer than this. Source:
+ *  client-and-auth.md §4.1. */
+const FETCH_MILLIS = 1_900;
+/** Maximum size of a response and of a JWT, in bytes. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
+
+const VERIFIED = { rejectUnauthorized: true, checkServerIdentity: checkServerName };
+
+export interface FetchedAccount {
+  readonly jwt: string | null;
+  /** Why there is no JWT, as readable text. */
+  readonly why: string;
+}
+
+/** TLS for requests over HTTPS. */
+export interface ResolverTls extends TlsFiles {
+  readonly insecure: boolean;
+}
+
+/** Requests the account with this public key below `url`, which ends with a slash. Never throws. */
+export async function fetchAccount(
+  url: string,
+  key: string,
+  readTls: () => ResolverTls | null,
+): Promise<FetchedAccount> {
+  try {
+    const tls = readTls();
+    const checks = tls?.insecure ? { rejectUnauthorized: false } : VERIFIED;
+    const answer = await fetch(`${url}${key}`, {
+      signal: AbortSignal.timeout(FETCH_MILLIS),
+      tls: { ...(tls && fileOptions(tls)), ...checks },
+    });
+    if (!answer.ok) {
+      await answer.body?.cancel();
+      return { jwt: null, why: `the resolver returned status ${answer.status}` };
+    }
+    const text = await textOf(answer);
+    return text === null
+      ? { jwt: null, why: "the response of the resolver is too large" }
+      : { jwt: text.trim(), why: "" };
+  } catch (error) {
+    return { jwt: null, why: `cannot reach the resolver: ${causeOf(error as Error)}` };
+  }
+}
+
+/** Reads the body of the response; null if it is too long. */
+async function textOf(answer: Response): Promise<string | null> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of answer.body ?? []) {
+    bytes += chunk.length;
+    if (bytes > RESPONSE_BYTES_MAX) return null;
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString("latin1");
+}

@@ -1,0 +1,106 @@
+// The links whose input waits for a later turn, and the order in which they read it.
+// connection/link/input-budget.ts explains turns and their time limit.
+
+import type { Millis } from "../../lib/clock.ts";
+import { HELD_BYTES_MAX } from "../../lib/limits.ts";
+import { TurnQueue } from "../../wan/queueing/turn-queue.ts";
+import { FIRST_CHUNK_BYTES } from "../link/deferred-input.ts";
+import { INPUT_MILLIS } from "../link/input-budget.ts";
+import type { Link } from "../link/link.ts";
+import type { Driver } from "./driver.ts";
+
+/** The usual time that one turn spends on deferred input, for all links together. */
+const READ_MILLIS: Millis = 2;
+
+/** Once this many links have deferred input, a link that has not logged in is closed if it has more than
+ *  HELD_BYTES_MAX of unread input. This bounds memory: otherwise each such link could hold a whole socket
+ *  read of 512 KiB. */
+const CROWD = 100;
+
+/** Maximum time for which a sender stays paused after one read, while a receiver's output is compressed or
+ *  written; see stall(). Compressing the data of one read with deflate takes half this time. With a longer
+ *  pause, one receiving client could stop the messages of a whole region. */
+const STALL_MILLIS: Millis = 40;
+
+export class DeferredLinks {
+  readonly #links = new TurnQueue<Link>();
+  /** For each paused sender: the receiver that it waits for, and until when. */
+  readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
+
+  constructor(private readonly driver: Driver) {}
+
+  /** Whether no link can read now. Links that are paused for backpressure (`awaitsRoom`) do not count, and
+   *  need no polling: backpressure can end only during a turn or a tick, and the driver checks `isIdle` again
+   *  after each. */
+  get isIdle(): boolean {
+    for (const link of this.#links) if (!link.awaitsRoom) return false;
+    return true;
+  }
+
+  add(link: Link): void {
+    if (this.#links.size >= CROWD && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
+      link.session!.refuse("Protocol Violation", "too much input before the login");
+    this.#enqueue(link);
+  }
+
+  #enqueue(link: Link): void {
+    this.#links.add(link, link.session?.region ?? null);
+  }
+
+  /** Pauses a sender while the output that it caused waits for this thread to compress or write it. Otherwise
+   *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
+   *  consumer.
+   *
+   *  A tunnel's socket carries all accounts, and a flow gets its share only once its messages are in the
+   *  queue. So that socket is paused only while the link has room, when the queue would merely add to the
+   *  shortage of CPU time. */
+  stall(sender: Link, receiver: Link): void {
+    if (receiver.isBlocked && sender.session?.source.isTunneled === true) return;
+    const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
+    this.#stalls.set(sender, { receiver, until });
+    sender.pauseInput();
+    this.#enqueue(sender);
+  }
+
+  /** Processes deferred input for as long as this turn's flush took (`flushMillis`), but for at least
+   *  READ_MILLIS and at most INPUT_MILLIS. The time grows with the flush because each flush costs one system
+   *  call per receiver: with a thousand receivers and little time for input, each call would carry only a few
+   *  messages. */
+  read(flushMillis: Millis): void {
+    const { clock } = this.driver;
+    const millis = Math.min(flushMillis, INPUT_MILLIS);
+    const until = clock.now() + Math.max(READ_MILLIS, millis);
+    for (const link of [...this.#links]) {
+      const now = clock.now();
+      // A logged-in peer with only a few lines is read even after the time is up, so that floods from other
+      // peers do not delay it.
+      const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
+      const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
+      // A link that is paused for backpressure keeps its place in the queue. So when several links send to
+      // the same full receiver, they alternate as room becomes free.
+      const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
+      // Drain a closed link even without time left. Draining only frees the link's buffered input, which no
+      // memory limit covers after the close.
+      if (link.isClosed || mayRead) this.#drain(link, millis);
+    }
+  }
+
+  #isStalled(link: Link, now: Millis): boolean {
+    const stall = this.#stalls.get(link);
+    if (stall?.receiver.isOutputQueued && now < stall.until) return true;
+    this.#stalls.delete(link);
+    return false;
+  }
+
+  #drain(link: Link, millis: Millis): void {
+    const { driver } = this;
+    link.drain(millis);
+    // Flush now. A large output pauses the connection that is reading when it is flushed (see stall()), so a
+    // later flush would pause the wrong connection.
+    driver.flushLarge();
+    this.#links.served(link);
+    if (link.hasDeferredInput) return this.#enqueue(link);
+    this.#stalls.delete(link);
+    if (link.isClosed) driver.linkClosed(link, "Client Closed");
+  }
+}

@@ -1,0 +1,182 @@
+// One attempt to connect to another server. It ends once: with a connection, or with the reason why there is
+// none.
+
+import { isIP } from "node:net";
+import type { Socket } from "bun";
+import { after, type Millis } from "../../lib/clock.ts";
+import { LOOKUP_MILLIS } from "../../lib/limits.ts";
+import { authority, dialFault, type SystemError } from "../../lib/system-error.ts";
+import type { Outage } from "../dialing/outage.ts";
+import { Link } from "../link/link.ts";
+import type { CloseReason, DialFailure, DownReason } from "../session/close.ts";
+import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
+import { rotated } from "./address-rotation.ts";
+import type { Driver } from "./driver.ts";
+import { socketHandlers } from "./socket-handlers.ts";
+
+/** TLS from the first byte. */
+export interface DialTls {
+  readonly context: TlsContext;
+  readonly names: ServerNames;
+}
+
+/** The region, hub or route that is dialed. */
+interface Dialed {
+  readonly outage: Outage;
+  /** Addresses that have led to this server itself. */
+  readonly ownAddresses?: ReadonlySet<string>;
+}
+
+interface Place {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Reports that an address does not accept the connection. Without `kind`, it follows from the error code. */
+export type Unreached = (cause: SystemError | string, kind?: DialFailure["kind"]) => void;
+
+const KINDS = new Map<string | undefined, DialFailure["kind"]>([
+  ["ECONNREFUSED", "refused"],
+  ["ETIMEDOUT", "timeout"],
+  // From a lookup.
+  ["ETIMEOUT", "timeout"],
+]);
+
+function kindOf(cause: SystemError | string): DialFailure["kind"] {
+  return typeof cause === "string" ? "other" : (KINDS.get(cause.code) ?? "other");
+}
+
+export class DialAttempt {
+  #isOver = false;
+  #cancelTimer = (): void => {};
+  /** Closed if the attempt fails. */
+  socket: { terminate(): void } | null = null;
+
+  /** `onFailure` reports a failed attempt to the core. */
+  constructor(
+    private readonly driver: Driver,
+    private readonly remote: Dialed,
+    private readonly onFailure: (failure: DialFailure) => void,
+  ) {}
+
+  /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. A host that does not
+   *  answer fails the attempt after `timeoutMillis`. The TLS handshake gets `timeoutMillis` plus the TLS
+   *  timeout, so that the peer times out first. The peer's error says more about the cause than our own
+   *  timeout would. */
+  connect(
+    place: Place,
+    tls: DialTls | null,
+    timeoutMillis: Millis,
+    opened: (socket: Socket<Link>) => void,
+  ): void {
+    const ready = (socket: Socket<Link>): void => {
+      if (this.#isOver) return;
+      socket.setNoDelay(true);
+      opened(socket);
+    };
+    const closed = (reason: CloseReason, why = CLOSED_IN_HANDSHAKE): void =>
+      this.fail(why, "other", reason === "TLS Handshake Failure" ? reason : "Dial Failed");
+    this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
+      // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
+      // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
+      // Its code is ECONNREFUSED, although no SYN was sent.
+      let hasReturned = false;
+      const connecting = this.driver.sockets.connect({
+        hostname,
+        port: place.port,
+        ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
+        socket: {
+          ...socketHandlers(this.driver, closed),
+          open: (socket) => {
+            this.socket = socket;
+            socket.data = new Link(this.driver.clock, socket);
+            // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
+            if (this.#isOver) socket.terminate();
+            else if (tls === null) ready(socket);
+            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, this.unreachedAt(place));
+          },
+          handshake: (socket, success, error) => {
+            if (tls === null) return;
+            const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
+            if (refusal === null) ready(socket);
+            else this.failHandshake(refusal);
+          },
+          connectError: (_socket, error) => {
+            if (hasReturned) unreached(error);
+          },
+        },
+      });
+      hasReturned = true;
+      connecting.catch((error) => unreached(error, "other"));
+    });
+  }
+
+  /** Resolves the name anew, and tries its addresses one after the other. `timeoutMillis` is for all of them,
+   *  and begins after the lookup. */
+  tryAddresses(
+    { host, port }: Place,
+    timeoutMillis: Millis,
+    open: (address: string, unreached: Unreached) => void,
+  ): void {
+    const place = authority(host, port);
+    const unreached = this.unreachedAt({ host, port });
+    const begin = (addresses: readonly string[]): void => {
+      if (this.#isOver) return;
+      this.expireAfter(timeoutMillis, unreached);
+      const others = addresses.filter((address) => this.remote.ownAddresses?.has(address) !== true);
+      const left = rotated(others.length > 0 ? others : addresses, place, this.remote.outage);
+      let haveAllRefused = true;
+      const next = (cause: SystemError | string, kind: DialFailure["kind"]): void => {
+        if (this.#isOver) return;
+        const { done, value } = left.next();
+        if (done === true) return unreached(cause, kind === "refused" && !haveAllRefused ? "other" : kind);
+        // Bun reports a failure twice. Ignore the second report, which would otherwise start another address.
+        let hasFailed = false;
+        open(value, (why, whyKind = kindOf(why)) => {
+          if (hasFailed) return;
+          hasFailed = true;
+          haveAllRefused &&= whyKind === "refused";
+          next(why, whyKind);
+        });
+      };
+      next("no such host", "other");
+    };
+    const { lookup } = this.driver.sockets;
+    if (lookup === null || isIP(host) !== 0) return begin([host]);
+    this.expireAfter(LOOKUP_MILLIS, () => unreached("i/o timeout of the name server", "timeout"));
+    lookup(host).then(begin).catch(unreached);
+  }
+
+  /** Returns a function that fails the attempt with a text that names `place`. */
+  unreachedAt({ host, port }: Place): Unreached {
+    return (cause, kind = kindOf(cause)) => this.fail(dialFault(authority(host, port), cause), kind);
+  }
+
+  /** Replaces the time limit: `late` is called after this time unless the attempt is over. */
+  expireAfter(
+    millis: Millis,
+    late: (why: string, kind: "timeout") => void = (why, kind) => this.fail(why, kind),
+  ): void {
+    this.#cancelTimer();
+    this.#cancelTimer = after(this.driver.clock, millis, () => late("i/o timeout", "timeout"));
+  }
+
+  /** Ends the attempt with a connection; false if it has failed already. */
+  succeed(): boolean {
+    if (this.#isOver) return false;
+    this.#isOver = true;
+    this.#cancelTimer();
+    return true;
+  }
+
+  failHandshake(cause: string): void {
+    this.fail(`TLS handshake error: ${cause}`, "other", "TLS Handshake Failure");
+  }
+
+  fail(why: string, kind: DialFailure["kind"] = "other", reason: DownReason = "Dial Failed"): void {
+    if (!this.succeed()) return;
+    this.socket?.terminate();
+    this.onFailure({ reason, kind, why });
+    this.driver.turn();
+  }
+}

@@ -1,0 +1,320 @@
+// Drives the core with real sockets and timers. Opens listeners and outbound connections, and flushes all
+// output at the end of each event loop turn.
+
+import { assert } from "../../lib/assert.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
+import { configuredFor } from "../../lib/region-name.ts";
+import { BatchWindow } from "../../wan/queueing/batch-window.ts";
+import { LARGE_OUTPUT_BYTES } from "../../wan/queueing/constants.ts";
+import type { Egress } from "../../wan/queueing/egress.ts";
+import { OutputBudget } from "../../wan/queueing/output-budget.ts";
+import type { LeafDialTarget, RouteDialTarget } from "../dialing/targets.ts";
+import type { DialRequest } from "../gateway/dial-request.ts";
+import { InputBudget } from "../link/input-budget.ts";
+import type { Link } from "../link/link.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "../link/sockets.ts";
+import { closeRefused } from "../link/tls-review.ts";
+import type { CloseReason } from "../session/close.ts";
+import type { Session } from "../session/session.ts";
+import { TlsContext, type TlsDetails } from "../tls/context.ts";
+import { SYSTEM_TLS } from "../tls/options.ts";
+import { listenerTls, type TlsPolicy, type TlsSettings } from "../tls/settings.ts";
+import { DeferredLinks } from "./deferred-links.ts";
+import { Descriptors } from "./descriptors.ts";
+import { DueSessions } from "./due-sessions.ts";
+import { dialGateway } from "./gateway-dialer.ts";
+import { LeafDialer } from "./leaf-dialer.ts";
+import { ListenerSet } from "./listener-set.ts";
+import { movesOf } from "./moves.ts";
+import { ConnectionRates } from "./rate-limit.ts";
+import { ResumableLinks } from "./resumable-links.ts";
+import { dialRoute } from "./route-dialer.ts";
+import type { RouterCore, ServerCore } from "./server-core.ts";
+import { ServerLinks } from "./server-links.ts";
+import { Ticker, type TickerHost } from "./ticker.ts";
+import { TunnelPorts } from "./tunnel-ports.ts";
+import { dialWebSocket } from "./websocket-dialer.ts";
+
+/** Maximum number of dials to hubs that begin in one turn. Each TLS handshake takes milliseconds, and Bun
+ *  runs it outside our input and output budgets. Limiting how many dials begin in a turn also limits how many
+ *  handshakes run in one, so that they do not delay heartbeats. */
+const LEAF_DIALS_MAX = 2;
+
+export class Driver implements TickerHost {
+  readonly #links = new Map<Egress, Link>();
+  readonly listeners: ListenerSet;
+  readonly #systemTls = new TlsContext(SYSTEM_TLS);
+  readonly #deferred = new DeferredLinks(this);
+  readonly #dueSessions = new DueSessions();
+  /** The requested connections to hubs that have not been dialed yet; see LEAF_DIALS_MAX. */
+  readonly #leafDials: LeafDialTarget[] = [];
+  readonly inputBudget: InputBudget;
+  readonly outputBudget: OutputBudget;
+  /** Limits on connections per second, by listener. */
+  readonly connectionRates = new ConnectionRates();
+  readonly resumableLinks: ResumableLinks;
+  readonly tunnelPorts = new TunnelPorts(this);
+  readonly descriptors = new Descriptors();
+  readonly #serverLinks: ServerLinks;
+  readonly ticker: Ticker;
+  readonly #moves = movesOf(this, this.#links);
+  #turnPlanned = false;
+
+  /** Set right after the constructor, because the core needs this driver as its world. */
+  core!: ServerCore;
+
+  constructor(
+    readonly clock: Clock,
+    private tls: TlsSettings,
+    readonly sockets: Sockets = SYSTEM_SOCKETS,
+  ) {
+    this.listeners = new ListenerSet(this, tls);
+    this.inputBudget = new InputBudget(clock);
+    this.outputBudget = new OutputBudget(clock);
+    this.resumableLinks = new ResumableLinks(this);
+    this.#serverLinks = new ServerLinks(sockets, clock);
+    this.ticker = new Ticker(clock, this);
+  }
+
+  /** The core, for connections that only a router has. */
+  get router(): RouterCore {
+    assert("acceptClient" in this.core, "a tunnel has only gateway connections");
+    return this.core as RouterCore;
+  }
+
+  /** Applies new TLS settings to new connections, and closes open connections that they would refuse. */
+  setTls(tls: TlsSettings): void {
+    this.tls = tls;
+    this.listeners.setTls(tls);
+    this.tunnelPorts.setTls(listenerTls(tls, "gateway"));
+    closeRefused(this.#links.values());
+  }
+
+  /** Opens the outbound gateway connection that the core requested. Reports the result by calling the core's
+   *  dialed() or dialFailed(). */
+  dial(request: DialRequest): void {
+    dialGateway(this, request);
+  }
+
+  /** Opens the route that the core requested, and reports to `core.routes`. */
+  dialRoute(remote: RouteDialTarget): void {
+    dialRoute(this, remote);
+  }
+
+  /** The current TLS settings for dialing other servers of the cluster. */
+  get routeTls(): TlsPolicy {
+    return { context: this.tls.routes };
+  }
+
+  /** The current TLS settings for dialing the gateway of this name. */
+  gatewayTls(remote: string): TlsPolicy {
+    return { context: configuredFor(this.tls.remotes, remote) ?? this.tls.gateways };
+  }
+
+  /** The current TLS settings for dialing this entry of `leafnodes.remotes`. */
+  hubTls(index: number): TlsPolicy {
+    return { context: this.tls.leafs.remotes.get(index) ?? null };
+  }
+
+  /** Opens the connection to a hub that the core requested. Reports the result by calling the core's
+   *  leafDialed() or leafDialFailed(). */
+  dialLeaf(request: LeafDialTarget): void {
+    this.#leafDials.push(request);
+    this.planTurn();
+  }
+
+  #dialLeaf(request: LeafDialTarget): void {
+    const { index } = request.remote.options;
+    const { remotes, proxies } = this.tls.leafs;
+    const tls = {
+      hub: remotes.get(index) ?? this.#systemTls,
+      proxy: proxies.get(index) ?? this.#systemTls,
+    };
+    const { scheme } = request.url;
+    if (scheme === "ws" || scheme === "wss") dialWebSocket(this, request, tls);
+    else new LeafDialer(this, request, tls).dial();
+  }
+
+  /** TLS details of a connection; null without TLS, and for a WebSocket that we dialed. */
+  tlsOf(session: Session): TlsDetails | null {
+    return this.#links.get(session.egress)?.tls ?? null;
+  }
+
+  /** Starts the core and its timer. `everyTick` is called after each regular tick of that timer. */
+  start(everyTick: (now: Millis) => void = () => {}): void {
+    this.core.start(this.clock.now());
+    this.ticker.start(everyTick);
+    this.turn();
+  }
+
+  /** See Ticker.wakeIn(). */
+  wakeIn(millis: Millis): void {
+    this.ticker.wakeIn(millis);
+  }
+
+  /** See Ticker.readUntil. */
+  get readUntil(): Millis {
+    return this.ticker.readUntil;
+  }
+
+  tick(now: Millis): void {
+    this.resumableLinks.tick(now);
+    this.#serverLinks.tick(now);
+    this.core.tick(now, this.#dueSessions.take(this.core.sessions.values(), now));
+  }
+
+  restsUntil(now: Millis): Millis {
+    const until = this.core.restsUntil?.(now) ?? now;
+    return until > now ? Math.min(until, this.resumableLinks.restsUntil(now)) : now;
+  }
+
+  /** See Ticker.tickIfLate(). */
+  wake(): void {
+    if (!this.ticker.tickIfLate()) return;
+    // Flush the tick's heartbeats now. Under a CPU limit, the reads that come before the next regular flush
+    // can take seconds.
+    const links = this.core.dirties.list.map((egress) => this.#links.get(egress));
+    for (const link of links) if (link?.session?.isUrgent) link.flush();
+  }
+
+  /** Closes all listeners. */
+  stopListening(): void {
+    this.listeners.stopAll();
+    this.tunnelPorts.stop();
+  }
+
+  /** Flushes and closes all connections; those still open after `graceMillis` are closed at once. */
+  async stop(graceMillis: number): Promise<void> {
+    this.stopListening();
+    this.core.stop();
+    this.#leafDials.length = 0;
+    this.turn();
+    const until = this.clock.now() + graceMillis;
+    while (this.#links.size > 0 && this.clock.now() < until) await Bun.sleep(5);
+    this.ticker.stop();
+    for (const link of this.#links.values()) link.close("Server Shutdown");
+  }
+
+  /** Flushes every connection that has output, in one write each, and then processes deferred input. If work
+   *  remains, plans another turn and returns true. */
+  turn(): boolean {
+    const { list } = this.core.dirties;
+    // Output that the flush itself produces (the next slice of an interest snapshot) waits for the next turn,
+    // so that messages can come in between.
+    const count = list.length;
+    const begun = this.clock.now();
+    for (let i = 0; i < count; i++) {
+      const egress = list[i]!;
+      egress.dirty = false;
+      const isSlow = this.outputBudget.isCrowded(i, count, begun);
+      const link = this.#links.get(egress);
+      if (!link?.batchWindow?.gathers(begun)) link?.flush(isSlow);
+      if (link?.session) this.#dueSessions.add(link.session);
+      // A reload can leave a session with unfinished work although no input has arrived. Queue that work like
+      // deferred input, so that later turns continue it.
+      if (link?.session?.hasUnfinishedLine && !link.hasDeferredInput) this.#deferWork(link);
+    }
+    if (list.length === count) list.length = 0;
+    else list.splice(0, count);
+    this.outputBudget.turn();
+    this.inputBudget.renew();
+    // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
+    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - begun);
+    this.inputBudget.renew();
+    const isCleaning = this.core.cleanup?.step() ?? false;
+    const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
+    if (hasMore) this.planTurn();
+    this.ticker.review();
+    return hasMore;
+  }
+
+  /** Called after bytes came in over the link. */
+  received(link: Link): void {
+    if (link.session !== null) this.#dueSessions.add(link.session);
+    if (link.hasDeferredInput) this.#deferred.add(link);
+    this.planTurn();
+  }
+
+  /** Call it after a reload, so that a new `max_rate` holds at once. */
+  limitRates(): void {
+    this.#serverLinks.limitRates();
+  }
+
+  #deferWork(link: Link): void {
+    link.pauseInput();
+    this.#deferred.add(link);
+  }
+
+  /** Flushes connections that have enough output for a full write, while that output is still in the CPU
+   *  cache. */
+  flushLarge(leastBytes = LARGE_OUTPUT_BYTES): void {
+    const { list } = this.core.dirties;
+    let kept = 0;
+    for (let i = 0; i < list.length; i++) {
+      const egress = list[i]!;
+      const isSmall = egress.sendableBytes < leastBytes;
+      const link = isSmall ? undefined : this.#links.get(egress);
+      // Skip links with deferred input. Flushing may close their session, which would then process its last
+      // received bytes while another session is in the middle of a message.
+      if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
+      else {
+        egress.dirty = false;
+        link?.flush();
+        if (link?.isOutputQueued && egress.pendingBytes >= LARGE_OUTPUT_BYTES) this.#stallSenderTo(link);
+      }
+    }
+    list.length = kept;
+  }
+
+  #stallSenderTo(receiver: Link): void {
+    const { reader } = this.inputBudget;
+    const sender = reader === null ? undefined : this.#links.get(reader.egress);
+    if (sender !== undefined) this.#deferred.stall(sender, receiver);
+  }
+
+  /** Plans a flush after all ready sockets were read. */
+  planTurn(): void {
+    if (this.#turnPlanned) return;
+    this.#turnPlanned = true;
+    this.sockets.afterReads(this.#plannedTurn);
+  }
+
+  readonly #plannedTurn = (): void => {
+    this.#turnPlanned = false;
+    this.wake();
+    for (const request of this.#leafDials.splice(0, LEAF_DIALS_MAX)) this.#dialLeaf(request);
+    if (this.#leafDials.length > 0) this.planTurn();
+    this.turn();
+    this.ticker.endTurn();
+  };
+
+  /** Connects a link with its session, whose output is flushed from now on. */
+  bind(link: Link, session: Session): void {
+    link.session = session;
+    link.moves = this.#moves;
+    link.inputBudget = this.inputBudget;
+    link.outputBudget = this.outputBudget;
+    link.batchWindow = session.isLongDistance ? new BatchWindow(this.clock, session, this) : null;
+    session.isOutOfTime = this.inputBudget.isOver;
+    session.source.canPause = () => link.transport.pause !== undefined;
+    session.source.rest = (millis, done) => link.rest(millis, done);
+    session.linkBytes = () => link.heldBytes;
+    this.#serverLinks.add(link, session);
+    this.#links.set(session.egress, link);
+    this.#dueSessions.add(session);
+    this.planTurn();
+  }
+
+  /** Forgets a session whose connection now serves another session. */
+  unbind(session: Session): void {
+    this.#links.delete(session.egress);
+  }
+
+  /** The connection of a link closed or broke. */
+  linkClosed(link: Link, reason: CloseReason): void {
+    link.close(reason);
+    if (link.session === null || !link.isClosed) return;
+    this.#links.delete(link.session.egress);
+    this.planTurn();
+  }
+}

@@ -1,0 +1,269 @@
+// Listens for TCP connections of clients, gateways, leaf nodes and routes, with or without TLS.
+
+import type { Socket, TCPSocketListener } from "bun";
+import { bytesOf } from "../../lib/bytes.ts";
+import { type PortOwner, REOPEN_MILLIS } from "../../lib/staged.ts";
+import { authority, listenError } from "../../lib/system-error.ts";
+import { errorLine } from "../../protocol/fault.ts";
+import { UNKNOWN_REGION } from "../../wan/queueing/turn-queue.ts";
+import { Link } from "../link/link.ts";
+import { fdOf } from "../link/transport.ts";
+import { REFUSED_CERTIFICATE } from "../session/close.ts";
+import type { Address, Session } from "../session/session.ts";
+import { CLEAR, type SessionTransport } from "../session/transport.ts";
+import { CLOSED_IN_HANDSHAKE, NOT_TLS } from "../tls/context.ts";
+import type { ListenerKind, ListenerTls, TlsPolicy } from "../tls/settings.ts";
+import { TlsAcceptor } from "./accept-tls.ts";
+import type { Driver } from "./driver.ts";
+import { RateLimit } from "./rate-limit.ts";
+import { addressOf, socketHandlers } from "./socket-handlers.ts";
+
+/** The same text as nats-server. It is sent unencrypted, since TLS has not begun. */
+const THROTTLED = "-ERR 'Connection throttling is active. Please try again later.'\r\n";
+
+/** Time for the peer to read the THROTTLED error, in milliseconds. */
+const THROTTLED_LINGER_MILLIS = 1_000;
+
+/** The kinds as log lines name them. */
+const LOG_NAMES: Record<ListenerKind, string> = {
+  client: "",
+  gateway: " gateway",
+  leaf: " leafnode",
+  route: " route",
+  websocket: " websocket",
+};
+
+/** Handshake errors that load balancer probes cause on the client port. nats-server does not log them as
+ *  errors either. */
+const PROBES: readonly string[] = [NOT_TLS, "i/o timeout"];
+
+export class Listener implements PortOwner {
+  readonly port: number;
+  #socket: TCPSocketListener<Link>;
+  readonly #handshakes = new RateLimit();
+  #isStopped = false;
+
+  /** Opens the listener. Throws an Error with the address, the cause and the system's code. */
+  constructor(
+    protected readonly driver: Driver,
+    private readonly kind: ListenerKind,
+    private settings: ListenerTls,
+    readonly hostname: string,
+    port: number,
+  ) {
+    this.#handshakes.max = settings.handshakesPerSecondMax ?? null;
+    this.#socket = this.#open(port);
+    this.port = this.#socket.port;
+  }
+
+  stop(): void {
+    if (!this.#isStopped) this.#socket.stop();
+    this.#isStopped = true;
+  }
+
+  reopen(): void {
+    if (!this.#isStopped) return;
+    this.#isStopped = false;
+    this.#reopen();
+  }
+
+  get tls(): ListenerTls {
+    return this.settings;
+  }
+
+  /** Applies to new connections; open ones are unaffected. */
+  set tls(tls: ListenerTls) {
+    if (isCiphertextOnly(this.settings) && !isCiphertextOnly(tls) && !this.#isStopped)
+      this.#socket.reload({ socket: this.#handlers(tls) });
+    this.#handshakes.max = tls.handshakesPerSecondMax ?? null;
+    this.settings = tls;
+  }
+
+  /** What an open connection must satisfy now. It asks the driver, because another listener may have replaced
+   *  this one. */
+  protected get policy(): TlsPolicy {
+    return this.driver.listeners.tlsOf(this.kind);
+  }
+
+  #reopen(): void {
+    if (this.#isStopped) return;
+    try {
+      this.#socket = this.#open(this.port);
+    } catch (error) {
+      const { log } = this.driver.core.world;
+      log.error(`${this.kind} listener: ${(error as Error).message}; retrying`);
+      setTimeout(() => this.#reopen(), REOPEN_MILLIS);
+    }
+  }
+
+  #open(port: number): TCPSocketListener<Link> {
+    const { hostname } = this;
+    try {
+      return this.driver.sockets.listen({ hostname, port, socket: this.#handlers(this.settings) });
+    } catch (error) {
+      throw listenError(authority(hostname, port), error);
+    }
+  }
+
+  #handlers(tls: ListenerTls) {
+    const { data, ...handlers } = socketHandlers(this.driver);
+    return {
+      ...handlers,
+      ...(isCiphertextOnly(tls) ? {} : { data }),
+      open: (socket: Socket<Link>) => this.#guarded(socket, () => this.#accept(socket)),
+    };
+  }
+
+  #accept(socket: Socket<Link>): void {
+    const link = this.linkOf(socket);
+    link.isAccepted = true;
+    socket.data = link;
+    if (!this.#mayConnect(link, socket)) return;
+    const address = addressOf(socket);
+    socket.setNoDelay(true);
+    link.tlsPolicy = () => this.policy;
+    link.startResumable = () => this.driver.resumableLinks.begin(link);
+    const { context } = this.settings;
+    // A WebSocket gets its session after the HTTP request.
+    if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);
+    if (context === null)
+      return this.#withinBudget(link, socket, () => this.begin(link, address, CLEAR), false);
+    const acceptor = new TlsAcceptor(this.driver, socket, context, {
+      begin: (transport) => this.begin(link, address, transport),
+      explainsRefusal: this.#isForServers,
+      failed: (why, isEncrypted = false) => this.#handshakeFailed(link, address, why, isEncrypted),
+      mayHandshake: () => this.#mayHandshake(link, socket),
+    });
+    const { settings } = this;
+    const needsTls = settings.allowClear !== true || settings.handshakeFirst === true;
+    this.#withinBudget(link, socket, () => acceptor.accept(settings), needsTls);
+  }
+
+  /** Runs `start` within the output budget, because Bun accepts all waiting connections at once. If the
+   *  budget is used up, the connection gets its session, its INFO and its TLS in a later turn. */
+  #withinBudget(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
+    const { outputBudget } = this.driver;
+    const { input } = link;
+    const begin = (): void =>
+      this.#guarded(socket, () => {
+        if (link.isClosed) return;
+        if (link.input !== input) socket.resume();
+        link.input = input;
+        start();
+        // Flush inside the job, so that the write is charged to the output budget too.
+        link.flush();
+      });
+    outputBudget.run(begin, false, this.kind === "gateway" ? UNKNOWN_REGION : null);
+    this.driver.planTurn();
+    if (!outputBudget.isQueued(begin)) return;
+    socket.pause();
+    // Even a paused socket may deliver input, if its peer has closed the connection. That input needs a
+    // session, so begin the session at once. A peer that has closed cannot finish a TLS handshake.
+    link.input = (chunk) => {
+      if (needsTls) return link.close("Client Closed");
+      outputBudget.run(begin, true);
+      link.data(chunk);
+    };
+  }
+
+  /** An exception closes only this connection. */
+  #guarded(socket: Socket<Link>, act: () => void): void {
+    try {
+      act();
+    } catch (error) {
+      this.driver.core.world.log.unexpected(`${this.kind} port ${this.port}`, error);
+      socket.terminate();
+    }
+  }
+
+  #mayConnect(link: Link, socket: Socket<Link>): boolean {
+    const { clock, core, connectionRates, descriptors } = this.driver;
+    const rate = connectionRates[this.kind];
+    if (descriptors.isReserved(fdOf(socket))) {
+      descriptors.logRefusal(clock.now(), core.world.log);
+      rate.refused++;
+      // Closed without an error message: waiting for the peer to read it would keep the descriptor in use.
+      socket.end();
+      return false;
+    }
+    // A WebSocket gets this refusal as an HTTP response.
+    if (this.kind === "websocket") return true;
+    const report = (refused: number): void => {
+      core.world.log.warn(`Rejected ${refused} ${this.kind} connections due to connection_rate`);
+    };
+    if (rate.admit(clock, report)) return true;
+    this.#throttle(link, socket);
+    return false;
+  }
+
+  /** Checked before a handshake and a session begin, so that a flood of connections causes neither handshakes
+   *  nor sessions. */
+  #mayHandshake(link: Link, socket: Socket<Link>): boolean {
+    const { clock, core } = this.driver;
+    const report = (refused: number): void => {
+      core.world.log.warn(`Rejected ${refused} connections due to TLS rate limiting`);
+    };
+    if (this.#handshakes.admit(clock, report)) return true;
+    this.#throttle(link, socket);
+    return false;
+  }
+
+  #throttle(link: Link, socket: Socket<Link>): void {
+    socket.end(THROTTLED);
+    setTimeout(() => link.close("Maximum Connections Exceeded"), THROTTLED_LINGER_MILLIS).unref();
+  }
+
+  protected linkOf(socket: Socket<Link>): Link {
+    return new Link(this.driver.clock, socket);
+  }
+
+  /** The connection is open, including TLS if that comes before INFO. */
+  protected begin(link: Link, address: Address, transport: SessionTransport): void {
+    const session = this.session(address, transport);
+    this.driver.bind(link, session);
+    // Sends INFO and then begins TLS at once: the peer's next bytes are its ClientHello.
+    if (session.wantsTls) link.flush();
+  }
+
+  protected session(address: Address, transport: SessionTransport): Session {
+    const { core, clock } = this.driver;
+    const now = clock.now();
+    if (this.kind === "gateway") return core.acceptGateway(address, now, transport.certificate, this.port);
+    const { router } = this.driver;
+    if (this.kind === "client") return router.acceptClient(address, now, transport);
+    if (this.kind === "route") return router.routes.opened(null, address, now);
+    return router.acceptLeaf(address, now, transport);
+  }
+
+  #handshakeFailed(link: Link, { ip, port }: Address, why: string, isEncrypted: boolean): void {
+    if (link.isClosed) return;
+    const { session } = link;
+    const { log } = this.driver.core.world;
+    const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
+    const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
+    const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;
+    if (session !== null) session.lastError = `TLS handshake error: ${why}`;
+    const kind = this.kind === "websocket" ? "client" : this.kind;
+    const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
+    // Bun cannot abort a dial. After an outage, each dial that the peer has given up still connects, and is
+    // then closed at once.
+    const isAbandonedDial = kind === "gateway" && session === null && why === CLOSED_IN_HANDSHAKE;
+    if (isAbandonedDial || (kind === "client" && PROBES.includes(why))) log.debug(line, fields);
+    else log.error(line, fields);
+    link.refuseTls(
+      isEncrypted && this.#isForServers ? bytesOf(errorLine(`${REFUSED_CERTIFICATE}: ${why}`)) : null,
+    );
+  }
+
+  /** Whether the peers are servers, which can be sent an -ERR for a refused certificate. Servers log an -ERR
+   *  at any point of their handshake. Clients expect INFO or an HTTP response first. */
+  get #isForServers(): boolean {
+    return this.kind !== "client" && this.kind !== "websocket";
+  }
+}
+
+/** Whether TLS begins with the first byte, so that the outer socket only ever receives ciphertext. That
+ *  socket then gets no `data` handler, which saves Bun from copying the ciphertext. */
+function isCiphertextOnly({ context, handshakeFirst }: ListenerTls): boolean {
+  return context !== null && handshakeFirst === true;
+}

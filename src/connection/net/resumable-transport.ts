@@ -1,0 +1,409 @@
+// The transport of a session whose resumable link runs over successive connections.
+
+import { textOf } from "../../lib/bytes.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { CompressionLevel } from "../../wan/compression/compression-level.ts";
+import { PLAIN_BYTES_MAX } from "../../wan/compression/zstd.ts";
+import { type ChunkFrame, End, endFrame, FrameType, LEAST_LIMITS, limitsBody } from "../../wan/frame.ts";
+import type { ResumableOptions } from "../../wan/options.ts";
+import type { MessagePart } from "../../wan/queueing/part.ts";
+import { ChunkReader } from "../../wan/resumption/chunk-reader.ts";
+import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
+import { MessageMarks } from "../../wan/resumption/message-marks.ts";
+import { ENDINGS, type Ending, ResumableLink } from "../../wan/resumption/resumable-link.ts";
+import { SilenceWatch } from "../../wan/resumption/silence-watch.ts";
+import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumption/timeouts.ts";
+import type { Carried, Link } from "../link/link.ts";
+import { fdOf, type Transport } from "../link/transport.ts";
+import type { CloseReason } from "../session/close.ts";
+import type { ChunkSettings, ResumableEvents } from "./resumable-events.ts";
+
+/** The first byte of -ERR. No frame begins with it. */
+const MINUS = 0x2d;
+
+/** A new connection on which we have asked the peer to resume the link, and have no answer yet. */
+interface Asked {
+  readonly link: Link;
+  readonly since: Millis;
+}
+
+export class ResumableTransport implements Transport, Carried {
+  readonly #resumable: ResumableLink;
+  readonly #writer: ChunkWriter;
+  readonly marks = new MessageMarks();
+  readonly #level = new CompressionLevel();
+  readonly #reader: ChunkReader;
+  readonly #receivesMessages: boolean;
+  #connection: Link | null = null;
+  #asked: Asked | null = null;
+  /** Why the last connection was lost, while some of its input is still unread. */
+  #lostFor: CloseReason | null = null;
+  #isEnding = false;
+  #isOver = false;
+  /** We have ended the link, and all output before the end was sent. */
+  #hasSentAll = false;
+  /** We have refused the session's output, wholly or in part, so we owe it a `writable` event. */
+  #isFull = false;
+  /** Since when there is no connection; NEVER while there is one that can send. */
+  #disconnectedAt: Millis = NEVER;
+  /** When a connection was lost, and how far the peer had acknowledged by then. Reset to null once the peer
+   *  acknowledges more, or nothing is outstanding. Keeps a link without progress from resuming forever. */
+  #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
+  readonly #silence = new SilenceWatch();
+  #acknowledgedAt: Millis = 0;
+  /** When input last arrived. */
+  #readAt: Millis = 0;
+  /** We dialed the first connection, and have not received anything yet. */
+  #isUnanswered: boolean;
+  /** Bytes sent on the wire, including framing, TLS and retransmitted chunks. */
+  wireBytes = 0;
+  /** See ResumableRequest. */
+  keepsSilentSocket = false;
+  readonly chunkBytes = PLAIN_BYTES_MAX;
+  /** Compressing these takes about the output budget of one turn. */
+  readonly chunksMax = 4;
+
+  constructor(
+    id: string,
+    /** The only login that may resume the link; "" if this end dials. */
+    readonly owner: string,
+    private readonly options: () => ResumableOptions,
+    private readonly clock: Clock,
+    private readonly events: ResumableEvents,
+    { limits, carries, pool }: ChunkSettings,
+  ) {
+    this.#resumable = new ResumableLink(id, options().keptBytesMax);
+    this.#reader = new ChunkReader(limits, events.data, () => this.#resumable.isPaused);
+    this.#writer = new ChunkWriter(this.#resumable, carries, pool);
+    this.#receivesMessages = limits !== LEAST_LIMITS;
+    if (this.#receivesMessages) this.#resumable.write(FrameType.Limits, limitsBody(limits));
+    this.#isUnanswered = owner === "";
+    this.#chooseLevel(clock.now(), 0);
+  }
+
+  get id(): string {
+    return this.#resumable.id;
+  }
+
+  /** Bytes that were sent and may not have arrived; 0 after an orderly end with a responsive peer. */
+  get unconfirmedBytes(): number {
+    return this.#hasSentAll && !this.#silence.isOverdue ? 0 : this.#resumable.keptBytes;
+  }
+
+  get heldBytes(): number {
+    return this.#resumable.heldBytes + this.#writer.compression.heldBytes + this.#reader.heldBytes;
+  }
+
+  get unfinishedBytesMax(): number {
+    return this.#reader.peerLimits.unfinishedBytesMax;
+  }
+
+  get confirmedMessages(): number {
+    return this.marks.acknowledged;
+  }
+
+  tookMessages(count: number): void {
+    this.#writer.endOfLine();
+    this.marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
+  }
+
+  get connection(): Link | null {
+    return this.#connection;
+  }
+
+  /** Whether bytes are outstanding, and none were acknowledged since a connection was lost. */
+  get isStuck(): boolean {
+    return this.#broken !== null;
+  }
+
+  // ---- connections ----
+
+  /** We dialed this connection, and the link begins on it. */
+  begin(link: Link): void {
+    this.#attach(link);
+    this.#resumable.dialed();
+    this.#opened();
+  }
+
+  /** Asks the peer to continue the link on this connection, which we dialed. If we dialed only to log in
+   *  again, the old connection still works, and is used until the peer answers. */
+  ask(link: Link): void {
+    this.#forgetAsked();
+    this.#asked = { link, since: this.clock.now() };
+    link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
+    link.input = (input) => this.#answered(link, input);
+    const opening = this.#resumable.ask();
+    this.wireBytes += opening.length;
+    if (link.write(opening, 0, opening.length) < opening.length) link.close("Write Error");
+  }
+
+  #answered(link: Link, input: Uint8Array): void {
+    // Instead of a frame, the peer sent a line that says why it refuses the login.
+    if (input[0] === MINUS) return this.#refused(textOf(input).trim());
+    this.#asked = null;
+    this.#disconnectedAt = Math.min(this.#disconnectedAt, this.clock.now());
+    this.#attach(link);
+    this.#resumable.answered();
+    this.#silence.restart(this.clock.now());
+    this.#feed(input);
+  }
+
+  /** The connection that we dialed last is refused or lost. */
+  #refused(why: string): void {
+    this.#forgetAsked();
+    this.#resumable.refused();
+    if (this.#connection !== null) this.events.refused(why);
+    else if (this.#lostFor === null) this.events.paused(why);
+  }
+
+  #forgetAsked(): void {
+    const link = this.#asked?.link;
+    this.#asked = null;
+    if (link !== undefined) release(link);
+  }
+
+  /** We accepted this connection, and its dialer has `received` bytes of the link. Returns false if the link
+   *  cannot continue from there; it then stays as it is. */
+  accepted(link: Link, received: number): boolean {
+    if (!this.#resumable.accepted(received)) return false;
+    this.marks.acknowledge(received);
+    this.#attach(link);
+    this.#opened();
+    return true;
+  }
+
+  #attach(link: Link): void {
+    if (this.#connection !== null) release(this.#connection);
+    this.#connection = link;
+    link.carried = this;
+    link.input = (input) => this.#feed(input);
+    this.#lostFor = null;
+    if (this.#resumable.isPaused) link.transport.pause?.();
+  }
+
+  #opened(): void {
+    this.#silence.restart(this.clock.now());
+    this.#pump();
+    this.#continued();
+  }
+
+  /** Notes progress on an open link, and tells the session once that the link has resumed. */
+  #continued(): void {
+    const { isOpen, keptBytes, acknowledged } = this.#resumable;
+    if (!isOpen) return;
+    if (keptBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
+    if (this.#disconnectedAt === NEVER) return;
+    this.#disconnectedAt = NEVER;
+    this.events.resumed();
+    this.#hasRoom();
+  }
+
+  disconnected(reason: CloseReason): void {
+    if (this.#isOver) return;
+    this.#connection = null;
+    // Unless we are ending, delay reporting the loss until all input is read: it may hold the peer's End.
+    const hasUnread = this.#resumable.hasUnread || this.#reader.hasUnread;
+    this.#lostFor = hasUnread && !this.#isEnding ? reason : null;
+    if (this.#lostFor !== null) return;
+    this.#resumable.disconnected();
+    this.#silence.restart(NEVER);
+    const { resumeMillisMax } = this.options();
+    if (this.#isEnding || resumeMillisMax === 0) return this.giveUp("");
+    if (this.clock.now() - (this.#broken?.at ?? NEVER) >= resumeMillisMax)
+      return this.giveUp(`resumed, but nothing was acknowledged within ${resumeMillisMax / 1_000} s`);
+    if (this.#disconnectedAt === NEVER) this.#disconnectedAt = this.clock.now();
+    this.#broken ??= { at: this.#disconnectedAt, acknowledged: this.#resumable.acknowledged };
+    if (this.#asked === null) this.events.paused(reason);
+  }
+
+  get isDisconnected(): boolean {
+    return this.#disconnectedAt !== NEVER;
+  }
+
+  /** Ends the link. `why`: the reason for giving it up; "" if either side closed it on purpose. */
+  giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#writer.compression.close();
+    this.#reader.close();
+    this.#forgetAsked();
+    if (reason === "Protocol Violation") this.#connection?.write(endFrame(End.Violation), 0, 2);
+    this.#connection?.endOutput();
+    this.events.over(reason, why);
+  }
+
+  /** Call it several times a second, or at restsUntil(). `load`: see ThreadLoad. */
+  tick(now: Millis, load = 0): void {
+    const { resumeMillisMax, keptBytesMax } = this.options();
+    if (now - this.#disconnectedAt >= resumeMillisMax)
+      return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
+    this.#resumable.keptBytesMax = keptBytesMax;
+    this.#resumable.trim();
+    this.#chooseLevel(now, load);
+    if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
+      this.#asked.link.close("Stale Connection");
+    const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
+    // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
+    if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
+      this.events.overdue(this.#silence.isOverdue);
+    const mayClose = !this.keepsSilentSocket || this.#isEnding;
+    if (mayClose && this.#silence.isBroken(now)) this.#connection?.close("Stale Connection");
+    else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
+      this.#acknowledgedAt = now;
+      this.#resumable.acknowledge();
+      this.#pump();
+    }
+  }
+
+  /** Returns until when tick() is not needed. Call it after each input and output: it starts the wait for an
+   *  acknowledgement, as the next tick would. */
+  restsUntil(now: Millis): Millis {
+    const { isIdle, keptBytes, owesAcknowledgement } = this.#resumable;
+    if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
+    if (keptBytes > 0) this.#silence.expect(now);
+    const acknowledgesAt = owesAcknowledgement ? this.#acknowledgedAt + ACKNOWLEDGE_MILLIS : NEVER;
+    return Math.min(acknowledgesAt, this.#silence.overdueAt);
+  }
+
+  // ---- input ----
+
+  #feed(input: Uint8Array): void {
+    const link = this.#connection;
+    if (link === null) return; // A late tick closed the connection. The peer will resend this input.
+    // Instead of the first frame, the peer sent a line that says why it refuses the login.
+    if (this.#isUnanswered && input[0] === MINUS) {
+      link.input = this.events.data;
+      return this.events.data(input);
+    }
+    this.#isUnanswered = false;
+    if (this.#isAbandoned(link)) return link.close("Read Error");
+    this.#fed(link, this.#resumable.feed(input, this.#deliver));
+  }
+
+  /** Whether the peer has reset the connection while this process may have been paused. The input is then
+   *  discarded: either the peer resumes the link and sends it again, or it has failed over, and newer
+   *  messages have already arrived by another path. Only tunnels reset a socket for that reason. */
+  #isAbandoned(link: Link): boolean {
+    if (!this.keepsSilentSocket) return false;
+    const [before, now] = [this.#readAt, this.clock.now()];
+    this.#readAt = now;
+    return now - before >= DOUBT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;
+  }
+
+  #fed(link: Link | null, ending: Ending | null): void {
+    // The session may have closed the connection meanwhile.
+    if (link !== this.#connection) return;
+    this.marks.acknowledge(this.#resumable.acknowledged);
+    // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
+    if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
+    this.#silence.restart(NEVER);
+    if (ending === "closed") return this.giveUp("");
+    if (ending !== null)
+      return this.giveUp(ENDINGS[ending], ending === "unknown" ? "Not Resumed" : "Protocol Violation");
+    this.#continued();
+    this.#pump();
+    this.#hasRoom();
+  }
+
+  /** Ignores input after the end: it would open decoders that nothing closes. */
+  readonly #deliver = (frame: ChunkFrame, body: Uint8Array): Ending | null =>
+    this.#isOver ? "closed" : this.#reader.read(frame, body);
+
+  // ---- output ----
+
+  /** Takes all bytes or none, so the caller decides how much is committed to the link at once. */
+  write(buf: Uint8Array, from: number, length: number): number {
+    if (this.#isOver || this.#isEnding) return -1;
+    if (!this.isReady()) return 0;
+    for (let at = from, to = from + length; at < to; at += PLAIN_BYTES_MAX)
+      this.#writer.write(buf, at, Math.min(to, at + PLAIN_BYTES_MAX), this.#level.value);
+    this.#pump();
+    return length;
+  }
+
+  writePart(part: MessagePart): void {
+    this.#writer.writePart(part, this.#level.value);
+    this.#pump();
+  }
+
+  isReady(): boolean {
+    this.#isFull = !this.#takesMore;
+    return !this.#isFull;
+  }
+
+  #chooseLevel(now: Millis, load: number): void {
+    const { compression, isMetered } = this.options();
+    const isBlocked = this.#resumable.isOpen && !this.#takesMore;
+    this.#level.update({ compression, isMetered, rttMillis: this.events.rttMillis(), isBlocked, load }, now);
+  }
+
+  /** Whether write() takes more. Other output stays with the session, where urgent lines can overtake it. */
+  get #takesMore(): boolean {
+    return !this.#isOver && this.#resumable.isIdle && !this.#resumable.isFull;
+  }
+
+  #hasRoom(): void {
+    if (!this.#isFull || !this.#takesMore) return;
+    this.events.writable();
+  }
+
+  /** Writes frames until the connection takes no more. */
+  #pump(): void {
+    const link = this.#connection;
+    if (link === null) return;
+    for (let head = this.#resumable.head(); head !== null; head = this.#resumable.head()) {
+      const taken = link.write(head, 0, head.length);
+      // The socket is closed. Its close event will report that.
+      if (taken < 0) return;
+      this.wireBytes += taken + link.tlsBytesOf(taken);
+      this.#resumable.consumed(taken);
+      if (taken < head.length) return;
+    }
+    if (!this.#isEnding) return;
+    this.#hasSentAll = true;
+    link.endOutput();
+  }
+
+  drained(): void {
+    this.#pump();
+    this.#hasRoom();
+  }
+
+  /** The session is closed, and everything that it wrote was taken. */
+  end(): void {
+    if (this.#isEnding || this.#isOver) return;
+    this.#isEnding = true;
+    this.#resumable.end();
+    if (this.#connection === null) this.giveUp("");
+    else this.#pump();
+  }
+
+  terminate(): void {
+    this.#isEnding = true;
+    if (this.#connection === null) this.giveUp("");
+    else this.#connection.transport.terminate();
+  }
+
+  pause(): void {
+    this.#resumable.isPaused = true;
+    this.#connection?.transport.pause?.();
+  }
+
+  resume(): void {
+    this.#resumable.isPaused = false;
+    this.#reader.passOn();
+    if (this.#reader.hasUnread) return;
+    // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
+    if (this.#resumable.hasUnread) this.#fed(this.#connection, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.isPaused) return;
+    this.#connection?.transport.resume?.();
+    if (this.#lostFor !== null) this.disconnected(this.#lostFor);
+  }
+}
+
+/** Closes a connection that the link no longer uses. */
+function release(link: Link): void {
+  link.carried = null;
+  link.input = () => {};
+  link.transport.terminate();
+}

@@ -1,0 +1,62 @@
+// The part of the core that `connection/net` calls: accepted connections, results of dials, and the timer.
+
+import type { Arena } from "../../lib/arena.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
+import type { DirtyList } from "../../wan/queueing/egress.ts";
+import type { LeafDialTarget, RouteDialTarget } from "../dialing/targets.ts";
+import type { DialRequest } from "../gateway/dial-request.ts";
+import type { DialFailure } from "../session/close.ts";
+import type { Address, Session } from "../session/session.ts";
+import type { CertificateNames, SessionTransport } from "../session/transport.ts";
+
+/** What the listeners and dialers of clients, leaf nodes and routes call. A tunnel has none of them. */
+export interface RouterCore extends ServerCore {
+  readonly routes: RouteCore;
+  acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
+  /** The connection is open; `transport` says whether TLS is done. */
+  leafDialed(request: LeafDialTarget, remote: Address, now: Millis, transport: SessionTransport): Session;
+  leafDialFailed(request: LeafDialTarget, failure: DialFailure, now: Millis): void;
+  acceptClient(remote: Address, now: Millis, transport?: SessionTransport): Session;
+  /** Whether leaf nodes are accepted. */
+  readonly acceptsLeafs: boolean;
+}
+
+interface RouteCore {
+  /** A route is open; `remote` is null if the other server opened it. */
+  opened(remote: RouteDialTarget | null, address: Address, now: Millis): Session;
+  dialFailed(remote: RouteDialTarget, failure: DialFailure, now: Millis): void;
+}
+
+interface GatewayCore {
+  /** Only a tunnel needs `port`, that of the listener, and `region`, to which that listener leads. */
+  acceptGateway(
+    remote: Address,
+    now: Millis,
+    certificate: CertificateNames | null,
+    port?: number,
+    region?: string,
+  ): Session;
+  /** `local`: our end of the connection. */
+  dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void;
+}
+
+/** What a router and a tunnel both offer. */
+export interface ServerCore extends GatewayCore {
+  readonly world: { readonly log: Log };
+  readonly dirties: DirtyList;
+  readonly arena: Arena;
+  /** Removes interest of closed connections for a short time, at the end of each turn; true while there is
+   *  more. */
+  readonly cleanup?: { step(): boolean };
+  start(now: Millis): void;
+  /** All open connections. */
+  readonly sessions: { values(): Iterable<Session> };
+  /** `sessions`: the sessions that may have something to do. */
+  tick(now: Millis, sessions: Iterable<Session>): void;
+  /** Until when no tick is needed, unless there is input; `now` if regular ticks are needed. A router always
+   *  needs them, and has no such method. */
+  restsUntil?(now: Millis): Millis;
+  stop(): void;
+}

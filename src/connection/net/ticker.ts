@@ -1,0 +1,146 @@
+// The timer that checks all deadlines. It is the only one that runs several times a second, because each
+// further timer would wake an idle process.
+
+import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+
+const TICK_MILLIS: Millis = 100;
+/** While the host is at rest, a tick is postponed by up to this time. */
+const REST_MILLIS: Millis = 900;
+/** More turns than this between two ticks end the rest. So under load, ticks are regular, and the host is not
+ *  asked after each turn. */
+const REST_TURNS_MAX = 16;
+
+/** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
+ *  before any input is processed. */
+const LATE_MILLIS: Millis = 250;
+/** LATE_MILLIS counts from the end of the last tick, unless that tick took longer than this. If it counted
+ *  from the tick's start, a server with little CPU time would always be late, and would run a tick before
+ *  each read. SLOW_TICK_MILLIS plus LATE_MILLIS must stay well below REPLACEABLE_MILLIS of the election. */
+const SLOW_TICK_MILLIS: Millis = 750;
+
+export interface TickerHost {
+  /** Runs what is due. */
+  tick(now: Millis): void;
+  /** Flushes the output of a tick. */
+  turn(): void;
+  /** Returns until when no tick is needed, unless there is input; `now` if regular ticks are needed. */
+  restsUntil(now: Millis): Millis;
+}
+
+export class Ticker {
+  /** All input that arrived before this time has been read from the sockets. It advances whenever a timer
+   *  fires. A peer is known to be silent only up to this time, because later bytes may still wait in its
+   *  socket. */
+  readUntil: Millis;
+  /** The total time in which work was due: from the first read of each turn to its end, and from the time of
+   *  each tick until it ran. Unlike processor time, it includes the wait for a core. */
+  busyMillis: Millis = 0;
+  #busyUntil: Millis = 0;
+  #cancel = (): void => {};
+  /** null while the ticker is stopped. */
+  #everyTick: ((now: Millis) => void) | null = null;
+  /** When the next tick is due without a rest, and by how much it is postponed. */
+  #regularAt: Millis = 0;
+  #restMillis: Millis = 0;
+  /** The turns since the last regular tick. */
+  #turns = 0;
+  #mayRest = true;
+  #lateAt = NEVER;
+  /** When the last tick of a timer began. */
+  #firedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the first socket of this turn was read; NEVER before. */
+  #readsSince = NEVER;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly host: TickerHost,
+  ) {
+    this.readUntil = clock.now();
+  }
+
+  /** `everyTick` runs after each regular tick. */
+  start(everyTick: (now: Millis) => void): void {
+    this.#everyTick = everyTick;
+    this.#regularAt = this.clock.now() + TICK_MILLIS;
+    this.#mayRest = this.#turns <= REST_TURNS_MAX;
+    this.#turns = 0;
+    this.#schedule(0);
+  }
+
+  stop(): void {
+    this.#everyTick = null;
+    this.#cancel();
+  }
+
+  #schedule(restMillis: Millis): void {
+    const [dueAt, everyTick] = [this.#regularAt + restMillis, this.#everyTick!];
+    this.#restMillis = restMillis;
+    this.#cancel = after(this.clock, Math.max(0, dueAt - this.clock.now()), () => {
+      // Schedule the next tick first, so that the duration of this tick does not add to the interval.
+      this.start(everyTick);
+      this.#fire(dueAt);
+      everyTick(this.#firedAt);
+    });
+  }
+
+  /** Call it after each turn. Postpones the next tick while the host is at rest, and brings it forward again
+   *  when the rest ends. */
+  review(): void {
+    if (++this.#turns > REST_TURNS_MAX) this.#mayRest = false;
+    const [now, regularAt] = [this.clock.now(), this.#regularAt];
+    const until = this.#mayRest ? this.host.restsUntil(now) : now;
+    const restMillis = until > Math.max(now, regularAt) ? Math.min(until - regularAt, REST_MILLIS) : 0;
+    if (restMillis === this.#restMillis || this.#everyTick === null) return;
+    this.#cancel();
+    this.#schedule(restMillis);
+  }
+
+  /** Runs one extra tick after `millis`, for a deadline that comes before the next regular tick. */
+  wakeIn(millis: Millis): void {
+    const dueAt = this.clock.now() + millis;
+    after(this.clock, millis, () => this.#fire(dueAt));
+  }
+
+  /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
+   *  from this one, and this server must notice that before it forwards stale messages. Returns whether a
+   *  tick has run. */
+  tickIfLate(): boolean {
+    const now = this.clock.now();
+    this.#readsSince = Math.min(this.#readsSince, now);
+    if (now <= this.#lateAt + this.#restMillis) return false;
+    this.#countBusy(this.#regularAt + this.#restMillis, now);
+    this.#tick(now);
+    return true;
+  }
+
+  /** Call it at the end of each turn that has read a socket. */
+  endTurn(): void {
+    this.#countBusy(this.#readsSince, this.clock.now());
+    this.#readsSince = NEVER;
+  }
+
+  /** Runs a tick, unless one has already run since `dueAt`. The event loop runs all due timers before it
+   *  reads again, and each slow tick asks for another tick. If every timer ran its own tick, the ticks would
+   *  multiply and the sockets would stay unread. */
+  #fire(dueAt: Millis): void {
+    if (this.#firedAt > dueAt) return;
+    const now = this.clock.now();
+    this.#firedAt = now;
+    this.#countBusy(Math.min(dueAt, this.#readsSince), now);
+    this.readUntil = Math.min(this.#readsSince, now);
+    this.#tick(now);
+    this.host.turn();
+  }
+
+  #countBusy(since: Millis, now: Millis): void {
+    if (since >= now) return;
+    this.busyMillis += now - Math.max(since, this.#busyUntil);
+    this.#busyUntil = now;
+  }
+
+  #tick(now: Millis): void {
+    this.#lateAt = now + SLOW_TICK_MILLIS + LATE_MILLIS;
+    this.host.tick(now);
+    this.#lateAt = Math.min(this.#lateAt, this.clock.now() + LATE_MILLIS);
+  }
+}

@@ -1,0 +1,121 @@
+// The listeners on which a tunnel accepts the gateway connections of its own cluster: one for each region.
+
+import { X509Certificate } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { Stage, type Staged, takePort } from "../../lib/staged.ts";
+import type { LoopbackListener } from "../gateway/dial-request.ts";
+import type { Address, Session } from "../session/session.ts";
+import type { SessionTransport } from "../session/transport.ts";
+import { keyDigestOf } from "../tls/certificate.ts";
+import { type SecureSocket, TlsContext } from "../tls/context.ts";
+import { issue } from "../tls/issue.ts";
+import { SYSTEM_TLS } from "../tls/options.ts";
+import type { ListenerTls, TlsPolicy } from "../tls/settings.ts";
+import type { Driver } from "./driver.ts";
+import { Listener } from "./listener.ts";
+
+class TunnelListener extends Listener {
+  region = "";
+  /** On the loopback hop: the hosts for which its certificate was made. null: it has that of
+   *  `gateway.tls`. */
+  hosts: readonly string[] | null = null;
+
+  protected override get policy(): TlsPolicy {
+    return this.hosts === null ? super.policy : this.tls;
+  }
+
+  protected override session(address: Address, { certificate }: SessionTransport): Session {
+    const { core, clock } = this.driver;
+    return core.acceptGateway(address, clock.now(), certificate, this.port, this.region);
+  }
+}
+
+/** The TLS of a listener on the loopback hop. It admits only the holder of the hop's key, whatever the dates
+ *  of its certificate; see appliance/server-certificate.ts. */
+class EntranceTls extends TlsContext {
+  constructor(key: string, ca: string, hosts: readonly string[]) {
+    const [cert, pinned] = [issue(key, "leaf", hosts), [keyDigestOf(new X509Certificate(ca))]];
+    super({ ...SYSTEM_TLS, cert, key, ca, verify: true, insecure: true, pinned });
+  }
+
+  /** Checks the server in the same way as when the tunnel dials it: with `insecure`, only the pin counts. */
+  override refusalOfClient(socket: SecureSocket, success: boolean, error: Error | null | undefined) {
+    return this.refusalOfServer(socket, success, error, [""]);
+  }
+}
+
+export class TunnelPorts {
+  /** The listeners of the key `tunnel_port`, by port. */
+  #configured = new Map<number, TunnelListener>();
+  /** The listeners of the loopback hop, by region. */
+  readonly #onHop = new Map<string, TunnelListener>();
+
+  constructor(private readonly driver: Driver) {}
+
+  /** Opens the listeners that are new. `ports` maps each region to its port. The returned `use` closes the
+   *  listeners that are no longer listed. On failure, closes the new listeners again and throws an Error that
+   *  names the configuration key. */
+  stage(hostname: string, ports: ReadonlyMap<string, number>, tls: ListenerTls): Staged {
+    const stage = new Stage();
+    const next = new Map<number, TunnelListener>();
+    for (const [region, port] of ports) {
+      const old = this.#configured.get(port) ?? null;
+      const open = () => new TunnelListener(this.driver, "gateway", tls, hostname, port);
+      try {
+        const isKept = old?.hostname === hostname;
+        next.set(port, isKept ? old : stage.add({ ...takePort(old, open), use() {} }).listener);
+      } catch (error) {
+        stage.drop();
+        throw new Error(
+          `Error listening on gateway.gateways[${region}].tunnel_port: ${(error as Error).message}`,
+        );
+      }
+    }
+    const use = (): void => {
+      for (const [port, old] of this.#configured) if (next.get(port) !== old) old.stop();
+      for (const [region, port] of ports) next.get(port)!.region = region;
+      this.#configured = next;
+    };
+    return { use, drop: () => stage.drop() };
+  }
+
+  /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. */
+  setAccepting(port: number | "listen", isAccepting: boolean): void {
+    const listener = port === "listen" ? this.driver.listeners.of("gateway") : this.#configured.get(port);
+    if (isAccepting) listener?.reopen();
+    else listener?.stop();
+  }
+
+  /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns why it
+   *  cannot be opened, or null. */
+  setLoopbackListener(region: string, entrance: LoopbackListener | null): string | null {
+    const old = this.#onHop.get(region);
+    if (entrance === null) {
+      old?.stop();
+      this.#onHop.delete(region);
+      return null;
+    }
+    const hosts = [entrance.host, ...entrance.names];
+    if (isDeepStrictEqual(hosts, old?.hosts)) return null;
+    const { files } = this.driver.gatewayTls(entrance.cluster).context!;
+    const tls = { context: new EntranceTls(files.key!, files.ca!, hosts), handshakeFirst: true };
+    try {
+      const listener = old ?? new TunnelListener(this.driver, "gateway", tls, entrance.host, entrance.port);
+      this.#onHop.set(region, Object.assign(listener, { region, hosts, tls }));
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  setTls(tls: ListenerTls): void {
+    for (const listener of this.#configured.values()) listener.tls = tls;
+  }
+
+  stop(): void {
+    for (const listeners of [this.#configured, this.#onHop]) {
+      for (const listener of listeners.values()) listener.stop();
+      listeners.clear();
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// The parts of the server that sessions of every protocol use: its tables, its buffers and the interest of
+// all peers. Sessions are on a lower layer than the server, so they reach it only through this interface and
+// the host interface of their protocol.
+
+import type { ReplyKeys } from "../../access/border/reply-keys.ts";
+import type { TrafficMeter } from "../../access/border/traffic-meter.ts";
+import type { Refusals } from "../../access/budgets/refusals.ts";
+import type { SharedFilters } from "../../access/permissions/permission.ts";
+import type { Generations } from "../../interest/generation.ts";
+import type { InterestRow, InterestStore } from "../../interest/store.ts";
+import type { Arena } from "../../lib/arena.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import type { Random } from "../../lib/random.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import type { LineReader } from "../../protocol/line-reader.ts";
+import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
+import type { Backpressure } from "../../wan/queueing/backpressure.ts";
+import type { InterestKind } from "./kind.ts";
+import type { Session } from "./session.ts";
+
+/** What a router and a tunnel both have. */
+export interface SessionBase {
+  readonly arena: Arena;
+  /** The message or line that was parsed last. All connections share this one frame. */
+  readonly frame: Frame;
+  readonly random: Random;
+  readonly replyKeys: ReplyKeys;
+  readonly filters: SharedFilters;
+  readonly refusals: Refusals;
+  readonly backpressure: Backpressure;
+  /** null: traffic is not counted by subject. Monitoring replaces the meter every few seconds. */
+  readonly meter: TrafficMeter | null;
+  /** Seed of the subject hashes. */
+  readonly seed: number;
+  readonly accounts: NameTable;
+  now(): Millis;
+  isSystem(account: number): boolean;
+}
+
+/** A router. */
+export interface SessionCore extends SessionBase {
+  readonly s2Buffers: S2Buffers;
+  /** Names of queue groups. */
+  readonly queues: NameTable;
+  readonly store: InterestStore;
+  readonly generations: Generations;
+  readonly interest: SharedInterest & VisibleInterest;
+  /** Delivers the message in the frame: src/router/routing/forward.ts. */
+  readonly forwarder: {
+    fromClient(from: Session, now: Millis): void;
+    fromGateway(from: Session, now: Millis): void;
+    fromLeaf(from: Session, now: Millis): void;
+  };
+  /** The WebAssembly fast path; null if it is not available. */
+  readonly fastPath: SessionFastPath | null;
+  /** The ids of the accounts that exist on this server. */
+  readonly ownAccounts: ReadonlySet<number>;
+  /** Whether this server has gateways. If so, it receives routed replies (`_GR_.…`), and advertises interest
+   *  in them to leaf nodes. */
+  readonly hasGateways: boolean;
+  /** Whether the account exists on this server. */
+  hasAccount(account: number): boolean;
+  /** Records a new subscription as recent. It may be the inbox of a request, and the response may be sent
+   *  before other regions have learned of the subscription. */
+  recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void;
+  /** Invalidates the cached receivers of the account, and of the accounts from which it imports streams. */
+  stale(account: number): void;
+}
+
+/** The fast path as sessions use it. Each `from…` method forwards messages from the front of the input, and
+ *  returns how many it forwarded. */
+interface SessionFastPath {
+  fromClient(from: Session, input: LineReader, now: Millis): number;
+  fromGateway(from: Session, account: number, input: LineReader, now: Millis): number;
+  fromLeaf(from: Session, input: LineReader, now: Millis): number;
+  /** Call it before a client's subscription gets a maximum number of messages. It brings `delivered` up to
+   *  date, because the fast path counts its deliveries separately. */
+  onMaxMessages(subscription: { readonly delivered: number }): void;
+}
+
+/** A row of the interest store whose holder is one of the kinds in InterestKind. */
+export interface Interest extends InterestRow {
+  holder: InterestKind;
+}
+
+/** The interest of all peers. Changes are also sent to the peers that must know them. */
+export interface SharedInterest {
+  /** Adds a row to the interest store and returns it; see InterestStore.add. Returns 0 if the row is refused,
+   *  because the account's interest would become too costly to match. */
+  add(interest: Interest): number;
+  /** Like add(), but also returns 0 if the owner already has a row with this pattern, queue and holder. */
+  addOnce(interest: Interest): number;
+  /** Lets the batch reader store a gateway's next interest lines without a queue group, and returns the
+   *  number of bytes read. Reads nothing if the account has leaf nodes, because each line must then be passed
+   *  on to them. `room` is the most that the new rows may cost; see InterestBatchReader. */
+  receiveInterest(owner: number, room: number): number;
+  /** Removes a row. Set `isSilent` if another member of the same queue group is removed next: only that later
+   *  removal then advertises the new weight. */
+  remove(row: number, isSilent?: boolean): void;
+  /** Changes the number of queue group members behind this row. */
+  changeWeight(row: number, weight: number): void;
+}
+
+/** The part of the stored interest that a given peer may see. */
+interface VisibleInterest {
+  /** Returns the weight to advertise to this leaf node for a subject (a node of the store) and a queue group:
+   *  the number of members whose interest the leaf node may see. */
+  weightFor(leaf: Session, node: number, queue: number): number;
+  /** Finds the interest in a subject and queue group that this route may see, and calls `advertise` once for
+   *  each origin of that interest. `origin` is null for our clients; for leaf nodes it is the name of their
+   *  cluster. */
+  advertiseToRoute(
+    route: Session,
+    node: number,
+    queue: number,
+    advertise: (origin: string | null, weight: number) => void,
+  ): void;
+}

@@ -1,0 +1,103 @@
+// Runs the handshake of a connection between servers by its table of transitions. Rows are steps, columns are
+// events, and a cell has the next step and the method to call. A method that decides something reports its
+// result as another event, or closes the connection. Lines for which the table has no cell, and all -ERR
+// lines, are left to the session.
+
+import type { Millis } from "../../lib/clock.ts";
+import { Op } from "../../protocol/op.ts";
+import type { SessionBase } from "./core.ts";
+import type { ProtocolSession } from "./protocol-session.ts";
+
+/** The events of all protocols. Ping: PING, PONG or +OK. Interest: a line that adds or removes interest.
+ *  Broken: input that cannot be read, or a message that comes too early. Late: the deadline has passed. */
+type CommonEvent = "CONNECT" | "INFO" | "Ping" | "Interest" | "Broken" | "Late";
+
+const LINE_EVENTS: Readonly<Partial<Record<Op, CommonEvent>>> = {
+  [Op.Broken]: "Broken",
+  [Op.Connect]: "CONNECT",
+  [Op.Info]: "INFO",
+  [Op.Ping]: "Ping",
+  [Op.Pong]: "Ping",
+  [Op.Ok]: "Ping",
+  [Op.Subscribe]: "Interest",
+  [Op.Unsubscribe]: "Interest",
+  [Op.AccountAdd]: "Interest",
+  [Op.AccountRemove]: "Interest",
+};
+
+type HandshakeAction = (now: Millis) => void;
+
+/** The names of the methods that a cell may call. */
+export type ActionOf<H> = { [Name in keyof H]: H[Name] extends HandshakeAction ? Name : never }[keyof H];
+
+/** `Result`: the events that only this protocol has. */
+export type HandshakeTable<Step extends string, Result extends string, Action> = Readonly<
+  Record<Step, Partial<Record<CommonEvent | Result, readonly [next: Step | "Closed", action: Action]>>>
+>;
+
+/** The transitions shared by all steps before the peer's login. */
+export const BEFORE_LOGIN = {
+  INFO: ["Closed", "refuseLine"],
+  Ping: ["Closed", "refuseLine"],
+  Interest: ["Closed", "refuseLine"],
+  Broken: ["Closed", "refuseFault"],
+  Late: ["Closed", "timeOut"],
+} as const;
+
+export abstract class Handshake<
+  S extends ProtocolSession<SessionBase>,
+  Step extends string,
+  Result extends string,
+> {
+  constructor(
+    protected readonly session: S,
+    private readonly table: HandshakeTable<Step, Result, string>,
+    protected step: Step | "Closed",
+    /** The time at which the session must raise the event Late if the handshake is not done. */
+    public deadline: Millis,
+  ) {}
+
+  /** Handles the line in the frame. Returns false if the session must handle it instead. */
+  takes(op: Op, now: Millis): boolean {
+    const event = LINE_EVENTS[op];
+    return event !== undefined && this.#perform(event, now);
+  }
+
+  /** Raises an event. Does nothing if the step has no cell for the event, or the connection is closing. */
+  on(event: "Late" | Result, now: Millis): void {
+    if (this.session.closing === null) this.#perform(event, now);
+  }
+
+  #perform(event: CommonEvent | Result, now: Millis): boolean {
+    const cell = this.step === "Closed" ? undefined : this.table[this.step][event];
+    if (cell === undefined) return false;
+    this.step = cell[0];
+    // The cast is safe: ActionOf checks the method names where each table is defined.
+    (this as unknown as Record<string, HandshakeAction>)[cell[1]]!(now);
+    return true;
+  }
+
+  // ---- actions of all protocols ----
+
+  none(): void {}
+
+  timeOut(): void {
+    this.session.close("Authentication Timeout", "Authentication Timeout");
+  }
+
+  refuseLine(): void {
+    this.session.close("Authentication Failure", "Authorization Violation");
+  }
+
+  /** An unauthenticated peer gets an authorization error for every fault but a long line. Source: gateway.md
+   *  §1.4. */
+  refuseFault(): void {
+    const { fault } = this.session.reader;
+    if (fault === "line-too-long") this.session.closeForFault(fault);
+    else this.session.closeForFault(fault, "Authorization Violation");
+  }
+
+  unexpected(): void {
+    this.session.closeForFault("verb-unknown");
+  }
+}

@@ -1,0 +1,399 @@
+// A session as the network code sees it. A session gets bytes and the time, and produces bytes, a deadline
+// and at most one request to close. It never blocks, reads a clock or touches a socket, so the simulator runs
+// the same code.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count, makeCounters } from "../../lib/counters.ts";
+import type { Log, LogFields } from "../../lib/log.ts";
+import { errorLine } from "../../protocol/fault.ts";
+import type { LineReader } from "../../protocol/line-reader.ts";
+import { LinkProgress } from "../../wan/link-progress.ts";
+import type { Egress } from "../../wan/queueing/egress.ts";
+import { PendingAge } from "../../wan/queueing/pending-age.ts";
+import { MessageSource } from "../../wan/queueing/source.ts";
+import type { CloseReason } from "./close.ts";
+import type { HeldInput } from "./held-input.ts";
+import { aliveAt, Keepalive } from "./keepalive.ts";
+import { KIND_WORDS, Kind } from "./kind.ts";
+import type { Observer } from "./observer.ts";
+import type { ResumableState, Successor } from "./resumable-state.ts";
+import { RoutedReplies } from "./routed-replies.ts";
+import type { CertificateNames, SessionTransport } from "./transport.ts";
+
+/** The remote address, as text. */
+export interface Address {
+  readonly ip: string;
+  readonly port: number;
+}
+
+/** What every new session gets. */
+export interface Connection {
+  readonly id: number;
+  readonly egress: Egress;
+  readonly remote: Address;
+  readonly transport: SessionTransport;
+  readonly log: Log;
+  /** When the connection was opened. */
+  readonly now: Millis;
+}
+
+export interface PingOptions {
+  readonly pingMillis: Millis;
+  /** Unanswered PINGs after which the peer is stale. */
+  readonly pingMax: number;
+}
+
+const NOTHING = new Uint8Array(0);
+
+export abstract class Session {
+  abstract readonly kind: Kind;
+  /** The prefix of the connection's id in log lines: "cid" for clients, "gid" for gateways. */
+  abstract readonly label: string;
+  readonly id: number;
+  readonly egress: Egress;
+  remote: Address;
+  readonly transport: SessionTransport;
+  readonly log: Log;
+  readonly counters = makeCounters();
+  readonly keepalive: Keepalive;
+  /** The routing prefixes that we removed from the reply subjects of requests to this client or hub. A spoke
+   *  needs no entry, because it gets reply subjects with their prefix. */
+  readonly prefixed = new RoutedReplies();
+  startedAt: Millis = 0;
+  lastActivity: Millis = 0;
+  /** For servers: the protocol version, as numbered by nats-server. */
+  proto = 0;
+  /** Why the session closes; set once. The driver then flushes, closes the transport and calls lost(). */
+  closing: CloseReason | null = null;
+  /** With `closing`: do not wait for pending bytes. */
+  abort = false;
+  /** Text of the last -ERR or fault, for monitoring. */
+  lastError = "";
+  ended = false;
+  /** Bytes that were pending when the transport closed. They are lost. */
+  lostBytes = 0;
+  /** Messages from this connection are not sent to connections with the same origin. "" means that only this
+   *  connection itself is excluded. */
+  originKey = "";
+  /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls tlsEstablished(). */
+  wantsTls = false;
+  /** The session's resumable link, from the time it is requested; null on a plain connection. */
+  resumable: ResumableState | null = null;
+  /** The session is no longer needed. Usually it has passed its connection to an earlier session, whose
+   *  resumable link continues on that connection. */
+  isReplaced = false;
+  /** The session that gets this one's socket at the next flush. */
+  successor: Successor | null = null;
+  /** Age of the oldest pending byte. */
+  readonly pendingAge = new PendingAge();
+  /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
+  readonly progress = new LinkProgress();
+  /** The peer is a region or leaf node under an allow list. A backlog of messages for such a peer never makes
+   *  us pause their senders. */
+  isUntrusted = false;
+  readonly source = new MessageSource();
+  /** Input has low priority: it is read in chunks, and other connections are read in between. */
+  readonly isLowPriority: boolean = false;
+  /** The connection carries the election's heartbeats, so it never waits behind other connections. */
+  isUrgent = false;
+  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
+   *  time budget in each turn. null: the peer is not another region, or has not logged in. */
+  region: string | null = null;
+  /** When reading last resumed after input was deferred; NEVER while it is deferred. Set by the driver. */
+  deferredAt: Millis = Number.NEGATIVE_INFINITY;
+  /** How many more lines may be read now. At 0, the session leaves the rest of its input in `unread` and
+   *  `undecoded`, so a caller that sets this limit must pass that input again later. */
+  linesLeft = Number.POSITIVE_INFINITY;
+  /** The peer's login arrived in time but is still queued for handling, so the handshake must not time out.
+   *  Set by the driver. */
+  isLoginQueued = false;
+  /** Called after each line while `linesLeft` is finite. If it returns true, `linesLeft` is set to 0. */
+  isOutOfTime = (): boolean => false;
+  /** Returns the bytes that the network code holds for this connection's input and compression. */
+  linkBytes = (): number => 0;
+  /** Whether more input may be decoded now. */
+  protected readonly mayDecode = (): boolean => this.linesLeft > 0;
+  /** Decoded input that the caller must pass to read(), before anything newer; null for none. */
+  unread: Uint8Array | null = null;
+  /** Bytes at the end of the last chunk that were not decoded. The caller passes them to receive() again. */
+  undecoded = 0;
+  /** The time since which the transport has accepted none of the pending bytes; NEVER if it is not blocked.
+   *  Set and cleared by the driver. */
+  blockedSince: Millis = NEVER;
+  /** When a message or an interest line was last dropped for its size, in either direction. */
+  tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
+  #tooLargeSeen = 0;
+  /** Input that is buffered while the session waits for a decision; null if input is read as it arrives. */
+  protected held: HeldInput | null = null;
+  protected observer: Observer | null = null;
+
+  constructor(connection: Connection, { pingMillis, pingMax }: PingOptions) {
+    const { egress } = connection;
+    this.id = connection.id;
+    this.egress = egress;
+    this.remote = connection.remote;
+    this.transport = connection.transport;
+    this.log = connection.log;
+    this.startedAt = this.lastActivity = connection.now;
+    this.keepalive = new Keepalive(pingMillis, pingMax);
+    if (egress.queue === null) return;
+    egress.queue.drops.counters = this.counters;
+    egress.queue.warn = (text) => this.log.warn(`${this.name} - ${text}`, this.fields);
+  }
+
+  /** Handles received bytes. The session copies what it keeps. */
+  receive(chunk: Uint8Array, now: Millis): void {
+    this.read(chunk, now);
+  }
+
+  /** Reads uncompressed bytes: straight from the transport, or from the decoder if there is one. */
+  abstract read(plain: Uint8Array, now: Millis): void;
+
+  /** Parses the input; null if the session does not read it as protocol lines. */
+  protected readonly reader: LineReader | null = null;
+
+  /** Whether the caller should pass no more input for now, because there is no room for its messages. */
+  get awaitsRoom(): boolean {
+    return this.closing === null && this.source.isPaused;
+  }
+
+  /** Whether the work for the last line did not fit into one turn. The next call of read() continues that
+   *  work, even if it passes no bytes. */
+  get hasUnfinishedLine(): boolean {
+    return false;
+  }
+
+  /** Call it at or after `deadline`; calls that are early or repeated are harmless. */
+  abstract tick(now: Millis): void;
+
+  /** When to call tick next. */
+  get deadline(): Millis {
+    if (this.closing !== null) return NEVER;
+    const keepalive = this.disconnectedAt === NEVER ? this.keepalive.deadline : NEVER;
+    return Math.min(keepalive, this.prefixed.deadline);
+  }
+
+  /** Whether the peer may be in another region, judging by the kind of connection. */
+  get isLongDistance(): boolean {
+    return this.kind !== Kind.Client && this.kind !== Kind.Route;
+  }
+
+  get prefersBbr(): boolean {
+    return this.isLongDistance;
+  }
+
+  /** The transport took bytes. */
+  flushed(now: Millis): void {
+    if (this.egress.areLinesSent) this.keepalive.flushed(now);
+  }
+
+  /** Applies a new limit of pending bytes and new PING settings to an open connection. */
+  setLimits(pendingMax: number, pingMillis: Millis, pingMax: number, now: Millis): void {
+    this.egress.pendingMax = pendingMax;
+    this.keepalive.changeInterval(pingMillis, pingMax, now);
+  }
+
+  /** TLS is established. The certificate's names are null if the peer has no certificate. */
+  tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
+
+  /** Since when the resumable link is without a connection; NEVER while it has one, and without a link. */
+  get disconnectedAt(): Millis {
+    return this.resumable?.disconnectedAt ?? NEVER;
+  }
+
+  /** From now on, everything written goes into the resumable link. */
+  resumableBegins(_now: Millis): void {}
+
+  /** The resumable link lost its connection, or an attempt to continue it failed. `why`: "" or a readable
+   *  reason. */
+  linkPaused(_why: string, now: Millis): void {
+    this.resumable!.disconnectedAt = Math.min(this.disconnectedAt, now);
+    if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
+  }
+
+  /** Called with true when the peer's acknowledgement is seconds late, and with false when it no longer
+   *  is. */
+  linkOverdue(_isOverdue: boolean): void {}
+
+  /** The peer refused our renewed login. The resumable link continues over its current connection. */
+  linkRefused(_why: string, _now: Millis): void {}
+
+  /** The resumable link continues over a new connection. */
+  linkResumed(now: Millis): void {
+    this.resumable!.disconnectedAt = NEVER;
+    this.lastActivity = now;
+  }
+
+  /** The resumable link continues over the connection of `later`, a newer session with the same login. */
+  loggedInAgain(_later: Session): void {}
+
+  /** Records what only monitoring and the log need. Must be called several times a second. */
+  observeOutput(now: Millis): void {
+    this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
+    this.pendingAge.record(this.egress, now);
+    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
+    this.#tooLargeSeen = this.counters[Count.TooLarge]!;
+    const said = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
+    if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
+  }
+
+  /** The transport is closed. Returns true to stay without one, instead of lost(). */
+  survives(_reason: CloseReason, _now: Millis): boolean {
+    return false;
+  }
+
+  /** The transport is closed. The driver calls it once, even if the session requested the close. */
+  lost(reason: CloseReason, now: Millis): void {
+    if (this.ended) return;
+    this.ended = true;
+    if (this.closing === null) {
+      this.closing = reason;
+      this.onClosing(reason);
+    }
+    this.keepalive.stop();
+    this.held = null;
+    // Release the buffers now: cached receivers may keep the session in memory for some more seconds.
+    this.reader?.drop();
+    this.#dropOutput();
+    this.onEnd(this.closing, now);
+  }
+
+  #dropOutput(): void {
+    const { egress, resumable } = this;
+    const { unconfirmedBytes = 0, confirmedMessages = 0 } = resumable?.sent ?? {};
+    if (resumable !== null) resumable.sent = null;
+    this.lostBytes = egress.pendingBytes + unconfirmedBytes;
+    egress.clear();
+    if (unconfirmedBytes > 0) egress.queue?.drops.unconfirmed(this.sentMessages - confirmedMessages);
+  }
+
+  /** The number of messages written, minus those that wait in the queue or were dropped there. */
+  get sentMessages(): number {
+    return this.counters[Count.OutMessages]! - (this.egress.queue?.unsentMessages ?? 0);
+  }
+
+  /** Closes the connection, and first sends `answer` as -ERR if there is one. */
+  close(reason: CloseReason, answer: string | null = null, abort = false): void {
+    if (this.closing !== null) return;
+    if (answer !== null) {
+      this.lastError = answer;
+      // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
+      if (this.egress.queue !== null) this.egress.queue.linesLast = true;
+      this.egress.text(errorLine(answer));
+    }
+    this.closing = reason;
+    this.abort = abort;
+    this.egress.mark();
+    this.onClosing(reason);
+  }
+
+  /** Logs `why` as an error, and then closes the connection like close(). */
+  refuse(reason: CloseReason, why: string, answer: string | null = why): void {
+    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason });
+    this.close(reason, answer);
+  }
+
+  /** True before authentication: the limits for unauthenticated peers apply, whatever the transport. */
+  get isUnauthenticated(): boolean {
+    return this.reader?.messageFault === "message-early";
+  }
+
+  /** Handles a fault in the transport's data, such as invalid compression. */
+  transportFault(why: string): void {
+    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason: "Protocol Violation" });
+    this.lastError = why;
+    this.close("Protocol Violation");
+  }
+
+  /** Handles an exception caused by this connection's input: closes only this connection. An exception from a
+   *  failed assertion is thrown again. */
+  onException(error: unknown): void {
+    this.log.unexpected(this.name, error, { ...this.fields, reason: "Internal Error" });
+    this.close("Internal Error", null, true);
+  }
+
+  /** Closes a connection whose transport takes no more bytes. Pending bytes and the -ERR are dropped. */
+  closeBlocked(): void {
+    this.close("Slow Consumer (Write Deadline)");
+    this.abort = true;
+    this.egress.mark();
+  }
+
+  /** True if frames are read now; false during a login decision and after close. */
+  protected get reads(): boolean {
+    return this.closing === null && this.held === null;
+  }
+
+  /** Makes the postponed decision and reads the held input. Does nothing if no decision is postponed or the
+   *  connection is closed. */
+  resume(now: Millis): void {
+    const decide = this.held?.decide ?? null;
+    if (decide === null || this.closing !== null) return;
+    const input = this.release();
+    decide(now);
+    this.read(input, now);
+  }
+
+  /** Ends the wait for a decision, and returns the kept input. */
+  release(): Uint8Array {
+    const held = this.held?.all() ?? NOTHING;
+    this.held = null;
+    return held;
+  }
+
+  /** Sends PING when it is due, and closes a stale peer. */
+  protected checkHeartbeat(now: Millis): void {
+    this.prefixed.expire(now);
+    if (this.disconnectedAt !== NEVER) return;
+    const action = this.keepalive.due(now, aliveAt(this, now));
+    if (action === "stale") this.close("Stale Connection", "Stale Connection");
+    if (action === "pong") this.egress.text("PONG\r\n");
+    if (action !== "ping") return;
+    this.ping();
+    this.keepalive.sent();
+  }
+
+  ping(): void {
+    this.egress.text("PING\r\n");
+    this.keepalive.asked();
+  }
+
+  /** Sends a PING. `isSynced` is false until its PONG confirms that the peer has read all earlier output. */
+  sync(): void {
+    this.egress.text("PING\r\n");
+    this.keepalive.asked(true);
+  }
+
+  get isSynced(): boolean {
+    return this.closing !== null || this.keepalive.isSynced;
+  }
+
+  /** Whether all snapshots of our interest are written; true for peers that get no interest. */
+  get isSnapshotSent(): boolean {
+    return true;
+  }
+
+  /** Passes everything that is read and written from now on to `observer`; null ends it. */
+  observe(observer: Observer | null): void {
+    this.observer = observer;
+    this.egress.observe(observer && ((lines) => observer.written(lines)));
+  }
+
+  get isObserved(): boolean {
+    return this.observer !== null;
+  }
+
+  /** The peer's identity, for structured logs. */
+  get fields(): LogFields {
+    return { peer: `${this.remote.ip}:${this.remote.port}`, kind: KIND_WORDS[this.kind], id: this.id };
+  }
+
+  get name(): string {
+    return `${this.remote.ip}:${this.remote.port} - ${this.label}:${this.id}`;
+  }
+
+  /** Removes interest and registrations. It is called once, whichever side closed; pending bytes may still be
+   *  flushed. */
+  protected abstract onClosing(reason: CloseReason): void;
+  protected abstract onEnd(reason: CloseReason, now: Millis): void;
+}

@@ -1,0 +1,123 @@
+// A few regions as a map: a card for each with its servers, and a line for each link.
+
+import type { JSX } from "preact";
+import { many } from "../api/format.ts";
+import type { EstateLink, EstateRegion, Estatez } from "../api/shapes/estatez.ts";
+import { delayText, ServerIcons } from "./estate-matrix.tsx";
+import { PageLink } from "./estate-tables.tsx";
+import { DELIVERY_ICONS, linkRateText, ownStateOf, serversText } from "./estate-texts.ts";
+import { StateIcon } from "./state.tsx";
+
+/** The centre of a card: `x` in percent of the map's width, `y` in pixels. */
+type Place = readonly [x: number, y: number];
+
+/** By the number of regions. No two places have the same `x`, so an arrow left or right tells a direction. */
+const PLACES: readonly (readonly Place[])[] = [
+  [],
+  [[50, 110]],
+  [
+    [18, 110],
+    [82, 110],
+  ],
+  [
+    [50, 250],
+    [13, 85],
+    [87, 85],
+  ],
+];
+
+/** More regions are shown as a matrix. */
+export const MAP_REGIONS_MAX = PLACES.length - 1;
+
+/** A card with more servers has only their icons. */
+const NAMED_SERVERS_MAX = 3;
+
+/** The vertical distance of each line from the middle between the two directions, in pixels. */
+const APART = 5;
+
+export function EstateMap({ estate: { regions, links } }: { estate: Estatez }): JSX.Element {
+  const all = PLACES[regions.length]!;
+  const places = new Map(regions.map(({ name }, i) => [name, all[i]!]));
+  const ys = all.map(([, y]) => y);
+  const height = Math.min(...ys) + Math.max(...ys);
+  const lines = links.flatMap((link) => {
+    const [from, to] = [places.get(link.from), places.get(link.to)];
+    return from && to ? [{ link, from, to, isRightward: from[0] < to[0] }] : [];
+  });
+  const middles = Map.groupBy(
+    lines,
+    ({ from, to }) => `${(from[0] + to[0]) / 2}% ${(from[1] + to[1]) / 2}px`,
+  );
+  return (
+    <div class="map" style={{ "--height": `${height}px` }}>
+      <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
+        {lines.map(({ link, from, to, isRightward }, i) => {
+          const shift = isRightward ? -APART : APART;
+          const isBusy = link.state !== "stopped" && (link.totals.bytes_per_second ?? 0) > 0;
+          const style = `lane is-${DELIVERY_ICONS[link.state]} ${isBusy ? "is-busy" : ""}`;
+          return (
+            <line key={i} class={style} x1={from[0]} y1={from[1] + shift} x2={to[0]} y2={to[1] + shift} />
+          );
+        })}
+      </svg>
+      {[...middles].map(([middle, both]) => {
+        const [left, top] = middle.split(" ");
+        return (
+          <div key={middle} class="line-label" style={{ left, top }} aria-hidden="true">
+            {both
+              .toSorted((a, b) => Number(b.isRightward) - Number(a.isRightward))
+              .map(({ link, isRightward }) => (
+                <Direction key={link.from} link={link} arrow={isRightward ? "→" : "←"} />
+              ))}
+          </div>
+        );
+      })}
+      <ul class="cards">
+        {regions.map((region, i) => (
+          <RegionCard key={region.name} region={region} place={all[i]!} isOwn={i === 0} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function Direction({ link, arrow }: { link: EstateLink; arrow: string }): JSX.Element {
+  return (
+    <>
+      <span>{arrow}</span>
+      <StateIcon state={DELIVERY_ICONS[link.state]} />
+      <strong>{delayText(link)}</strong>
+      <span class="quiet">{link.hop ?? linkRateText(link)}</span>
+    </>
+  );
+}
+
+function RegionCard(props: { region: EstateRegion; place: Place; isOwn: boolean }): JSX.Element {
+  const { region, place, isOwn } = props;
+  const { name, servers } = region;
+  return (
+    <li
+      class={`card region-card ${isOwn ? "is-own" : ""}`}
+      style={{ left: `${place[0]}%`, top: `${place[1]}px` }}
+    >
+      <span class="card-name">
+        <PageLink path={[name]} />
+        <span class="rtt">{servers.length === 0 ? "no server known" : many(servers.length, "server")}</span>
+      </span>
+      {servers.length > NAMED_SERVERS_MAX ? (
+        <>
+          <ServerIcons region={region} />
+          <span class="kind">{serversText(servers)}</span>
+        </>
+      ) : (
+        servers.map((server, i) => (
+          <span key={i} class="member">
+            <StateIcon state={ownStateOf(server).icon} />
+            <PageLink path={[name, server.name]} />
+            <span class="role">{ownStateOf(server).text}</span>
+          </span>
+        ))
+      )}
+    </li>
+  );
+}

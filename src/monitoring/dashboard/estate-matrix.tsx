@@ -1,0 +1,105 @@
+// Many regions on one screen: a row for each sending region with its servers, a column for each receiving
+// one.
+
+import type { JSX } from "preact";
+import { duration } from "../api/format.ts";
+import type { EstateLink, EstateRegion, Estatez } from "../api/shapes/estatez.ts";
+import { deliveryText } from "../api/status.ts";
+import { PageLink } from "./estate-tables.tsx";
+import { DELIVERY_ICONS, linkRateText, ownStateOf } from "./estate-texts.ts";
+import { hrefOf } from "./hooks.ts";
+import { Name, type ShownState, StateIcon } from "./state.tsx";
+
+const LEGEND: readonly (readonly [ShownState, string])[] = [
+  ["up", "in time, or has a tunnel"],
+  ["degraded", "late, or in bypass"],
+  ["down", "stopped"],
+  ["missing", "missing"],
+  ["off", "no tunnel, or unknown"],
+];
+
+export function Matrix({ estate: { regions, links } }: { estate: Estatez }): JSX.Element {
+  const bySource = Map.groupBy(links, ({ from }) => from);
+  return (
+    <section class="panel matrix" aria-label="Links">
+      <div class="table">
+        <table aria-label="Links from the region of each row to the region of each column">
+          <thead>
+            <tr>
+              <th scope="col">From ↓ to →</th>
+              {regions.map(({ name }) => (
+                <th key={name} scope="col">
+                  <Name text={name} />
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {regions.map((region) => (
+              <tr key={region.name}>
+                <th scope="row">
+                  <PageLink path={[region.name]} />
+                  <ServerIcons region={region} />
+                </th>
+                {regions.map(({ name }) => (
+                  <Cell key={name} link={bySource.get(region.name)?.find(({ to }) => to === name)} />
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      <p class="key quiet">
+        {LEGEND.map(([icon, text]) => (
+          <span key={icon}>
+            <StateIcon state={icon} />
+            {text}
+          </span>
+        ))}
+        <span>
+          Each link has its delay, the hop at fault, and its rate; ≥ if some servers are not counted.
+        </span>
+      </p>
+    </section>
+  );
+}
+
+function Cell({ link }: { link: EstateLink | undefined }): JSX.Element {
+  if (link === undefined) return <td />;
+  const { from, to, state, hop } = link;
+  const icon = DELIVERY_ICONS[state];
+  return (
+    <td class={`cell is-${icon}`} data-label={to}>
+      <a href={hrefOf("estate", from)} title={`${from} to ${to}: ${deliveryText(link)}`}>
+        <strong>
+          <StateIcon state={icon} />
+          {delayText(link)}
+        </strong>
+        {hop !== undefined && <span class="hop">{hop}</span>}
+        <span>{linkRateText(link)}</span>
+      </a>
+    </td>
+  );
+}
+
+/** The delay while messages arrive, else the state. */
+export function delayText({ state, delay_ms }: EstateLink): string {
+  return delay_ms === undefined || state === "stopped" ? state : duration(delay_ms);
+}
+
+/** One icon for each server, which links to its page. */
+export function ServerIcons({ region }: { region: EstateRegion }): JSX.Element {
+  return (
+    <span class="server-icons">
+      {region.servers.map((server, i) => {
+        const { icon, text } = ownStateOf(server);
+        const title = `${server.name}: ${text}`;
+        return (
+          <a key={i} href={hrefOf("estate", region.name, server.name)} title={title} aria-label={title}>
+            <StateIcon state={icon} />
+          </a>
+        );
+      })}
+    </span>
+  );
+}

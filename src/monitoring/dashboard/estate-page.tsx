@@ -1,0 +1,208 @@
+// The first page of a tunnel: the whole estate, one region, or one server.
+
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../api/format.ts";
+import type { EstateLink, EstateRegion, EstateServer, EstateTotals, Estatez } from "../api/shapes/estatez.ts";
+import { EstateMap, MAP_REGIONS_MAX } from "./estate-map.tsx";
+import { Matrix } from "./estate-matrix.tsx";
+import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./estate-tables.tsx";
+import { moneyText, rateText, serversText, shown, stateOf } from "./estate-texts.ts";
+import { Figure } from "./figure.tsx";
+import { hrefOf, useLive, useResting } from "./hooks.ts";
+import { Badge, Name } from "./state.tsx";
+import { Field } from "./table.tsx";
+
+/** `path`: the names of a region and of one of its servers; both may be absent. */
+export function EstatePage({ path }: { path: readonly string[] }): JSX.Element {
+  const { estate } = useLive();
+  if (estate === null) return <p class="empty">Asking the other servers …</p>;
+  const names = path.filter((name) => name !== "").slice(0, 2);
+  const region = estate.regions.find(({ name }) => name === names[0]);
+  const server = region?.servers.find(({ name }) => name === names[1]);
+  return (
+    <div class="estate">
+      <div class="bar">
+        <h2 class="path">
+          {names.length === 0 ? "All regions" : <a href={hrefOf("estate")}>All regions</a>}
+          {names.map((name, i) => (
+            <span key={i}>{i === names.length - 1 ? <Name text={name} /> : <PageLink path={[name]} />}</span>
+          ))}
+        </h2>
+        <Price />
+      </div>
+      {names.length === 0 ? (
+        <Overview estate={estate} />
+      ) : server !== undefined ? (
+        <ServerView server={server} />
+      ) : region !== undefined && names.length === 1 ? (
+        <RegionView region={region} links={estate.links} />
+      ) : (
+        <p class="empty">No such {names.length === 1 ? "region" : "server"} is known now.</p>
+      )}
+    </div>
+  );
+}
+
+/** Overrides `link.price_per_gb` until the page is closed. */
+function Price(): JSX.Element {
+  const live = useLive();
+  const [text, setText] = useState(live.price);
+  const price = useResting(text.trim(), 500);
+  const isValid = /^(?:\d{1,6}(?:\.\d{1,9})?)?$/.test(price);
+  useEffect(() => {
+    if (isValid) live.setPrice(price);
+  }, [live, price, isValid]);
+  return (
+    <>
+      {!isValid && <span class="why">Write a number, such as 0.02.</span>}
+      <Field label="Price per GB" value={text} hint="as configured" onValue={setText} />
+    </>
+  );
+}
+
+function Overview({ estate }: { estate: Estatez }): JSX.Element {
+  const { regions, links, totals, denied = [] } = estate;
+  const [messages, jobs] = (["messages", "jobs"] as const).map((key) =>
+    denied.reduce((sum, each) => sum + each[key], 0),
+  );
+  return (
+    <>
+      <dl class="figures">
+        <LinkFigures links={links} servers={regions.flatMap(({ servers }) => servers)} />
+        <TotalFigures totals={totals} uncounted={uncountedIn(links)} />
+        {denied.length > 0 && (
+          <Figure
+            name="Denied in this region"
+            text={count(messages!)}
+            more={`${count(jobs!)} for queue groups`}
+          />
+        )}
+      </dl>
+      {regions.length > MAP_REGIONS_MAX ? (
+        <Matrix estate={estate} />
+      ) : (
+        <>
+          <EstateMap estate={estate} />
+          <LinksPanel title="Links" links={links} />
+        </>
+      )}
+    </>
+  );
+}
+
+function RegionView({ region, links }: { region: EstateRegion; links: readonly EstateLink[] }): JSX.Element {
+  const sent = links.filter(({ from }) => from === region.name);
+  return (
+    <>
+      <dl class="figures">
+        <LinkFigures links={sent} servers={region.servers} />
+        <TotalFigures totals={region.totals} uncounted={uncountedIn(sent)} />
+      </dl>
+      <ServersPanel region={region} />
+      <LinksPanel title="Links from this region" links={sent} />
+      <LinksPanel title="Links to this region" links={links.filter(({ to }) => to === region.name)} />
+      <a href={hrefOf("traffic", region.name)}>Traffic of this region by subject</a>
+    </>
+  );
+}
+
+const WHY: Readonly<Record<EstateServer["state"], string>> = {
+  tunnel: "",
+  "no tunnel": "Without a tunnel, the delivery of its messages is not measured.",
+  bypass: "It runs with plain gateways. Run isthmus status on its host for the cause.",
+  missing: "Its figures are the last known ones.",
+  "not asked": "Run isthmus status on its host.",
+};
+
+function ServerView({ server }: { server: EstateServer }): JSX.Element {
+  const { name, state, why, address, server_version, version, dialers = [], deliveries, totals } = server;
+  const facts = [
+    address,
+    server_version && `nats-server ${server_version}`,
+    version && `Isthmus ${version}`,
+    dialers.length > 0 && `used by ${dialers.join(", ")}`,
+  ];
+  return (
+    <>
+      <section class="panel" aria-label="State">
+        <div class="link-head">
+          <Badge {...stateOf(server)} />
+          {facts.map((fact, i) => fact && <Name key={i} text={fact} of="plain" />)}
+          {state === "tunnel" && <a href={hrefOf("traffic", "", name)}>Traffic by subject</a>}
+        </div>
+        {why !== undefined && <bdi class="why">{why}. </bdi>}
+        <span class="quiet">{WHY[state]}</span>
+      </section>
+      <dl class="figures">
+        <TotalFigures totals={totals} uncounted={why === undefined ? 0 : 1} />
+      </dl>
+      {deliveries !== undefined && <DeliveriesPanel deliveries={deliveries} />}
+    </>
+  );
+}
+
+function LinkFigures(props: { links: readonly EstateLink[]; servers: readonly EstateServer[] }): JSX.Element {
+  const { links, servers } = props;
+  const byState = Map.groupBy(links, ({ state }) => state);
+  const others = (["stopped", "late", "unknown"] as const)
+    .filter((state) => byState.has(state))
+    .map((state) => `${byState.get(state)!.length} ${state}`);
+  const longest = links.reduce((most, { delay_ms = -1 }) => Math.max(most, delay_ms), -1);
+  return (
+    <>
+      <Figure
+        name="Links in time"
+        text={`${byState.get("in time")?.length ?? 0} of ${links.length}`}
+        more={others.join(", ") || (longest < 0 ? "" : `delay up to ${duration(longest)}`)}
+      />
+      <Figure name="Servers" text={String(servers.length)} more={serversText(servers)} />
+    </>
+  );
+}
+
+/** The number of servers whose traffic is missing on any of these links. */
+function uncountedIn(links: readonly EstateLink[]): number {
+  return new Set(links.flatMap(({ from, uncounted }) => uncounted.map((name) => `${from} ${name}`))).size;
+}
+
+/** `uncounted`: the number of servers whose traffic `totals` does not include, wholly or lately. */
+function TotalFigures(props: { totals: EstateTotals; uncounted: number }): JSX.Element {
+  const { totals, uncounted } = props;
+  const { wire_bytes, saved_bytes, cost, saved_cost, lost_messages } = totals;
+  const share = savedText({ wire_bytes: wire_bytes ?? 0, saved_bytes: saved_bytes ?? 0 }) || "0 %";
+  const ifCounted = (text: string): string => (wire_bytes === undefined ? "not counted" : text);
+  return (
+    <>
+      <Figure
+        name="On the wire"
+        text={rateText(totals, uncounted > 0)}
+        more={uncounted > 0 ? `${many(uncounted, "server")} not counted` : ifCounted("after compression")}
+      />
+      <Figure
+        name="Saved this month"
+        text={shown(saved_bytes, bytes)}
+        more={ifCounted(`${share}; ${shown(wire_bytes, bytes)} sent`)}
+      />
+      <Figure
+        name="Money saved"
+        text={shown(saved_cost, moneyText)}
+        more={ifCounted(
+          cost === undefined ? "needs a price per GB" : `${moneyText(cost)} spent this month, ${IN_CURRENCY}`,
+        )}
+      />
+      <Figure
+        name="Messages lost, all time"
+        text={shown(lost_messages, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
+        more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
+      />
+    </>
+  );
+}
+
+/** Such as "46 unconfirmed; unknown losses in 2 incidents". */
+function otherLossesText({ unconfirmed_messages = 0, unknown_loss_incidents = 0 }: EstateTotals): string {
+  const unconfirmed = `${count(unconfirmed_messages)} unconfirmed`;
+  if (unknown_loss_incidents === 0) return unconfirmed;
+  return `${unconfirmed}; unknown losses in ${many(unknown_loss_incidents, "incident")}`;
+}

@@ -1,0 +1,235 @@
+// The interest explorer: the subjects that the peer of a link has subscribed to, and who receives a message.
+
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { type ExplanationLine, explanationOf } from "../api/explanation.ts";
+import { modeMeaning } from "../api/format.ts";
+import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../api/links.ts";
+import type { Explainz } from "../api/shapes/explainz.ts";
+import type { GatewayAccountInfo, Gatewayz } from "../api/shapes/gatewayz.ts";
+import type { Leafz } from "../api/shapes/leafz.ts";
+import type { SubscriptionDetail } from "../api/shapes/parts.ts";
+import { urlOf } from "./api.ts";
+import { useAsked, useFirst, useLive, usePage, useResting } from "./hooks.ts";
+import { Name } from "./state.tsx";
+import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
+
+const LIMIT = 100;
+
+type Subject = Pick<SubscriptionDetail, "subject" | "qgroup">;
+
+const COLUMNS: readonly Column<Subject>[] = [
+  { title: "Subject", cell: ({ subject }) => <Name text={subject} of="subject" /> },
+  { title: "Queue group", cell: ({ qgroup }) => (qgroup === undefined ? "" : <Name text={qgroup} />) },
+];
+
+/** A page of subjects, from /gatewayz or /leafz. */
+interface Wanted {
+  readonly subjects: readonly Subject[];
+  readonly total: number;
+  readonly isCut: boolean;
+  /** The account's interest mode on a gateway; "" for leaf nodes, which always send all their interest. */
+  readonly mode: string;
+}
+
+export function InterestPage(): JSX.Element {
+  const { picture } = useLive();
+  // Routes are left out, because /routez cannot page its subjects.
+  const links = (picture?.links ?? []).filter(
+    ({ kind, state }) => kind !== "route" && (state === "up" || state === "oneway"),
+  );
+  const [chosen, setChosen] = useState("");
+  const [entered, setAccount] = useState<string | null>(null);
+  const busiest = useFirst(busiestOf(links)?.key ?? null);
+  const link = links.find(({ key }) => key === (chosen || busiest)) ?? links[0];
+  const suggested = useBusiestAccount(link?.kind === "gateway" ? link.name : null);
+  const account = entered ?? suggested;
+  return (
+    <>
+      <section class="panel" aria-label="Interest">
+        <h2>Interest</h2>
+        {link === undefined ? (
+          <p class="empty">No link is connected.</p>
+        ) : (
+          <Explorer links={links} link={link} account={account} onLink={setChosen} onAccount={setAccount} />
+        )}
+      </section>
+      <ExplainPanel account={(link?.kind === "gateway" ? account : link?.account) ?? "$G"} />
+    </>
+  );
+}
+
+/** The page for a tunnel, which stores no interest: only the explain form. */
+export function ExplainPage(): JSX.Element {
+  const links = useLive().picture?.links ?? [];
+  const gateway = useFirst((busiestOf(links) ?? links[0])?.name ?? null);
+  const [entered, setAccount] = useState<string | null>(null);
+  const suggested = useBusiestAccount(gateway);
+  const account = entered ?? suggested ?? "";
+  return (
+    <ExplainPanel account={account}>
+      <AccountField gateway={gateway ?? ""} account={account} onAccount={setAccount} />
+    </ExplainPanel>
+  );
+}
+
+/** Returns the account with the most messages to this gateway; null until it is known. */
+function useBusiestAccount(gateway: string | null): string | null {
+  const { picture } = useLive();
+  const busiest = { gw_name: gateway ?? "", accs: true, limit: 2, sort: "messages" };
+  const { answer } = useAsked<Gatewayz>(gateway === null ? null : urlOf("gatewayz", busiest), 30_000);
+  const isKnown = gateway !== null && answer !== null && picture !== null;
+  return useFirst(
+    isKnown ? busiestAccount(answer, gateway, picture.varz.system_account) : null,
+    gateway ?? "",
+  );
+}
+
+interface ExplorerProps {
+  readonly links: readonly LinkSummary[];
+  readonly link: LinkSummary;
+  /** null: not known yet. */
+  readonly account: string | null;
+  onLink(key: string): void;
+  onAccount(name: string): void;
+}
+
+function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): JSX.Element {
+  const [subject, setSubject] = useState("");
+  const page = usePage(LIMIT, link.key, account, subject);
+  const { offset } = page;
+  const part = { subs_limit: LIMIT, subs_offset: offset, subs_filter: subject.trim() };
+  const isGateway = link.kind === "gateway";
+  const question = !isGateway
+    ? urlOf("leafz", { id: link.id, subs: true, limit: 1, ...part })
+    : account === null
+      ? null
+      : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...part });
+  const asked = useAsked<Gatewayz | Leafz>(useResting(question));
+  const wanted = asked.answer === null ? null : wantedOf(asked.answer, link.name);
+  return (
+    <>
+      <div class="bar">
+        <Choice
+          label="Region or leaf node"
+          value={link.key}
+          choices={links.map(({ key, name, kind }) => [key, `${name.slice(0, 60)} · ${LINK_KINDS[kind]}`])}
+          onValue={onLink}
+        />
+        {isGateway && <AccountField gateway={link.name} account={account ?? ""} onAccount={onAccount} />}
+        <Field label="Subject" value={subject} hint="orders.eu.1" onValue={setSubject} />
+        <Pager {...page} total={wanted?.total ?? 0} what="subjects" />
+      </div>
+      {asked.error !== "" && <p class="trouble">{asked.error}</p>}
+      {wanted?.isCut === true && (
+        <p class="quiet">Too many subscriptions to search them all: enter a more specific subject.</p>
+      )}
+      {wanted !== null && wanted.mode !== "" && (
+        <p class="quiet">
+          Mode <strong>{wanted.mode}</strong>: {modeMeaning(wanted.mode)}.
+        </p>
+      )}
+      <Table
+        label="Subjects"
+        columns={COLUMNS}
+        rows={wanted?.subjects ?? []}
+        keyOf={({ subject: name, qgroup = "" }) => `${name} ${qgroup}`}
+        empty={wanted === null ? "Loading …" : "No matching interest."}
+      />
+    </>
+  );
+}
+
+/** Suggests accounts that are known on the link. */
+function AccountField(props: {
+  gateway: string;
+  account: string;
+  onAccount(name: string): void;
+}): JSX.Element {
+  const { gateway, account, onAccount } = props;
+  const filter = useResting(account);
+  const { answer } = useAsked<Gatewayz>(
+    urlOf("gatewayz", { gw_name: gateway, accs: true, limit: 20, filter, sort: "name" }),
+    30_000,
+  );
+  const names = answer?.outbound_gateways?.[gateway]?.accounts?.map(({ name }) => name) ?? [];
+  return (
+    <>
+      <Field
+        label="Account"
+        value={account}
+        list="accounts"
+        onValue={onAccount}
+        // Pin the current value on focus, so that a later suggestion does not replace it while the user
+        // types.
+        onFocus={() => onAccount(account)}
+      />
+      <datalist id="accounts">
+        {names.map((name) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+    </>
+  );
+}
+
+function wantedOf(answer: Gatewayz | Leafz, gateway: string): Wanted {
+  if ("leafs" in answer) {
+    const leaf = answer.leafs[0];
+    const subjects = (leaf?.subscriptions_list ?? []).map((subject) => ({ subject }));
+    return pageOf(subjects, leaf, "");
+  }
+  const account: GatewayAccountInfo | undefined = answer.outbound_gateways?.[gateway]?.accounts?.[0];
+  return pageOf(account?.subscriptions_list_detail ?? [], account, account?.mode ?? "");
+}
+
+function pageOf(
+  subjects: readonly Subject[],
+  of: { readonly subscriptions_total?: number; readonly subscriptions_truncated?: boolean } | undefined,
+  mode: string,
+): Wanted {
+  const total = of?.subscriptions_total ?? subjects.length;
+  return { subjects, total, isCut: of?.subscriptions_truncated ?? false, mode };
+}
+
+/** A form that shows who would receive a message, from /explainz. `children`: further fields of the form. */
+function ExplainPanel(props: { account: string; children?: ComponentChildren }): JSX.Element {
+  const { account, children } = props;
+  const [subject, setSubject] = useState("");
+  const [asked, setAsked] = useState<string | null>(null);
+  const { answer, error } = useAsked<Explainz>(asked);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    setAsked(subject.trim() === "" ? null : urlOf("explainz", { acc: account, subject: subject.trim() }));
+  };
+  return (
+    <section class="panel" aria-label="Explain">
+      <h2>Who receives a message?</h2>
+      <form class="bar" onSubmit={submit}>
+        {children}
+        <Field
+          label={`Subject in account ${account}`}
+          value={subject}
+          hint="orders.eu.1"
+          onValue={setSubject}
+        />
+        <button type="submit">Explain</button>
+      </form>
+      {error !== "" && <p class="trouble">{error}</p>}
+      {answer !== null && <Lines lines={[explanationOf(answer)]} />}
+    </section>
+  );
+}
+
+function Lines({ lines }: { lines: readonly ExplanationLine[] }): JSX.Element {
+  return (
+    <ul class="explanation">
+      {lines.map(({ text, below }, i) => (
+        <li key={i}>
+          <bdi>{text}</bdi>
+          {below !== undefined && <Lines lines={below} />}
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,94 @@
+// The leaf nodes page: all configured remotes, and a paged table of connected leaf nodes.
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { bytes, count, duration, millisOf } from "../api/format.ts";
+import { compressionText, type LinkSummary, remoteLink } from "../api/links.ts";
+import type { Leaf, Leafz } from "../api/shapes/leafz.ts";
+import { urlOf } from "./api.ts";
+import { clock } from "./clock.ts";
+import { hrefOf, useAsked, usePage, useResting } from "./hooks.ts";
+import { Name, StateBadge } from "./state.tsx";
+import { type Column, Field, figure, Pager, Table } from "./table.tsx";
+
+const LIMIT = 50;
+
+const COLUMNS: readonly Column<Leaf>[] = [
+  {
+    title: "Name",
+    sort: "name",
+    cell: (leaf) => (
+      <a href={hrefOf("links", leaf.remote === undefined ? `leaf:${leaf.id}` : `remote:${leaf.remote}`)}>
+        <Name text={leaf.name} />
+      </a>
+    ),
+  },
+  { title: "Account", sort: "account", cell: ({ account }) => <Name text={account} /> },
+  {
+    title: "Role",
+    cell: ({ is_spoke, solicited }) => `${is_spoke ? "hub" : "spoke"}, ${solicited ? "dialled" : "accepted"}`,
+  },
+  figure("Round trip", ({ rtt }) => duration(millisOf(rtt)), "rtt"),
+  figure("Interest", ({ subscriptions }) => count(subscriptions), "subs"),
+  figure("Messages out", ({ out_msgs }) => count(out_msgs), "msgs_to"),
+  figure("Messages in", ({ in_msgs }) => count(in_msgs), "msgs_from"),
+  figure("Bytes out", ({ out_bytes }) => bytes(out_bytes), "bytes_to"),
+  figure("Bytes in", ({ in_bytes }) => bytes(in_bytes), "bytes_from"),
+  figure("Pending", ({ pending_bytes }) => bytes(pending_bytes), "pending"),
+  figure("Dropped since connected", ({ dropped }) => count(dropped)),
+  { title: "Compression", cell: compressionText },
+];
+
+const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
+  {
+    title: "Name",
+    cell: ({ key, name }) => (
+      <a href={hrefOf("links", key)}>
+        <Name text={name} />
+      </a>
+    ),
+  },
+  { title: "Account", cell: ({ account }) => <Name text={account} /> },
+  { title: "State", cell: ({ state }) => <StateBadge state={state} /> },
+  { title: "Since", cell: ({ since }) => clock(since, Date.now()) },
+  { title: "Reason", cell: ({ why }) => <bdi>{why}</bdi> },
+  figure("Reconnects", ({ reconnects }) => count(reconnects)),
+];
+
+export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] }): JSX.Element {
+  const [filter, setFilter] = useState(cluster);
+  const [sort, setSort] = useState("name");
+  const page = usePage(LIMIT, filter, sort);
+  const { offset } = page;
+  const resting = useResting(filter);
+  const asked = useAsked<Leafz>(urlOf("leafz", { limit: LIMIT, offset, sort, filter: resting }));
+  const { answer } = asked;
+  const remotes = (answer?.remotes ?? []).map((remote) => remoteLink(remote, undefined));
+  return (
+    <>
+      {remotes.length > 0 && (
+        <section class="panel" aria-label="Remotes">
+          <h2>Configured hubs</h2>
+          <Table label="Remotes" columns={REMOTE_COLUMNS} rows={remotes} keyOf={({ key }) => key} empty="" />
+        </section>
+      )}
+      <section class="panel" aria-label="Leaf nodes">
+        <div class="bar">
+          <h2>Leaf nodes</h2>
+          <Field label="Filter" value={filter} hint="part of name, cluster or account" onValue={setFilter} />
+          <Pager {...page} total={answer?.total ?? 0} what="leaf nodes" />
+        </div>
+        {asked.error !== "" && <p class="trouble">{asked.error}</p>}
+        <Table
+          label="Leaf nodes"
+          columns={COLUMNS}
+          rows={answer?.leafs ?? []}
+          keyOf={({ id }) => id}
+          sort={sort}
+          onSort={setSort}
+          empty={answer === null ? "Loading …" : "No matching leaf nodes."}
+        />
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,225 @@
+// The page of a single link: state, details, charts and accounts.
+
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { bytes, count, duration, many, millisOf } from "../api/format.ts";
+import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../api/links.ts";
+import type { TunneledConnection } from "../api/shapes/gatewayz.ts";
+import type { LaneDrop, LaneFields } from "../api/shapes/parts.ts";
+import { AccountsPanel } from "./accounts.tsx";
+import { clock } from "./clock.ts";
+import { HistoryCharts } from "./history.tsx";
+import { hrefOf, useFirst, useLive } from "./hooks.ts";
+import { seriesKey } from "./rates.ts";
+import { Name, StateBadge } from "./state.tsx";
+import { Choice, type Column, figure, Table } from "./table.tsx";
+
+export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }): JSX.Element {
+  const live = useLive();
+  const leaf = /^leaf:(\d+)$/.exec(wanted)?.[1];
+  useEffect(() => {
+    live.follow(leaf === undefined ? null : Number(leaf));
+    return () => live.follow(null);
+  }, [live, leaf]);
+  const { picture } = live;
+  const busiest = useFirst(busiestOf(picture?.links ?? [])?.key ?? null);
+  if (picture === null) return <p class="empty">Loading …</p>;
+  const { links, now } = picture;
+  const link = links.find(({ key }) => key === (wanted || busiest)) ?? (wanted === "" ? links[0] : undefined);
+  return (
+    <>
+      <h2 class="visually-hidden">Links</h2>
+      <Picker links={links} shown={link?.key ?? wanted} />
+      {link === undefined ? (
+        <p class="empty">
+          {wanted === ""
+            ? "No links."
+            : "This link was closed. After a reconnect it is listed as a new link."}
+        </p>
+      ) : (
+        <LinkView key={link.key} link={link} now={now} />
+      )}
+    </>
+  );
+}
+
+function Picker({ links, shown }: { links: readonly LinkSummary[]; shown: string }): JSX.Element {
+  const choices = links.map((link): [string, string] => {
+    const parts = [
+      link.name.slice(0, 60),
+      link.account.slice(0, 60),
+      LINK_KINDS[link.kind],
+      LINK_STATES[link.state],
+    ];
+    return [link.key, parts.filter((part) => part !== "").join(" · ")];
+  });
+  const known = choices.some(([key]) => key === shown)
+    ? choices
+    : [[shown, "(gone)"] as [string, string], ...choices];
+  return (
+    <div class="bar">
+      <Choice
+        label="Link"
+        value={shown}
+        choices={known}
+        onValue={(key) => {
+          location.hash = hrefOf("links", key);
+        }}
+      />
+    </div>
+  );
+}
+
+function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Element {
+  return (
+    <>
+      <section class={`panel link is-${link.state}`} aria-label="State">
+        <div class="link-head">
+          <h3>
+            <Name text={link.name} />
+          </h3>
+          <StateBadge state={link.state} />
+          <span class="quiet">{LINK_KINDS[link.kind]}</span>
+          {link.kind === "gateway" && <a href={hrefOf("traffic", link.cluster)}>Traffic by subject</a>}
+        </div>
+        {link.why !== "" && <p class="why">{link.why}</p>}
+        <dl class="facts">
+          {factsOf(link, now).map(([label, text]) => (
+            <div key={label}>
+              <dt>{label}</dt>
+              <dd>
+                <bdi>{text}</bdi>
+              </dd>
+            </div>
+          ))}
+        </dl>
+      </section>
+      {link.tunneled !== undefined && <TunneledPanel connections={link.tunneled} />}
+      <LanesPanel {...link.lanes} />
+      {link.account !== "" && (
+        <p class="unknown quiet">
+          The charts add up all connections to <bdi>{link.cluster}</bdi>.
+        </p>
+      )}
+      <HistoryCharts name={seriesKey(link)} />
+      {link.kind === "gateway" && (
+        <AccountsPanel gateway={link.name} isTunnel={link.tunneled !== undefined} now={now} />
+      )}
+    </>
+  );
+}
+
+function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] {
+  const { since, nextAttempt, state } = link;
+  const isLossy = (link.lanes?.lane_drops ?? []).length > 0;
+  const isUp = state === "up" || state === "oneway";
+  return [
+    ["Round trip", duration(link.rttMillis)],
+    [
+      "Sent",
+      `${many(link.out.messages, "message")}, ${bytes(link.out.bytes)}${isLossy ? ", dropped ones included" : ""}`,
+    ],
+    ["Received", `${many(link.in.messages, "message")}, ${bytes(link.in.bytes)}`],
+    ...(since === null
+      ? []
+      : [
+          [
+            isUp ? "Since" : "Down since",
+            `${clock(since, now)} (${duration(Math.max(0, now - since))})`,
+          ] as const,
+        ]),
+    ...(nextAttempt === null ? [] : [["Next attempt", clock(nextAttempt, now)] as const]),
+    ["Reconnects", String(link.reconnects)],
+    ["Pending", bytes(link.pendingBytes)],
+    ...(link.kind === "gateway" && link.tunneled === undefined
+      ? [["Suppressed", many(link.suppressed, "message")] as const]
+      : []),
+    ...link.facts,
+  ];
+}
+
+const TUNNELED: readonly Column<TunneledConnection>[] = [
+  { title: "From", cell: ({ from }) => <Name text={from} /> },
+  { title: "To", cell: ({ to }) => <Name text={to} /> },
+  { title: "State", cell: ({ state }) => state },
+  figure("Round trip", ({ connection }) => duration(millisOf(connection.rtt))),
+  figure("Messages", ({ connection }) => count(connection.in_msgs + connection.out_msgs)),
+  figure("Pending", ({ connection }) => bytes(connection.pending_bytes)),
+  figure("Dropped", ({ connection }) => count(connection.dropped)),
+];
+
+/** The connections of nats-servers that pass this tunnel on one link. */
+function TunneledPanel({ connections }: { connections: readonly TunneledConnection[] }): JSX.Element {
+  return (
+    <section class="panel" aria-label="Connections">
+      <div class="bar">
+        <h3>Connections</h3>
+        <span class="quiet">of nats-servers, through this tunnel</span>
+      </div>
+      <Table
+        label="Connections of nats-servers"
+        columns={TUNNELED}
+        rows={connections}
+        keyOf={({ connection }) => String(connection.cid)}
+        empty="No connection passes this tunnel now."
+      />
+    </section>
+  );
+}
+
+/** Maximum number of rows of dropped messages, the largest first. */
+const DROPS_SHOWN = 20;
+
+const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
+  { title: "Lane", cell: ({ name }) => <Name text={name} /> },
+  figure("Priority", ({ priority }) => String(priority)),
+  figure("Waiting messages", ({ pending_msgs }) => count(pending_msgs)),
+  figure("Waiting bytes", ({ pending_bytes }) => bytes(pending_bytes)),
+  figure("Oldest", ({ pending_msgs, pending_age_ms }) =>
+    duration(pending_msgs === 0 ? null : pending_age_ms),
+  ),
+];
+
+const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
+  max_age: "waited longer than max_age",
+  max_pending: "more than max_pending or max_backlog waited",
+  closed: "the connection ended",
+  unconfirmed: "sent but unconfirmed, so they may have arrived",
+};
+
+const DROPS: readonly Column<LaneDrop>[] = [
+  { title: "Account", cell: ({ account }) => <Name text={account} /> },
+  { title: "Lane", cell: ({ lane }) => <Name text={lane} /> },
+  { title: "Why", cell: ({ cause }) => CAUSES[cause] },
+  figure("Dropped messages", ({ msgs }) => count(msgs)),
+  figure("Dropped bytes", (drop) => bytes(drop.bytes)),
+];
+
+/** What waits in each lane of a slow link, and which messages were dropped and why. */
+function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Element | null {
+  if (lanes.length === 0 && drops.length === 0) return null;
+  return (
+    <section class="panel" aria-label="Lanes">
+      <div class="bar">
+        <h3>Lanes</h3>
+        <span class="quiet">messages that wait for this link</span>
+      </div>
+      <Table
+        label="Lanes"
+        columns={LANES}
+        rows={lanes.toSorted((a, b) => b.priority - a.priority)}
+        keyOf={({ name }) => name}
+        empty="The link has no connection now."
+      />
+      <h3>Dropped messages</h3>
+      <Table
+        label="Dropped messages"
+        columns={DROPS}
+        rows={drops.slice(0, DROPS_SHOWN)}
+        empty="The lanes have dropped nothing since the start."
+        keyOf={({ account, lane, cause }) => `${account} ${lane} ${cause}`}
+      />
+      {drops.length > DROPS_SHOWN && <p class="quiet">and {many(drops.length - DROPS_SHOWN, "more row")}</p>}
+    </section>
+  );
+}

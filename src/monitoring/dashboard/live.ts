@@ -1,0 +1,161 @@
+// Polls the monitoring endpoints while the page is visible.
+
+import { timeOf } from "../api/format.ts";
+import { type LinkSummary, linksOf, routeLinks } from "../api/links.ts";
+import type { Estatez } from "../api/shapes/estatez.ts";
+import type { Gatewayz, OwnRegion } from "../api/shapes/gatewayz.ts";
+import type { Historyz } from "../api/shapes/history.ts";
+import type { Leafz } from "../api/shapes/leafz.ts";
+import type { Routez } from "../api/shapes/routez.ts";
+import type { Varz } from "../api/shapes/servers.ts";
+import type { Statusz } from "../api/shapes/statusz.ts";
+import { ask, type Params, urlOf } from "./api.ts";
+
+export const POLL_MILLIS = 2_000;
+
+/** The least time between two polls of the estate, for each of which a tunnel asks all other servers. */
+export const ESTATE_POLL_MILLIS = 5_000;
+
+/** A failed poll is reported only if the data is older than this, because a busy server refuses a poll now
+ *  and then. */
+const FRESH_MILLIS = 3 * POLL_MILLIS;
+
+/** Maximum number of accepted leaf nodes to request. The server returns the busiest ones. */
+const LEAFS_MAX = 50;
+
+/** Maximum number of leaf node remotes requested. */
+const DIALLED_MAX = 100;
+
+export interface Picture {
+  readonly varz: Varz;
+  readonly status: Statusz;
+  /** The last minutes of all series. */
+  readonly history: Historyz;
+  readonly leafz: Leafz;
+  readonly links: readonly LinkSummary[];
+  readonly region: OwnRegion | undefined;
+  /** The server's time in milliseconds since 1970. */
+  readonly now: number;
+}
+
+export class Live {
+  picture: Picture | null = null;
+  /** Only a tunnel has it; null before the first response. */
+  estate: Estatez | null = null;
+  /** The price of a gigabyte that the user has entered; "": the configured one. */
+  price = "";
+  #pictureError = "";
+  #estateError = "";
+  #estateAskedAt = Number.NEGATIVE_INFINITY;
+  #isAskingEstate = false;
+  #readAt = Number.NEGATIVE_INFINITY;
+  isPaused = false;
+  readonly #listeners = new Set<() => void>();
+  /** Id of the leaf node shown on the links page, which may not be among the busiest. */
+  #leaf: number | null = null;
+  #isReading = false;
+
+  get isTunnel(): boolean {
+    return this.picture?.varz.gateway.tunnel !== undefined;
+  }
+
+  /** Why there is no current data; "" if there is. */
+  get error(): string {
+    return this.#pictureError || this.#estateError;
+  }
+
+  /** The problems and losses to show: on a tunnel those of the estate, once it is known. */
+  get findings(): Estatez | Statusz | null {
+    return this.estate ?? this.picture?.status ?? null;
+  }
+
+  /** Polls immediately and then at a fixed rate, except while the page is hidden. */
+  start(): void {
+    setInterval(() => this.#tick(), POLL_MILLIS);
+    document.addEventListener("visibilitychange", () => this.#tick());
+    this.#tick();
+  }
+
+  /** Returns a function that ends the subscription. */
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  pause(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    this.#changed();
+    this.#tick();
+  }
+
+  /** Also polls this leaf node; null: only the busiest. */
+  follow(leaf: number | null): void {
+    if (this.#leaf === leaf) return;
+    this.#leaf = leaf;
+    this.#tick();
+  }
+
+  setPrice(price: string): void {
+    if (this.price === price) return;
+    this.price = price;
+    this.#estateAskedAt = Number.NEGATIVE_INFINITY;
+    void this.#readEstate();
+  }
+
+  #tick(): void {
+    if (document.hidden || this.isPaused || this.#isReading) return;
+    this.#isReading = true;
+    void this.#read().finally(() => {
+      this.#isReading = false;
+      this.#changed();
+      void this.#readEstate();
+    });
+  }
+
+  async #read(): Promise<void> {
+    try {
+      const leaf = this.#leaf;
+      const leafs = (params: Params): Promise<Leafz> => ask(urlOf("leafz", params));
+      const [varz, status, history, gatewayz, routez, leafz, dialled, one] = await Promise.all([
+        ask<Varz>(urlOf("varz")),
+        ask<Statusz>(urlOf("statusz")),
+        ask<Historyz>(urlOf("historyz")),
+        ask<Gatewayz>(urlOf("gatewayz")),
+        ask<Routez>(urlOf("routez")),
+        leafs({ limit: LEAFS_MAX, sort: "bytes_from", solicited: "0" }),
+        leafs({ limit: DIALLED_MAX, solicited: "1" }),
+        leaf === null ? null : leafs({ id: leaf, limit: 1 }),
+      ]);
+      const all = [...dialled.leafs, ...leafz.leafs, ...(one?.leafs ?? [])];
+      const unique = [...new Map(all.map((link) => [link.id, link])).values()];
+      const shown = { ...leafz, leafs: unique };
+      const links = [...linksOf(gatewayz, shown), ...routeLinks(routez)];
+      const now = timeOf(varz.now) ?? Date.now();
+      this.picture = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
+      this.#pictureError = "";
+      this.#readAt = performance.now();
+    } catch (error) {
+      if (performance.now() - this.#readAt > FRESH_MILLIS) this.#pictureError = (error as Error).message;
+    }
+  }
+
+  /** Runs apart from the other polls, because it takes seconds if a server is silent. */
+  async #readEstate(): Promise<void> {
+    const isDue = performance.now() - this.#estateAskedAt >= ESTATE_POLL_MILLIS;
+    if (!this.isTunnel || !isDue || document.hidden || this.#isAskingEstate) return;
+    this.#isAskingEstate = true;
+    this.#estateAskedAt = performance.now();
+    try {
+      this.estate = await ask<Estatez>(urlOf("estatez", { price: this.price }));
+      this.#estateError = "";
+    } catch (error) {
+      this.#estateError = (error as Error).message;
+    }
+    this.#isAskingEstate = false;
+    this.#changed();
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}

@@ -1,0 +1,89 @@
+// Input of the monitoring responses: the core, the configuration in use, and the state of the process.
+
+import type { Running } from "../../config/running.ts";
+import type { BoundAddress } from "../../config/schema/address.ts";
+import type { Session } from "../../connection/session/session.ts";
+import type { Lasting } from "../../lib/lasting.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import type { Core } from "../../server/router-core.ts";
+import type { Historyz, ServerEvent } from "../api/shapes/history.ts";
+import type { IncidentLog } from "../status/incidents/incident-log.ts";
+import type { SelfCheckResults } from "../status/problems/process.ts";
+import type { TrafficPeriods } from "../status/traffic/periods.ts";
+import type { Estate } from "../super-cluster/estate.ts";
+
+/** Resource usage of the process. */
+export interface ProcessFigures {
+  /** Resident memory in bytes. */
+  readonly memBytes: number;
+  /** In percent of one core; above 100 with several busy threads. */
+  readonly cpuPercent: number;
+  readonly cores: number;
+}
+
+/** TLS parameters of one connection in nats-server's notation: "1.3", "TLS_AES_128_GCM_SHA256". */
+export interface TlsFigures {
+  readonly version: string;
+  readonly cipherSuite: string;
+  /** The TLS handshake came before INFO. */
+  readonly first?: boolean;
+  /** The peer's certificate; absent if it sent none. */
+  readonly peer?: PeerCertificate;
+}
+
+export interface PeerCertificate {
+  readonly subject: string;
+  /** SHA-256 of the public key info and of the whole certificate, hex. */
+  readonly keyDigest: string;
+  readonly digest: string;
+}
+
+/** The recorded traffic and events of this server; see monitoring/history. */
+export interface HistorySource {
+  /** The last samples of the series `key`, or of all series if `key` is "". */
+  traffic(key: string, samples: number): Pick<Historyz, "at" | "series">;
+  /** The traffic by subject; null if it is not counted. */
+  readonly subjects: TrafficPeriods | null;
+  /** Newest first. */
+  events(): readonly ServerEvent[];
+}
+
+export interface MonitorSource<Of extends AnyCore = AnyCore> {
+  readonly core: Of;
+  readonly history: HistorySource;
+  readonly incidents: IncidentLog;
+  /**
+   * Tracks how long each entry of /statusz has lasted across the periodic checks. Absent if there are no such
+   * checks; no entry then counts as lasting.
+   */
+  readonly lasting?: Lasting;
+  readonly selfChecks?: SelfCheckResults;
+  /** Only a tunnel has one. */
+  readonly estate?: Estate | null;
+  running(): Running;
+  process(): ProcessFigures;
+  /** Why connections are not accepted; null when all listeners accept. */
+  notReady(): string | null;
+  /** null: the connection does not use TLS, or its transport is closed. */
+  tls(session: Session): TlsFigures | null;
+  /** Connections rejected by the rate limit, by listener; absent: there is no limit. */
+  refusedConnections?(): Readonly<Record<string, number>>;
+}
+
+/** The source of what only a router has. */
+export type RouterSource = MonitorSource<Core>;
+
+export function isOfRouter(source: MonitorSource): source is RouterSource {
+  return !source.core.isTunnel;
+}
+
+/** The monitoring listener's own fields in /varz. */
+export interface MonitorListener extends BoundAddress {
+  /** 0 or absent without an HTTPS listener. Likewise, `port` is 0 without an HTTP listener. */
+  readonly securePort?: number;
+  readonly basePath: string;
+  /** Requests by endpoint, without the base path. */
+  readonly requests: ReadonlyMap<string, number>;
+  /** Requests rejected because too many were open; absent: 0. */
+  readonly refused?: number;
+}

@@ -1,0 +1,92 @@
+// Judges whether the messages of a tunnel's nats-servers arrive in time in each other region. The tunnel's
+// problems with delivery all follow from this judgement; delivery-faults.ts finds the hop at fault.
+
+import { type Millis, NEVER } from "../../../lib/clock.ts";
+import type { TunnelCore } from "../../../server/tunnel-core.ts";
+import type { AdmittedOutbound } from "../../../tunnel/connection.ts";
+import type { Destination } from "../../../tunnel/dialing/destination.ts";
+import type { Tunnel } from "../../../tunnel/tunnel.ts";
+import type { Delivery } from "../../api/shapes/delivery.ts";
+import { serverNameOf } from "../tunnel-status.ts";
+import { faultOfConnection, localRoundTrips, thawed } from "./delivery-faults.ts";
+import { type DeliveryFault, faultWithoutConnection } from "./outage-faults.ts";
+
+export interface Judgement {
+  readonly delivery: Delivery;
+  /** null if the messages arrive in time. */
+  readonly fault: DeliveryFault | null;
+}
+
+/** One for each outbound connection, and one for each region that lacks a connection. A tunnel on a host of
+ *  its own lacks none as long as it reaches the region: the nats-servers may have chosen other tunnels. */
+export function deliveriesOf(core: TunnelCore): Delivery[] {
+  return judgementsOf(core).map(({ delivery }) => delivery);
+}
+
+export function judgementsOf(core: TunnelCore): Judgement[] {
+  const { tunnel } = core;
+  const regions = [...tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  return regions.flatMap((region) => {
+    const connections = tunnel
+      .connectionsOf(region.name, "outbound")
+      .filter((each) => each.destination === region && isInUse(each));
+    return connections.length > 0
+      ? connections.map((each) => judged(tunnel, each, core.now()))
+      : judgedLack(tunnel, region, core.now());
+  });
+}
+
+/** Whether the connection is open, and its login is accepted or is being repeated at its next peer. */
+function isInUse({ dialed, failover }: AdmittedOutbound): boolean {
+  return dialed.closing === null && (dialed.confirmed || failover.state === "Joining");
+}
+
+function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
+  const lack = faultWithoutConnection(tunnel, region);
+  if (lack === null) return [];
+  // The nats-server gives up a frozen tunnel, and needs a moment to dial again.
+  const fault = { ...(thawed({ tunnel }, now) ?? lack), state: lack.state };
+  const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
+  return [{ delivery: { to: region.name, ...verdictOf(fault), ...arrival }, fault }];
+}
+
+function judged(tunnel: Tunnel, connection: AdmittedOutbound, now: Millis): Judgement {
+  const { region, relay, destination } = connection;
+  const fault = faultOfConnection(tunnel, connection, now);
+  const { answeredAt } = relay.toAcceptor.roundTrips;
+  const delivery: Delivery = {
+    to: region,
+    to_server: serverNameOf(connection.dialed),
+    ...(fault === null ? { state: "in time" } : verdictOf(fault)),
+    ...(fault?.state === "stopped" ? {} : delaysOf(connection, fault, now)),
+    ...figure("last_arrival_ms", now - (answeredAt ?? destination.lastArrivalAt ?? NEVER)),
+  };
+  return { delivery, fault };
+}
+
+function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop"> {
+  return hop === undefined ? { state } : { state, hop };
+}
+
+/** A heartbeat overtakes the queue, so a message takes the time of both. The PONG of our own server waits
+ *  behind the messages that it has for us. */
+function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now: Millis) {
+  const trips = [connection.relay.toAcceptor.roundTrips, localRoundTrips(connection)];
+  const [far, local] = trips.map((each) => {
+    const lastMillis = each.lastMillis === NEVER ? Number.NaN : each.lastMillis;
+    if (fault === null) return lastMillis;
+    return Math.max(lastMillis, each.repeatedMillis(now), each.pendingMillis(now));
+  }) as [Millis, Millis];
+  // What the far end adds to a round trip, it adds on the way there.
+  const backMillis = (fault?.hop?.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
+  const queueMillis = Math.max(0, connection.queue.ageMillis());
+  return {
+    ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),
+    ...figure("rtt_ms", (local || 0) + far),
+  };
+}
+
+/** Leaves out a time that is not known. */
+function figure(name: keyof Delivery & `${string}_ms`, millis: Millis): Partial<Delivery> {
+  return Number.isFinite(millis) ? { [name]: Math.round(millis * 10) / 10 } : {};
+}

@@ -1,0 +1,66 @@
+// Finds routes of a tunnel's nats-server that are open, but deliver nothing or too late. The server itself
+// needs a minute to notice that, so the kernel is asked about the route sockets of this host.
+
+import type { ListedConnection } from "../../../connection/linux/socket-diag.ts";
+import type { Clock, Millis } from "../../../lib/clock.ts";
+import { LATE_MILLIS } from "../../../wan/queueing/overdue.ts";
+
+/** A fault is found by the second look after its start. */
+const LOOK_MILLIS: Millis = 3_900;
+
+/** The looks take at most this share of the time, so they are rarer on a host with very many clients. */
+const TIME_SHARE = 0.002;
+
+/** A route that was idle for a part of the time between two looks has not shown its rate. */
+const BUSY_SHARE = 0.8;
+
+export interface RouteFault {
+  readonly remoteIp: string;
+  /** How long messages take; null if nothing is acknowledged. */
+  readonly delayMillis: Millis | null;
+  readonly waitingBytes: number;
+}
+
+export class RouteWatch {
+  /** The worst first. */
+  faults: readonly RouteFault[] = [];
+  #last = new Map<bigint, ListedConnection>();
+  #lookedAt: Millis = 0;
+  #looksAt: Millis = 0;
+
+  /** `pendingBytes` returns the most that the nats-server itself holds for one route. */
+  constructor(
+    private readonly list: () => ListedConnection[],
+    private readonly pendingBytes: () => number,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Call it every second or two. */
+  check(): void {
+    const { clock } = this;
+    const now = clock.now();
+    if (now < this.#looksAt) return;
+    const cpuMillis = clock.cpuMillis?.() ?? 0;
+    const all = this.list();
+    this.#looksAt = now + Math.max(LOOK_MILLIS, ((clock.cpuMillis?.() ?? 0) - cpuMillis) / TIME_SHARE);
+    const rank = ({ delayMillis }: RouteFault): number => delayMillis ?? Number.MAX_VALUE;
+    this.faults = all
+      .flatMap((each) => this.#faultOf(each, now - this.#lookedAt) ?? [])
+      .sort((a, b) => rank(b) - rank(a));
+    this.#last = new Map(all.map((each) => [each.id, each]));
+    this.#lookedAt = now;
+  }
+
+  #faultOf(route: ListedConnection, millis: Millis): RouteFault | null {
+    const { id, remoteIp, queuedBytes, unsentBytes, rttMillis } = route;
+    const before = this.#last.get(id);
+    if (before === undefined || before.queuedBytes === 0 || queuedBytes === 0) return null;
+    const bytes = route.acknowledgedBytes - before.acknowledgedBytes;
+    if (bytes === 0) return { remoteIp, delayMillis: null, waitingBytes: queuedBytes };
+    if (route.busyMillis - before.busyMillis < BUSY_SHARE * millis) return null;
+    const isFull = before.unsentBytes > 0 && unsentBytes > 0;
+    const waitingBytes = queuedBytes + (isFull ? this.pendingBytes() : 0);
+    const delayMillis = Math.max(rttMillis, isFull ? (waitingBytes / bytes) * millis : 0);
+    return delayMillis < LATE_MILLIS ? null : { remoteIp, delayMillis, waitingBytes };
+  }
+}

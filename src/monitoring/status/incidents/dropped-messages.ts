@@ -1,0 +1,113 @@
+// Records an incident when connections drop messages. It polls the connections' counters, so that dropping a
+// message takes no extra work.
+
+import type { Session } from "../../../connection/session/session.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { Count } from "../../../lib/counters.ts";
+import { ClientSession } from "../../../router/client/session.ts";
+import { GatewayOutbound } from "../../../router/gateway/outbound.ts";
+import { LeafSession } from "../../../router/leaf/session.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
+import type { IncidentCause } from "../../api/losses.ts";
+import type { IncidentLog } from "./incident-log.ts";
+import { aboutOf, useOf } from "./link-use.ts";
+
+/** `account`: "" if it is unknown. */
+type Drops = readonly [cause: IncidentCause, account: string, messages: number];
+
+/** The drops of one connection that are already in the incident log. */
+interface Recorded {
+  readonly total: number;
+  /** Messages by cause and account. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+export class DroppedMessages {
+  readonly #recorded = new WeakMap<Session, Recorded>();
+
+  constructor(
+    private readonly core: AnyCore,
+    private readonly log: IncidentLog,
+  ) {}
+
+  /** Records what the connection has dropped since the last call. Returns quickly if there are no new
+   *  drops. */
+  check(session: Session, now: Millis): void {
+    const { counters, egress } = session;
+    const unconfirmed = egress.queue?.drops.unconfirmedMessages ?? 0;
+    const total = counters[Count.Dropped]! + counters[Count.Invalid]! + unconfirmed;
+    if (total === 0 || session.isUnauthenticated) return;
+    const before = this.#recorded.get(session);
+    if (total === before?.total) return;
+    const counts = new Map<string, number>();
+    const added: Drops[] = [];
+    for (const [key, all] of Map.groupBy(this.#dropsOf(session), ([cause, name]) => `${cause} ${name}`)) {
+      const [cause, account] = all[0]!;
+      counts.set(key, sumOf(all));
+      const more = counts.get(key)! - (before?.counts.get(key) ?? 0);
+      if (more > 0) added.push([cause, account, more]);
+    }
+    this.#recorded.set(session, { total, counts });
+    this.#record(session, added, now);
+  }
+
+  /** Records the last drops of a closed connection, including the messages that were still queued for it. */
+  ended(session: Session, now: Millis): void {
+    this.check(session, now);
+    if (session instanceof ClientSession && session.closing!.startsWith("Slow Consumer")) {
+      const accounts = [this.core.accounts.text(session.account)];
+      this.log.add({ about: aboutOf(session), cause: "slow_consumer", at: now, accounts });
+    }
+  }
+
+  #dropsOf(session: Session): Drops[] {
+    const { counters, egress } = session;
+    const isClient = session instanceof ClientSession;
+    const own = isClient || session instanceof LeafSession ? this.core.accounts.text(session.account) : "";
+    const { losses, unconfirmedMessages = 0 } = egress.queue?.drops ?? {};
+    const tooLarge = counters[Count.TooLarge]!;
+    const rest = counters[Count.Dropped]! - tooLarge - ((losses?.messages ?? 0) - unconfirmedMessages);
+    return [
+      ...Array.from(
+        losses?.counts() ?? [],
+        (loss): Drops => [loss.cause, loss.account || own, loss.messages],
+      ),
+      ["too_large", own, tooLarge],
+      // A client's invalid message is not a loss: the client gets an error, so the message was never
+      // accepted.
+      ["invalid", own, isClient ? 0 : counters[Count.Invalid]!],
+      [isClient ? "slow_consumer" : "over_budget", own, rest],
+    ];
+  }
+
+  #record(session: Session, drops: readonly Drops[], at: Millis): void {
+    const { core, log } = this;
+    const use = useOf(core, session);
+    if (use === "replaced" || this.#isUnusedStandbyLink(session)) return;
+    const system = core.systemAccountName;
+    const lost = drops.filter(([cause, account]) => {
+      if (use !== "forwarding") return account !== "" && account !== system;
+      // Servers exchange statistics and Raft heartbeats until one of them is gone, so even a restart that
+      // no application notices leaves some of them in the queue.
+      return cause !== "closed" || account !== system;
+    });
+    const mostFirst = lost.toSorted((one, other) => other[2] - one[2]);
+    for (const [cause, all] of Map.groupBy(mostFirst, ([cause]) => cause)) {
+      const accounts = all.map(([, account]) => account).filter((account) => account !== "");
+      log.add({ about: aboutOf(session), cause, at, messages: sumOf(all), accounts });
+    }
+  }
+
+  /** Whether a sidecar has closed this link in order to stand down, after sending only messages of the system
+   *  account on it, as a standby does. This happens when the role changes while the servers start. */
+  #isUnusedStandbyLink(session: Session): boolean {
+    if (session.closing !== "Standby" || !(session instanceof GatewayOutbound)) return false;
+    const { accounts, systemAccountName } = this.core;
+    const system = session.accounts.get(accounts.idOf(systemAccountName));
+    return system?.messages === session.counters[Count.OutMessages];
+  }
+}
+
+function sumOf(drops: readonly Drops[]): number {
+  return drops.reduce((sum, [, , messages]) => sum + messages, 0);
+}

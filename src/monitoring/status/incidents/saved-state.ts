@@ -1,0 +1,84 @@
+// The text of the state file: the incidents, the bytes sent to other regions, and how the process has ended.
+
+import type { UsageRow } from "../../../connection/gateway/wire-usage.ts";
+import { KEPT_TEXT_MAX } from "../../../lib/limits.ts";
+import { type Incident, readIncidents } from "../../../protocol/incident.ts";
+import { countOf, listOf } from "../../../protocol/report-fields.ts";
+import { INCIDENTS_MAX } from "./incident-log.ts";
+import type { Duty } from "./incidents.ts";
+
+const FORMAT = "isthmus-state-1";
+
+/** Maximum size of the file. With the longest names, the incidents take less than 1 MiB. */
+export const STATE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Maximum total size of the usage rows, enough for about 10,000. Further rows are not saved. */
+const USAGE_BYTES_MAX = 1024 * 1024;
+
+export interface SavedState {
+  /** The configured names of the server that wrote the file. */
+  readonly owner: string;
+  readonly duty: Duty;
+  readonly hasStopped: boolean;
+  readonly incidents: readonly Incident[];
+  readonly usage: Iterable<UsageRow>;
+  /** Only of a tunnel: its ledgers and its membership, which src/monitoring/super-cluster reads. */
+  readonly ledgers?: unknown;
+  readonly membership?: unknown;
+}
+
+export function stateText({ usage, ...state }: SavedState): string {
+  const rows: UsageRow[] = [];
+  let bytes = 0;
+  for (const row of usage) {
+    if (!isUsageRow(row)) continue;
+    // JSON needs up to six bytes for a character, but only one for those of usual names.
+    const names = row[1] + row[2];
+    bytes += ROW_BYTES_MAX + names.length * (/^[\w$./-]*$/.test(names) ? 1 : 6);
+    if (bytes > USAGE_BYTES_MAX) break;
+    rows.push(row);
+  }
+  return `${JSON.stringify({ format: FORMAT, ...state, usage: rows })}\n`;
+}
+
+/** Maximum size of a usage row in bytes, not counting its cluster and account names. */
+const ROW_BYTES_MAX = 56;
+
+/** Throws an Error that says why the text is not the state of `owner`. Invalid entries are left out. */
+export function readState(text: string, owner: string): SavedState {
+  const fields = Object(parsed(text));
+  if (fields.format !== FORMAT) throw new Error("it is not a state file of this version");
+  if (fields.owner !== owner) throw new Error("it belongs to a server with another name");
+  return {
+    owner,
+    duty: fields.duty === "shared" || fields.duty === "sole" ? fields.duty : "none",
+    hasStopped: fields.hasStopped === true,
+    incidents: readIncidents(fields.incidents, INCIDENTS_MAX),
+    usage: listOf(fields.usage).filter(isUsageRow),
+    ledgers: fields.ledgers,
+    membership: fields.membership,
+  };
+}
+
+/** Parses JSON, but replaces the parser's error, which would quote the contents of the file. */
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error("it is not valid JSON");
+  }
+}
+
+function isUsageRow(row: unknown): row is UsageRow {
+  const [period, cluster, account, wireBytes, plainBytes] = listOf(row);
+  const isPeriod = typeof period === "string" && /^\d{4}-\d\d(?:-\d\d)?$/.test(period);
+  return isPeriod && isName(cluster) && isName(account) && isCount(wireBytes) && isCount(plainBytes);
+}
+
+function isName(value: unknown): boolean {
+  return typeof value === "string" && value.length <= 2 * KEPT_TEXT_MAX;
+}
+
+function isCount(value: unknown): boolean {
+  return countOf(value) === value;
+}

@@ -1,0 +1,106 @@
+// Problems of the cluster beside a sidecar: account settings that work differently across sidecars than
+// across nats-server's gateways.
+
+import { InterestKind } from "../../../connection/session/kind.ts";
+import { bytesOf } from "../../../lib/bytes.ts";
+import { regionOf } from "../../../lib/region-name.ts";
+import { COLUMNS } from "../../../router/inter-server/receivers.ts";
+import type { HubSession } from "../../../router/leaf/hub-session.ts";
+import type { ClusterImport } from "../../../router/leaf/import-rule.ts";
+import { forwardsAsSpoke } from "../../../router/sidecar/cluster-account.ts";
+import { trafficKeptBy } from "../../../router/sidecar/inspector/wide-imports.ts";
+import type { Core } from "../../../server/router-core.ts";
+import type { Found } from "./kinds.ts";
+import { outageOf } from "./links.ts";
+
+export const CLUSTER_CHECKS = [importsNotRead, importsUnknown, accountSettings, equalNames, equalDomains];
+
+function* importsNotRead({ leafs, gateways, inspector }: Core): Iterable<Found> {
+  if (leafs === null || gateways === null || leafs.options.clusterHasNoImports) return;
+  const isSidecar = leafs.remotes.all.some(({ options }) => !options.disabled && forwardsAsSpoke(options));
+  if (!isSidecar || inspector.remote !== null) return;
+  const reason = "no remote has inspect, so imported events arrive twice, and imported services run twice";
+  yield { kind: "imports not read", reason };
+}
+
+function* importsUnknown(core: Core): Iterable<Found> {
+  const { remote, isConnected, accounts } = core.inspector;
+  if (remote === null) return;
+  if (!isConnected) return yield { kind: "imports unknown", ...outageOf(core, remote) };
+  for (const each of accounts) {
+    const { name: account, error, session } = each;
+    if (error === null || session === null) continue;
+    const cause = core.inspector.isCutOff(each)
+      ? { code: "Cluster Partitioned", reason: `"${session.remoteName}" does not respond over the routes` }
+      : { reason: error };
+    yield {
+      kind: "imports unknown",
+      account,
+      ...cause,
+      reason: `its imports cannot be read: ${cause.reason}`,
+    };
+  }
+}
+
+function* accountSettings({ inspector }: Core): Iterable<Found> {
+  for (const { name: account, details, session } of inspector.accounts) {
+    if (details === null || session === null) continue;
+    const { repeatedMapping, trackedService, systemImport, hasJetStream } = details;
+    const wide = session.rule.imports.find((each) => trafficKeptBy(each, hasJetStream) !== null);
+    if (wide !== undefined) {
+      const reason = `it imports the ${wide.type} "${wide.subject}", so its own ${trafficKeptBy(wide, hasJetStream)} on these subjects do not cross`;
+      yield { kind: "import too wide", account, reason };
+    }
+    if (systemImport !== null) {
+      const reason = `its import "${systemImport}" from the system account covers only this region, because subjects below $SYS. do not cross`;
+      yield { kind: "system import local", account, about: systemImport, reason };
+    }
+    const covered = details.imports.find((each) => isCoveredStream(each, session));
+    if (covered !== undefined) {
+      const reason = `the stream "${covered.subject}" of account ${covered.exporter} does not cross, because the same subjects are imported from an account that does`;
+      yield { kind: "imports overlap", account, about: covered.subject, reason };
+    }
+    if (repeatedMapping !== null) {
+      const reason = `the destination of the mapping "${repeatedMapping}" is mapped again in the receiving region`;
+      yield { kind: "mapping applied twice", account, about: repeatedMapping, reason };
+    }
+    if (trackedService !== null) {
+      const reason = `the service "${trackedService}" gets no latency samples from responders in other regions`;
+      yield { kind: "latency not tracked", account, about: trackedService, reason };
+    }
+  }
+}
+
+/** Whether the sidecar wrongly keeps the messages of this stream import from crossing. The import's exporting
+ *  account does not cross regions, so the imported copies should cross instead. But the sidecar filters by
+ *  subject, and this subject overlaps with that of another import, whose copies must not cross. */
+function isCoveredStream({ type, exporter, subject }: ClusterImport, { rule }: HubSession): boolean {
+  if (type !== "stream" || rule.exporters.has(exporter)) return false;
+  const bytes = bytesOf(subject);
+  return rule.streamList.overlaps(bytes, 0, bytes.length);
+}
+
+function* equalNames({ clashWatch }: Core): Iterable<Found> {
+  for (const found of clashWatch.problems()) yield { kind: "equal JetStream names", ...found };
+}
+
+const API_INFO = bytesOf("INFO");
+
+/** Finds regions with the same JetStream domain as our cluster. A cluster with a domain has interest in
+ *  `$JS.<domain>.API.INFO`. Interest is never advertised back to the region that it came from. So if another
+ *  region advertises that subject for our domain, that region uses the same domain itself. */
+function* equalDomains({ failover, store, outbounds }: Core): Iterable<Found> {
+  const regions = new Map<string, string>();
+  for (const { account, ownApi } of failover.hubs.keys()) {
+    if (ownApi.length === 0) continue;
+    const buf = Buffer.concat([ownApi, API_INFO]);
+    if (store.count(account, buf, 0, buf.length, 0, COLUMNS.region) === 0) continue;
+    const key = { account, buf, from: 0, to: buf.length, queue: 0, holder: InterestKind.Gateway };
+    for (const { id: owner, gateway } of outbounds)
+      if (store.find({ ...key, owner }) !== 0) regions.set(regionOf(gateway), buf.toString().split(".")[1]!);
+  }
+  for (const [about, domain] of regions) {
+    const reason = `${about} has the JetStream domain "${domain}" too, so neither region reaches the streams of the other`;
+    yield { kind: "equal JetStream domains", about, reason };
+  }
+}

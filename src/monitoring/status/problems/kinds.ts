@@ -1,0 +1,201 @@
+// The kinds of problems, and what an operator does about each. docs/operate/problems.md explains them.
+
+import type { Problem } from "../../api/shapes/servers.ts";
+
+export const REMEDIES = {
+  "name conflict":
+    "name the sidecars of a cluster region/1 and region/2; if they are beside two clusters, remove the leaf " +
+    "nodes that join those",
+  "third server": "stop it: a region has two sidecars",
+  "no active server": "check that a server of this region reaches the cluster",
+  "no standby": "start the other server of this region, or read its problems",
+  "cluster partitioned": "check the routes between the nats-servers",
+  "standby hidden":
+    "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
+  "yields damped":
+    "find out why the active server loses this region or account; isthmus yield changes the roles at once",
+  "region down": "check that its servers run and respond, and the network between the regions",
+  "region missing":
+    "check that its servers run and reach this region; if it was removed for good, run isthmus dismiss with its name",
+  "server down": "check that it runs and responds, and the network between the servers",
+  "server without gateways":
+    "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
+  "cluster down": "check that the nats-servers in gateway.tunnel.urls run and respond",
+  "local server down": "check that the nats-server of that host runs, and with the tunnel's file",
+  "server not responding":
+    "check if that nats-server is frozen or its host is out of memory or disk, and restart it if it does not recover",
+  "server overloaded": "give that nats-server more processor time or less work; its log may name the cause",
+  "tunnel not responding":
+    "check if that tunnel, or a proxy before it, is frozen, and restart it if it does not recover",
+  "tunnel overloaded": "give that tunnel more processor time: check its CPU limit and the load of its host",
+  "tunnel at capacity":
+    "check its CPU limit and the load of its host; if it has a whole core, spread the traffic over more servers",
+  "tunnel was frozen":
+    "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
+  "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
+  "no failover":
+    "raise gateway.budget.memory if the reason names it, and restart this tunnel; fewer remote subscriptions may end it too",
+  "old remote server": "upgrade the nats-servers of that region to 2.9 or later",
+  "route stalled":
+    "check that the nats-server there responds, and the network and firewalls inside the cluster",
+  "route too slow":
+    "check the bandwidth and the packet loss inside the cluster, and the load of the nats-server there",
+  "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
+  "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
+  "server missing":
+    "start its nats-server and its tunnel; if it was removed for good, run isthmus dismiss with its name",
+  bypass:
+    "isthmus status on that host gives the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
+  "server silent":
+    "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its port; if it is gone, run isthmus dismiss",
+  "server not asked":
+    "give it a gateway address of its own, list that with its login in gateways, or run isthmus status on its host",
+  "accounts differ":
+    "give all nats-servers of the cluster the same accounts, and restart one that has lacked an account",
+  "region without entry":
+    "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
+  "system account unknown":
+    "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
+  "untested nats-server":
+    "upgrade Isthmus, or write gateway.link.fair_queue: true if you accept that messages might be reordered",
+  "account fills link":
+    "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
+  "jobs denied":
+    "let the queue group subscribe only to subjects that may cross, or give each region a group of its own",
+  "account down": "check that the nats-servers run and respond, and read their log",
+  "account unmatched":
+    "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
+  "service not shared":
+    "add this account and the import in the other regions; if they need no responder of this region, " +
+    "remove this account's remote",
+  "account differs":
+    "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
+    "write other_operator: true in its entry",
+  "rules differ":
+    "give the region's servers the same rules in gateway.gateways, and reload; this shows until both have reloaded",
+  "credentials unusable":
+    "replace the file with readable, valid credentials of this account alone, or remove it",
+  "credentials expire": "replace the file with new credentials of this account; no reload is needed",
+  "hubs not joined": "write hub: true in the remotes for the nats-servers of this region",
+  "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
+  "duplicate link": "remove one of the two connections",
+  "no progress":
+    "check if the network drops all packets; if small ones pass, check its bandwidth, and lower the MTU or clamp the MSS",
+  "leaf node stalled":
+    "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
+  "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
+  "backlog high":
+    "let that account send less, give the link more bandwidth, or raise max_backlog; at the limit, it loses messages or senders are paused",
+  "send buffer":
+    "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",
+  "receive window":
+    "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
+  "packet loss":
+    "allow BBR (modprobe tcp_bbr; docs/guide/networks.md has the sysctls), and restart this server",
+  "slow round trip":
+    "look for a full queue on the path, and set link.max_rate below its bandwidth; or one of the two servers is overloaded",
+  loop: "remove one of the two paths: the gateways or leaf nodes between the clusters, or the account from the sidecars",
+  "gateways beside sidecars":
+    "remove the gateway block from these nats-servers and restart them, or write disabled: true in the sidecars' remotes",
+  "cluster has gateways":
+    "if the sidecars reach the same clusters under other names, messages arrive twice: remove one of the two paths",
+  "equal JetStream domains":
+    "give the nats-servers of each region a jetstream.domain of their own, and restart them",
+  "rule stops traffic":
+    "compare the rule with the subjects in isthmus traffic --period hour; if the rule is intended, this entry ends after 15 minutes",
+  "subscription refused":
+    "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
+  "message too large":
+    "raise max_payload in the receiving cluster and restart it; a get's response is a third larger than the stored message",
+  "over budget":
+    "if it needs so much for a good reason, raise the named key: in the region's entry, if that has a budget",
+  "imports not read":
+    "add a remote with inspect: true and a system account user; if no account has imports, write " +
+    "leafnodes.cluster_has_no_imports: true",
+  "imports unknown":
+    "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
+    "subscribe to _ISTHMUS.>",
+  "import too wide":
+    "import a stream or bucket by name, or a deliver or inbox prefix that nothing else uses, such as from-shop.>",
+  "system import local":
+    "give the import a local subject outside $SYS., with prefix or to; or remove this account's remote, " +
+    "and monitor each region separately",
+  "queue group too wide": "let the group subscribe to the imported subjects and to the others separately",
+  "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
+  "mapping applied twice": "map to subjects that no mapping has as its source, or use gateways with tunnels",
+  "equal JetStream names":
+    "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
+  "latency not tracked": "measure in the requester, or use gateways with tunnels",
+  "leaf nodes not preferred":
+    "give the group a member in the cluster itself, or give each region a group of its own",
+  "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
+  "file unusable": "correct the file before the next reload or restart; isthmus check shows what is wrong",
+  "file not reloaded": "on that server, isthmus plan shows the changes, and isthmus reload applies them",
+  "restart pending": "restart that nats-server when the changes should take effect, or undo them",
+  "next login fails":
+    "before anything reconnects, check that each side's certificate is signed by a CA in the other's ca_file, and read its log",
+  "certificate expires": "replace the certificate and its key; no reload is needed",
+  "more problems": "run isthmus status in that region",
+} as const;
+
+/** The kinds of problems whose `reason` describes a failed connection or request. */
+const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "region down",
+  "server down",
+  "server missing",
+  "cluster down",
+  "local server down",
+  "account down",
+  "imports unknown",
+  "next login fails",
+]);
+
+/** Remedies for CONNECTION_KINDS. Each pattern is matched against the text `code: reason`, and the first
+ *  match counts. */
+export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
+  [/nats-server keeps no connection/, "check that this nats-server runs and responds, and read its log"],
+  [/^Dial Failed.*own gateway port/, "let the firewalls on the way pass the gateway port of that region"],
+  [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
+  [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
+  [
+    /^(Authentication (Failure|Expired)|Credentials Revoked)/,
+    "the other side refuses the login: correct the user, password or credentials here, or allow them there",
+  ],
+  [
+    /^(TLS Handshake Failure|: TLS handshake error)(?!.*timeout)/,
+    "check that each side's certificate is valid, has the dialed name, and is signed by a CA in the ca_file of the other side",
+  ],
+  [
+    /^Dial Failed.*(no such host|name server|getaddrinfo)/,
+    "the host name does not resolve: correct it in the URL, or check the DNS of the machine that dials",
+  ],
+  [
+    /^Dial Failed.*connection refused/,
+    "nothing accepts connections there: start that server, or correct the address and port in the URL",
+  ],
+  [
+    /^Dial Failed.*i\/o timeout/,
+    "the address does not answer: check that its machine runs, and the firewalls and routes on the way",
+  ],
+];
+
+/** Returns the remedy for a problem. `code` and `reason` may come from another region, so they are only used
+ *  to select one of our own texts, and are never copied into the remedy. */
+export function remedyOf(kind: Found["kind"], code = "", reason = ""): string {
+  if (!CONNECTION_KINDS.has(kind)) return REMEDIES[kind];
+  const [, ofCause] = CAUSE_REMEDIES.find(([words]) => words.test(`${code}: ${reason}`)) ?? [];
+  // An "imports unknown" problem with a code means that the `inspect` remote is not connected. The usual
+  // remedy for that kind is about permissions, and would not help.
+  return ofCause ?? REMEDIES[kind === "imports unknown" && code !== "" ? "account down" : kind];
+}
+
+/** Whether we know this kind. A report may name others, because its sender has a later version or lies. */
+export function isKnownKind(kind: string): kind is Found["kind"] {
+  return Object.hasOwn(REMEDIES, kind);
+}
+
+/** What a check has found. `kind`, `account` and `about` identify it; the reason may change meanwhile. */
+export interface Found extends Omit<Problem, "remedy"> {
+  readonly kind: keyof typeof REMEDIES;
+}

@@ -1,0 +1,95 @@
+// Builds this server's status report. The full report goes to this server's monitoring, to its peer, and to
+// regions for which we have no rules. A region for which we have rules gets only what those rules allow it to
+// know. Decision 42 has the reasons.
+
+import { configuredRules, type RemoteRuleOptions } from "../../../access/border/rules.ts";
+import type { GatewayOptions } from "../../../connection/gateway/options.ts";
+import { isOwnRegion, regionOf } from "../../../lib/region-name.ts";
+import { type ProblemGroup, type Report, readGroup } from "../../../protocol/report.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
+import type { Problem } from "../../api/shapes/servers.ts";
+import type { Found } from "./kinds.ts";
+import { isAccountUp } from "./links.ts";
+import { isNoticeKind } from "./severity.ts";
+
+/** Problems that are left out while all accounts are down, because they only follow from that outage. */
+const EFFECTS_OF_LOST_CLUSTER: ReadonlySet<string> = new Set<Found["kind"]>([
+  "no active server",
+  "no standby",
+  "imports unknown",
+]);
+
+/** The gateway name of this server, or its server name if it has no gateways. */
+export function ownName(core: AnyCore): string {
+  return core.regions.options?.identity.gateway ?? core.options.client.serverName;
+}
+
+/** Returns the report for the gateway named `reader`; without `reader`, the full report for our own use. */
+export function ownReport(core: AnyCore, problems: readonly Problem[], reader?: string): Report {
+  const { pair, leafs } = core;
+  const rules = reader === undefined ? null : rulesOfReader(core.regions.options!, reader);
+  const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
+  const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
+    ({ state, options }) => state !== "disabled" && isShared(options.account),
+  );
+  const status = pair?.status;
+  const isActive = core.nameConflict === null;
+  const servers = [ownName(core), reader ?? "", ...(status?.servers.map(({ name }) => name) ?? [])];
+  const known = new Set([...servers, ...servers.map(regionOf)]);
+  const told = rules === null ? problems : problems.flatMap((each) => censored(each, isShared, known));
+  const accounts = new Set(remotes.map(({ options }) => options.account)).size;
+  const accountsUp = new Set(remotes.filter(isAccountUp).map(({ options }) => options.account)).size;
+  const isClusterLost = accounts > 0 && accountsUp === 0;
+  const causes = told.filter(({ kind }) => !(isClusterLost && EFFECTS_OF_LOST_CLUSTER.has(kind)));
+  return {
+    active: status?.active ?? (isActive ? ownName(core) : ""),
+    standbys: status?.standbys ?? 0,
+    accounts,
+    accountsUp,
+    removed: [],
+    ...(rules?.accounts ? { listsAccounts: true } : {}),
+    problems: groupsOf(causes).sort(noticesLast),
+  };
+}
+
+/** Sorts notices last, so that they are the first to go when a long report is cut off. */
+function noticesLast(a: ProblemGroup, b: ProblemGroup): number {
+  return Number(isNoticeKind(a.kind)) - Number(isNoticeKind(b.kind));
+}
+
+/** Returns our rules for the region of `reader`, which limit what it may know; null if it may know
+ *  everything. */
+export function rulesOfReader({ rules, identity }: GatewayOptions, reader: string): RemoteRuleOptions | null {
+  return isOwnRegion(identity.gateway, reader) ? null : configuredRules(rules, reader);
+}
+
+/**
+ * Reduces a problem to what a region with rules may know. All free text is removed, so that a new check
+ * cannot leak anything. `known` has the names of our region, the reader's region and their servers. A problem
+ * about anything else is left out, unless it concerns a shared account.
+ */
+function censored(
+  { kind, code = "", since = "", account, about = "" }: Problem,
+  isShared: (account: string) => boolean,
+  known: ReadonlySet<string>,
+): Problem[] {
+  const facts = { kind, code, since, reason: "", remedy: "" };
+  if (account !== undefined) return isShared(account) ? [{ ...facts, account }] : [];
+  return about === "" || known.has(about) ? [{ ...facts, about }] : [];
+}
+
+/** Problems with the same key are one entry. */
+export function keyOfGroup(kind: string, code: string, about: string, hasAccounts: boolean): string {
+  return hasAccounts ? `${kind}\n${code}\n` : `${kind}\n${about}`;
+}
+
+function groupsOf(problems: readonly Problem[]): ProblemGroup[] {
+  const groups = Map.groupBy(problems, ({ kind, code = "", about = "", account }) =>
+    keyOfGroup(kind, code, about, account !== undefined),
+  );
+  return [...groups.values()].map((all) => {
+    const accounts = [...new Set(all.flatMap(({ account }) => account ?? []))].sort();
+    const first = all.find(({ account }) => account === accounts[0]);
+    return readGroup({ ...first, accounts, count: accounts.length });
+  });
+}

@@ -1,0 +1,81 @@
+// The list of problems: what this server finds wrong and cannot fix itself. It is computed from the present
+// state each time, so an entry disappears with its cause. /healthz, the log and our report all show this
+// list.
+
+import type { Running } from "../../../config/running.ts";
+import { dateOf } from "../../../lib/clock.ts";
+import type { Lasting } from "../../../lib/lasting.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
+import type { Core } from "../../../server/router-core.ts";
+import type { TunnelCore } from "../../../server/tunnel-core.ts";
+import type { Problem } from "../../api/shapes/servers.ts";
+import { CLUSTER_CHECKS } from "./cluster.ts";
+import { HUB_CHECKS } from "./hubs.ts";
+import { type Found, remedyOf } from "./kinds.ts";
+import { LIMIT_CHECKS } from "./limits.ts";
+import { LINK_CHECKS } from "./links.ts";
+import { MISMATCH_CHECKS } from "./mismatches.ts";
+import { processProblems, type SelfCheckResults, selfCheckProblems } from "./process.ts";
+import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
+import { slowRoundTrips } from "./round-trips.ts";
+import { isNoticeKind } from "./severity.ts";
+import { CAPACITY_CHECKS, THROUGHPUT_CHECKS } from "./throughput.ts";
+import { TUNNEL_CHECKS } from "./tunnel.ts";
+
+export interface ProblemSource {
+  readonly core: AnyCore;
+  running(): Running;
+  /** Tracks how long each entry of /statusz has existed across the periodic checks. Absent if there are no
+   *  such checks; every entry then counts as new. */
+  readonly lasting?: Lasting;
+  readonly selfChecks?: SelfCheckResults;
+}
+
+/** A check only reads state that other parts of the server keep. It must be quick with 1,000 accounts, and
+ *  yield a bounded number of entries per account. Checks for problems that stop messages come first. */
+type Check<Of> = (core: Of) => Iterable<Found>;
+
+/** For the links of both a router and a tunnel. */
+const SHARED: readonly Check<AnyCore>[] = [...CAPACITY_CHECKS, ...LIMIT_CHECKS];
+const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
+const OF_ROUTER: readonly Check<Core>[] = [
+  ...LINK_CHECKS,
+  ...HUB_CHECKS,
+  ...MISMATCH_CHECKS,
+  ...THROUGHPUT_CHECKS,
+  slowRoundTrips,
+  ...SHARED,
+  ...CLUSTER_CHECKS,
+  ...QUEUE_GROUP_CHECKS,
+];
+
+export function problemsOfServer(source: ProblemSource): Problem[] {
+  const ofProcess = processProblems(source.running(), dateOf(source.core.world.clock));
+  const ofChecks = source.selfChecks === undefined ? [] : selfCheckProblems(source.selfChecks, source);
+  return [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
+}
+
+export function problemsOf(core: AnyCore): Problem[] {
+  const found = core.isTunnel ? OF_TUNNEL.map((check) => check(core)) : OF_ROUTER.map((check) => check(core));
+  return found.flatMap((each) => Array.from(each, withRemedy));
+}
+
+function withRemedy(found: Found): Problem {
+  return {
+    ...found,
+    remedy: remedyOf(found.kind, found.code, found.reason),
+    ...(isNoticeKind(found.kind) ? { notice: true } : {}),
+  };
+}
+
+/**
+ * The kinds of problems that affect all accounts: without an `inspect` remote, no account's imports are
+ * known.
+ */
+const OF_ALL_ACCOUNTS: ReadonlySet<string> = new Set<Found["kind"]>(["imports not read", "imports unknown"]);
+
+export function problemsOfAccount(core: AnyCore, name: string): Problem[] {
+  return problemsOf(core).filter(({ kind, account }) =>
+    account === undefined ? OF_ALL_ACCOUNTS.has(kind) : account === name,
+  );
+}

@@ -1,0 +1,95 @@
+// The severity of a finding. With a *problem*, messages are at risk, and `isthmus status` exits with 1. A
+// *notice* is only worth knowing. The server that reads a report decides the severity by its own tables; the
+// sender has no say.
+
+import type { Millis } from "../../../lib/clock.ts";
+import type { Found } from "./kinds.ts";
+
+/** The worst first. critical: a problem that keeps messages from crossing. warning: any other problem. */
+export const SEVERITIES = ["critical", "warning", "notice"] as const;
+export type ProblemSeverity = (typeof SEVERITIES)[number];
+
+/** These kinds keep messages from crossing, unless the server that has them is a standby. */
+const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "name conflict",
+  "no active server",
+  "region down",
+  "region missing",
+  "cluster down",
+  "local server down",
+  "account down",
+  "account differs",
+  "hubs not joined",
+  "no progress",
+  "server not responding",
+  "tunnel not responding",
+  "route stalled",
+]);
+
+/** Kinds that are always notices, because a healthy system can have them permanently. */
+const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "account unmatched",
+  "service not shared",
+  "account fills link",
+  "tunnel at capacity",
+  "old remote server",
+  "untested nats-server",
+  "system import local",
+  "equal JetStream names",
+  "latency not tracked",
+  "leaf nodes not preferred",
+  "cluster has gateways",
+  "file not reloaded",
+  "restart pending",
+]);
+
+/** Kinds that appear for a while during every upgrade or rollout. */
+const ROLLOUT_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "no standby",
+  "server down",
+  "rules differ",
+]);
+
+/** Kinds that every server has between its start and its first connections. */
+const STARTUP_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "no active server",
+  "region down",
+  "cluster down",
+  "account down",
+  "imports unknown",
+]);
+
+/** A problem that a rollout can cause is only a notice until it has lasted this long. The time is enough to
+ *  restart a server with 1,000 accounts. */
+export const ROLLOUT_MILLIS: Millis = 120_000;
+
+export interface Circumstances {
+  /** The server that found the problem does not forward; another server of its region does. */
+  readonly isAtStandby: boolean;
+  /** The problem is about the server that another region reports as its active one. */
+  readonly isAboutActive: boolean;
+  /** The problem is about a connection whose first attempt has neither succeeded nor failed yet. */
+  readonly isFirstAttempt: boolean;
+  /** For how long the problem has existed; null until two checks have found it. */
+  readonly lastedMillis: Millis | null;
+}
+
+/** Returns the severity of a problem. A kind that this version does not know is a warning. */
+export function severityOf(kind: string, circumstances: Circumstances): ProblemSeverity {
+  const { isAtStandby, isAboutActive, isFirstAttempt, lastedMillis } = circumstances;
+  if (isNoticeKind(kind) || (isFirstAttempt && lastedMillis === null)) return "notice";
+  // The loss of another region's active server is critical only once two checks have found it. A server that
+  // stops cleanly has yielded before, but the report that names its successor may arrive a second later.
+  const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
+  if (!isAtStandby && (STOPPING_KINDS.has(kind) || isActiveLost)) return "critical";
+  // During a failover, a region may briefly advertise our own interest back to us. That looks like equal
+  // domains, so this problem is only a notice until a second check has found it.
+  if (kind === "equal JetStream domains" && lastedMillis === null) return "notice";
+  const isOfRollout = ROLLOUT_KINDS.has(kind) || (isAtStandby && STARTUP_KINDS.has(kind));
+  return isOfRollout && (lastedMillis ?? 0) < ROLLOUT_MILLIS ? "notice" : "warning";
+}
+
+/** Whether a problem of this kind is a notice in all circumstances. */
+export function isNoticeKind(kind: string): boolean {
+  return NOTICE_KINDS.has(kind);
+}

@@ -1,0 +1,218 @@
+// Problems that only a tunnel has, or that a tunnel detects differently from other servers.
+
+import { optionsOf } from "../../../connection/gateway/options.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { timeText } from "../../../lib/go-time.ts";
+import { printable, printableName } from "../../../lib/printable.ts";
+import { flag } from "../../../protocol/documents.ts";
+import type { TunnelCore } from "../../../server/tunnel-core.ts";
+import { outageAt, recentRefusal, socketsTo } from "../../../tunnel/dialing/outages.ts";
+import { namesText } from "../../api/format.ts";
+import { judgementsOf } from "../delivery/delivery.ts";
+import { failoverFault, freezeFault, secondsText } from "../delivery/delivery-faults.ts";
+import { faultOfCluster } from "../delivery/outage-faults.ts";
+import type { RouteFault } from "../delivery/route-watch.ts";
+import { outageText } from "../remote-state.ts";
+import type { Found } from "./kinds.ts";
+
+export const TUNNEL_CHECKS = [
+  deliveryFaults,
+  missingRegions,
+  serversDown,
+  unlisted,
+  systemAccount,
+  untestedServers,
+  atCapacity,
+  fullLinks,
+  deniedJobs,
+  otherRules,
+  otherAccounts,
+  withoutFailover,
+];
+
+/** A connection of this age must have seen the name of the system account, either in an interest line or in
+ *  one of the nats-servers' periodic messages in that account. */
+const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
+
+/** How long a problem is shown after an event, such as a freeze or a denied job. */
+const RECENT_MILLIS: Millis = 60_000;
+
+/** Several connections may have one fault, which is listed once. */
+function deliveryFaults(core: TunnelCore): Iterable<Found> {
+  const { tunnel, world } = core;
+  const { freeze } = tunnel.load;
+  const faults = [
+    faultOfCluster(tunnel),
+    ...judgementsOf(core).map(({ fault }) => fault),
+    freeze !== null && core.now() - freeze.endedAt < RECENT_MILLIS ? freezeFault(freeze) : null,
+    ...Array.from(tunnel.regions.values(), ({ name, lastFailover: last }) =>
+      last !== null && core.now() - last.endedAt < RECENT_MILLIS ? failoverFault(name, last) : null,
+    ),
+  ];
+  const found = new Map<string, Found>();
+  for (const { state: _, since, ...fault } of faults.filter((each) => each !== null)) {
+    const begin = since === undefined ? {} : { since: timeText(world.clock, since) };
+    found.getOrInsert(`${fault.kind} ${fault.about}`, { ...fault, ...begin });
+  }
+  return found.values();
+}
+
+/** A nats-server gives up a region of gossip within seconds, which ends "region down" but not the outage. */
+function* missingRegions({ tunnel: { directory } }: TunnelCore): Iterable<Found> {
+  for (const about of directory.expected) {
+    const reason = `${about} was known from gossip, but the nats-server has no gateway to it now`;
+    if (!directory.all.has(about)) yield { kind: "region missing", about, reason };
+  }
+}
+
+/** Finds dials that fail while other connections show that the region, or our own cluster, works. */
+function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
+  const { cluster } = tunnel;
+  if (faultOfCluster(tunnel) !== null) return;
+  for (const destination of [cluster, ...tunnel.regions.values()]) {
+    const isCluster = destination === cluster;
+    if (!isCluster && socketsTo(destination).length === 0) continue;
+    const outage = isCluster && cluster.outage.attempts > 1 ? outageAt(cluster) : recentRefusal(destination);
+    if (outage === null) continue;
+    const { name: about } = destination;
+    const since = timeText(world.clock, outage.since!);
+    const reason = outageText(`a server of ${about}`, outage);
+    const hop = isCluster ? "local server" : "far server";
+    yield { kind: "server down", about, hop, reason, code: outage.reason, since };
+  }
+}
+
+/** One entry for each address, by its worst route. */
+export function* routeProblems(faults: readonly RouteFault[]): Iterable<Found> {
+  for (const [about, [worst]] of Map.groupBy(faults, ({ remoteIp }) => remoteIp)) {
+    const { delayMillis, waitingBytes } = worst!;
+    const waiting = `${Math.ceil(waitingBytes / 1_000)} kB wait`;
+    if (delayMillis === null) {
+      const reason = `a route of the nats-server to ${about} is open, but delivers nothing: ${waiting}`;
+      yield { kind: "route stalled", hop: "routes", about, reason };
+    } else {
+      const reason = `messages on a route of the nats-server to ${about} take ${secondsText(delayMillis)}: ${waiting}`;
+      yield { kind: "route too slow", hop: "routes", about, reason };
+    }
+  }
+}
+
+function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
+  for (const { name: about, detail, since } of tunnel.directory.unlisted.all) {
+    const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
+    const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
+    yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
+  }
+}
+
+function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
+  if (localRegion.withOtherRules.length === 0) return;
+  const reason = `the rules of this tunnel do not hold at ${namesText(localRegion.withOtherRules)}`;
+  yield { kind: "rules differ", about: localRegion.name, reason };
+}
+
+/** A gateway connection ends at one server, which drops the messages of an account that it lacks. */
+function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
+  if (localRegion.withOtherAccounts.length === 0) return;
+  const others = namesText(localRegion.withOtherAccounts);
+  const reason = `nats.conf lists other accounts than at ${others}, so some messages from other regions are dropped`;
+  yield { kind: "accounts differ", hop: "local server", about: localRegion.name, reason };
+}
+
+/** Finds outbound connections that would be closed if their remote server failed, unless the configuration
+ *  asks for that. */
+function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
+  const found = new Map<string, Found>();
+  for (const about of tunnel.regions.keys()) {
+    for (const { relay, dialed } of tunnel.connectionsOf(about, "outbound")) {
+      const { gap } = relay.interest;
+      if (gap === null || dialed.resumableOptions.resumeMillisMax === 0) continue;
+      const kind = flag(dialed.greeting, "gateway_iom") ? "no failover" : "old remote server";
+      const reason = `a connection to ${about} cannot fail over to another server, because ${gap}`;
+      found.set(`${kind} ${about}`, { kind, about, reason });
+    }
+  }
+  return found.values();
+}
+
+/**
+ * Finds a misspelled system account. Without this check, the mistake would show only when the link is full.
+ */
+function* systemAccount(core: TunnelCore): Iterable<Found> {
+  const { connections, options } = core.tunnel;
+  // Beside its nats-server, a tunnel reads the name from nats.conf.
+  if (options.hop !== null) return;
+  const ready = [...connections].filter((connection) => connection.ready);
+  const id = core.accounts.idOf(options.systemAccount);
+  if (ready.some(({ relay }) => relay.accounts.all.has(id))) return;
+  if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
+  const about = options.systemAccount;
+  const reason = `the nats-servers have no account "${about}", so rules and lanes apply to their system account`;
+  yield { kind: "system account unknown", about, reason };
+}
+
+function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
+  const versions = new Set<string>();
+  for (const { ready, direction, region, accepted, dialed } of tunnel.connections) {
+    if (!ready || direction === "inbound" || dialed.egress.queue!.isFair) continue;
+    if (optionsOf(tunnel.options.links, region).isFair === undefined)
+      versions.add(printableName(accepted.version));
+  }
+  for (const about of versions) {
+    const effect = "so its messages wait in one order on a congested link, without lanes or weights";
+    yield {
+      kind: "untested nats-server",
+      about,
+      reason: `nats-server ${about} is not tested with this Isthmus, ${effect}`,
+    };
+  }
+}
+
+function* atCapacity({ tunnel }: TunnelCore): Iterable<Found> {
+  if (!tunnel.load.isAtCapacity) return;
+  const reason = "this tunnel is the bottleneck: it is working or waiting for a core nearly all the time";
+  yield { kind: "tunnel at capacity", hop: "local tunnel", reason };
+}
+
+function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
+  for (const { gateway: about, account, flow, subject, since } of regions.fullLinks.all.values()) {
+    const reason = `it sends more than the link to ${about} takes, mostly ${flow}${isolationText(account, subject)}`;
+    yield {
+      kind: "account fills link",
+      hop: "WAN",
+      account,
+      about,
+      reason,
+      since: timeText(world.clock, since),
+    };
+  }
+}
+
+/** A lane of its own gives the subject a separate flow, so the account's other messages no longer wait behind
+ *  it. */
+function isolationText(account: string, subject: string | null): string {
+  if (subject === null) return "";
+  const [accounts, subjects] = [account, subject].map((name) => printable(JSON.stringify([name])));
+  const lane = `{name: bulk, accounts: ${accounts}, subjects: ${subjects}}`;
+  return `; to isolate the busiest subject, add ${lane} to gateway.link.lanes`;
+}
+
+/**
+ * Finds denied messages for queue groups. A tunnel withholds interest in a denied subject, but passes on a
+ * wildcard subscription that also covers allowed subjects. So a nats-server may still choose the remote group
+ * for a message that the tunnel then denies.
+ */
+function deniedJobs(core: TunnelCore): Iterable<Found> {
+  const since = core.now() - RECENT_MILLIS;
+  const found = new Map<string, Found>();
+  for (const { relay, region: about, direction } of core.tunnel.connections) {
+    for (const state of relay?.accounts.all.values() ?? []) {
+      if (state.queueMessageDeniedAt <= since) continue;
+      const account = core.accounts.text(state.account);
+      const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
+      const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;
+      found.set(`${account} ${about}`, { kind: "jobs denied", account, about, reason });
+    }
+  }
+  return found.values();
+}

@@ -1,0 +1,234 @@
+// Tries new rules on the counted traffic, for `isthmus plan`. A row has a pattern, not its subjects, so the
+// trial compares sets of subjects: it is certain only where a change affects the whole pattern.
+
+import { isDeepStrictEqual } from "node:util";
+import {
+  configuredRules,
+  type GatewayRuleOptions,
+  type RemoteRuleOptions,
+  type RuleOptions,
+} from "../../../access/border/rules.ts";
+import type { Permission, SharedFilters } from "../../../access/permissions/permission.ts";
+import { type GatewayOptions, isRemoved } from "../../../connection/gateway/options.ts";
+import { isOwnRegion, regionOf } from "../../../lib/region-name.ts";
+import { INBOX_PREFIXES } from "../../../protocol/subject/reserved.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
+import type { Doubt, RuleTrial, TriedRow } from "../../api/shapes/rule-trial.ts";
+import {
+  type CountingServer,
+  DIRECTIONS,
+  type TrafficDirection,
+  type TrafficRow,
+  type Trafficz,
+} from "../../api/shapes/trafficz.ts";
+import { subjectKeyOf, sumOfVolumes } from "../../api/traffic.ts";
+import { countingServerOf } from "./counting-server.ts";
+import {
+  anyStricterRule,
+  denyLists,
+  passesAll,
+  passingParts,
+  type Rule,
+  type Rules,
+  stricterRule,
+} from "./rule-comparison.ts";
+
+export interface RuleChange {
+  readonly before: GatewayRuleOptions;
+  readonly after: GatewayRuleOptions;
+  /** The gateway names by region: each server of a region can have rules of its own. */
+  readonly gateways: ReadonlyMap<string, readonly string[]>;
+  /** The system account of a tunnel, to which no rule applies; null on other servers. */
+  readonly exemptAccount: string | null;
+  readonly filters: SharedFilters;
+}
+
+export type TrialResult = Pick<RuleTrial, "tightens" | "loosens" | "stopped" | "let_through">;
+
+/** The rules of one gateway, direction and account. */
+interface ChangedRules {
+  readonly before: Rules;
+  readonly after: Rules;
+}
+
+type Effect = Pick<TriedRow, "rule" | "unsure" | "example">;
+
+/** The rule for an account that a region's `accounts` does not list: everything is denied. */
+const CLOSED: Permission = { allow: null, deny: [">"] };
+
+/** The counted traffic of the last hour. */
+type CountedHour = Omit<CountingServer, "server_name"> &
+  Pick<Trafficz, "enabled" | "seconds" | "totals" | "rows">;
+
+type NextRules = Pick<GatewayOptions, "rules" | "remotes">;
+
+export function changesRules({ regions: { options } }: AnyCore, next: NextRules | null): next is NextRules {
+  return options !== null && next !== null && !isDeepStrictEqual(options.rules, next.rules);
+}
+
+/** Tries the rules of a new `gateway` block. Yields after each short step, so that the caller can forward
+ *  messages in between. */
+export function* ruleTrialOf(core: AnyCore, hour: CountedHour, next: NextRules): Generator<void, RuleTrial> {
+  const present = core.regions.options!;
+  const { enabled, seconds, totals, rows, tunnels, missing = [], without_tunnel = [] } = hour;
+  // Include regions that have counted traffic, even if the server does not dial them now.
+  const dialed = Map.groupBy(core.regions.remotes.keys(), regionOf);
+  const regions = [...new Set([...dialed.keys(), ...rows.map(({ region }) => region)])].filter(
+    (region) => !isOwnRegion(present.identity.gateway, region) && !isRemoved(present, next, region),
+  );
+  const result = yield* tryRules(rows, {
+    before: present.rules,
+    after: next.rules,
+    gateways: new Map(regions.map((region) => [region, dialed.get(region) ?? [region]])),
+    exemptAccount: core.regions.exemptAccount,
+    filters: core.filters,
+  });
+  const { messages } = sumOfVolumes(Object.values(totals));
+  const ofRegion = tunnels === undefined ? {} : { tunnels, missing, without_tunnel };
+  return { ...countingServerOf(core), ...ofRegion, enabled, seconds, messages, ...result };
+}
+
+/** Whether a gateway of `region` could subscribe to all subjects of the row. One that claims to be of our own
+ *  region cannot. */
+export function isVisibleTo(
+  core: AnyCore,
+  region: string,
+  { region: other, direction, account, pattern, verdict }: TrafficRow,
+): boolean {
+  const { options, exemptAccount, own } = core.regions;
+  // Gateways never pass the messages of a third region on.
+  if (verdict === "denied" || region === own || (direction === "inbound" && other !== region)) return false;
+  const gateways = new Map([[region, [region]]]);
+  const change = {
+    before: options!.rules,
+    after: options!.rules,
+    gateways,
+    exemptAccount,
+    filters: core.filters,
+  };
+  return passesAll(pattern, rulesFor({ region, direction: "outbound", account }, change)[0]!.before);
+}
+
+/** Tries the change on each row of its regions. */
+export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Generator<void, TrialResult> {
+  const tried = { stopped: new Map<string, TriedRow>(), let_through: new Map<string, TriedRow>() };
+  let [tightens, loosens] = [false, false];
+  for (const region of change.gateways.keys()) {
+    for (const direction of DIRECTIONS) {
+      const link = yield* changeOfLink(change, region, direction);
+      tightens ||= link.tightened !== undefined;
+      loosens ||= link.loosened !== undefined;
+      if (link.tightened === undefined && link.loosened === undefined) continue;
+      for (const row of rows.filter((each) => each.region === region && each.direction === direction)) {
+        const isDenied = row.verdict === "denied";
+        const effect =
+          row.account === ""
+            ? doubted(isDenied ? link.loosened : link.tightened, "remainder")
+            : effectAtRegion(row, change);
+        if (effect !== null) add(isDenied ? tried.let_through : tried.stopped, row, effect);
+        yield;
+      }
+    }
+  }
+  return { tightens, loosens, stopped: sorted(tried.stopped), let_through: sorted(tried.let_through) };
+}
+
+/** Finds a new rule that denies more in any account, and a present rule that the change loosens. */
+function* changeOfLink(change: RuleChange, region: string, direction: TrafficDirection) {
+  const named = change.gateways
+    .get(region)!
+    .flatMap((gateway) => [change.before, change.after].map((rules) => configuredRules(rules, gateway)))
+    .flatMap((remote) => [...(remote?.accounts?.keys() ?? [])]);
+  let tightened: Rule | undefined;
+  let loosened: Rule | undefined;
+  // "" stands for the accounts that no rule names.
+  for (const account of new Set(["", ...named])) {
+    for (const { before, after } of rulesFor({ region, direction, account }, change)) {
+      if (isDeepStrictEqual(before, after)) continue;
+      tightened ??= anyStricterRule(before, after);
+      loosened ??= anyStricterRule(after, before);
+    }
+    yield;
+  }
+  return { tightened, loosened };
+}
+
+/** Returns the rules of each gateway of the region. */
+function rulesFor(
+  { region, direction, account }: Pick<TrafficRow, "region" | "direction" | "account">,
+  { before, after, gateways, exemptAccount, filters }: RuleChange,
+): ChangedRules[] {
+  const way = direction === "outbound" ? "out" : "in";
+  const listOf = (remote: RemoteRuleOptions | null): readonly RuleOptions[] => {
+    if (remote === null || account === exemptAccount) return [];
+    if (remote.accounts === null) return remote[way];
+    const own = remote.accounts.get(account);
+    return own ? [...remote[way], ...own[way]] : [{ name: remote.accountsName, permission: CLOSED }];
+  };
+  const compiled = (rules: GatewayRuleOptions, gateway: string): Rules =>
+    listOf(configuredRules(rules, gateway)).map(({ name, permission }) => ({
+      name,
+      ...permission,
+      filter: filters.of(permission),
+    }));
+  return gateways
+    .get(region)!
+    .map((gateway) => ({ before: compiled(before, gateway), after: compiled(after, gateway) }));
+}
+
+/** A row does not name its gateway, so an effect is certain only if all gateways of the region have it. */
+function effectAtRegion(row: TrafficRow, change: RuleChange): Effect | null {
+  const effectOn = row.verdict === "denied" ? effectOnDenied : effectOnSent;
+  const effects = rulesFor(row, change).map((rules) => effectOn(row, rules));
+  const first = effects.find((effect) => effect !== null) ?? null;
+  if (first === null || effects.every((effect) => effect !== null && effect.unsure === undefined))
+    return first;
+  return { unsure: "pattern", ...first };
+}
+
+/** Returns how the new rules would stop the row; null if they would not. */
+function effectOnSent(row: TrafficRow, { before, after }: ChangedRules): Effect | null {
+  const { pattern } = row;
+  // Responses pass an allow list by their tag, so only deny lists stop them for certain.
+  const [wide, narrow] = isInbox(row) ? [denyLists(before), denyLists(after)] : [before, after];
+  const rule = stricterRule(pattern, wide, narrow);
+  if (rule === undefined) return isInbox(row) ? doubted(stricterRule(pattern, before, after), "inbox") : null;
+  const isAll = passingParts(pattern, [...wide, ...narrow]).length === 0;
+  return isAll ? { rule: rule.name } : partly(row, rule, wide, narrow);
+}
+
+/** Returns how the new rules would let the row through; null if they would not. */
+function effectOnDenied(row: TrafficRow, { before, after }: ChangedRules): Effect | null {
+  const { pattern } = row;
+  const rule = stricterRule(pattern, after, before);
+  if (rule !== undefined)
+    return passesAll(pattern, after) ? { rule: rule.name } : partly(row, rule, after, before);
+  if (passesAll(pattern, [...before, ...after])) return doubted(anyStricterRule(after, before), "named");
+  return isInbox(row) ? doubted(stricterRule(pattern, denyLists(after), denyLists(before)), "inbox") : null;
+}
+
+function doubted(rule: Rule | undefined, unsure: Doubt): Effect | null {
+  return rule === undefined ? null : { rule: rule.name, unsure };
+}
+
+function partly({ example }: TrafficRow, { name }: Rule, wide: Rules, narrow: Rules): Effect {
+  const isAffected = example !== undefined && stricterRule(example, wide, narrow) !== undefined;
+  return { rule: name, unsure: "pattern", ...(isAffected ? { example } : {}) };
+}
+
+function isInbox({ pattern }: TrafficRow): boolean {
+  return INBOX_PREFIXES.some((prefix) => pattern.startsWith(prefix));
+}
+
+/** Sent and dropped messages of one pattern become one row. */
+function add(tried: Map<string, TriedRow>, row: TrafficRow, effect: Effect): void {
+  const { verdict, share, cost, example, ...counted } = row;
+  const known = tried.get(subjectKeyOf(row));
+  const [messages, bytes] = [row.messages + (known?.messages ?? 0), row.bytes + (known?.bytes ?? 0)];
+  tried.set(subjectKeyOf(row), { ...known, ...counted, ...effect, messages, bytes });
+}
+
+function sorted(tried: Map<string, TriedRow>): TriedRow[] {
+  const doubt = ({ unsure }: TriedRow): number => (unsure === undefined ? 0 : 1);
+  return [...tried.values()].sort((a, b) => doubt(a) - doubt(b) || b.messages - a.messages);
+}

@@ -1,0 +1,456 @@
+// The estate: all regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
+// their gateway addresses, with the gateway login. Between requests, the tunnels of one region exchange
+// figures, and another region is asked only after a change or while one of its servers is missing or in
+// bypass. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
+
+import { after, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
+import { isSameSecret } from "../../lib/digest.ts";
+import { dateText } from "../../lib/go-time.ts";
+import { base62 } from "../../lib/random.ts";
+import { PRODUCT_VERSION } from "../../lib/version.ts";
+import { countOf } from "../../protocol/report-fields.ts";
+import type { Destination } from "../../tunnel/dialing/destination.ts";
+import type { Demand } from "../../wan/queueing/rate-shares.ts";
+import type { Dismissal, Estatez } from "../api/shapes/estatez.ts";
+import { PERIODS, type Trafficz } from "../api/shapes/trafficz.ts";
+import type { TrafficQuery } from "../status/traffic/report.ts";
+import { encodedResponse } from "./encoding.ts";
+import { dismissable, findingsOfEstate, isSplit } from "./findings.ts";
+import { type Ledger, type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
+import { Membership } from "./membership.ts";
+import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
+import {
+  type Figures,
+  oneOf,
+  type ResponseHeader,
+  readFigures,
+  readStatus,
+  readTraffic,
+  type Status,
+  TRAFFIC_ROWS_MAX,
+  type Traffic,
+} from "./responses.ts";
+import { type Member, Roster } from "./roster.ts";
+import { type Members, type PriceOf, totalsOfEstate } from "./totals.ts";
+import { addedTraffic, type EstateTrafficQuery, trafficOfEstate } from "./traffic.ts";
+
+/** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
+const CACHE_MILLIS: Millis = 2_000;
+/** The number of different requests in that time. */
+const CACHED_MAX = 4;
+
+/** The tunnels of a region exchange figures at this interval, and at the shorter one after a change or while
+ *  `max_rate` limits a connection. */
+const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
+
+/** The least time between two polls of a region: after its connections have changed, and while one of its
+ *  servers is missing or in bypass. */
+const POLL_MILLIS = { changed: 5_000, unresolved: 60_000 } as const;
+
+/** The rows of traffic of all tunnels together, and the least for each. */
+const ESTATE_ROWS = 8_000;
+const TUNNEL_ROWS_MIN = 50;
+
+/** A server without a tunnel has connected its routes in this time, if it has just started. */
+const SETTLED_MILLIS: Millis = 1_500;
+
+/** The requests of another region that are being relayed. */
+const RELAYS_MAX = 16;
+
+const TOKEN_CHARACTERS = 22;
+const TOKENS_MAX = 256;
+
+/** Runs work in slices. Returns null if too much work waits. */
+export type InSlices = <T>(work: () => Generator<void, T>) => T | Promise<T> | null;
+
+/** Too many requests are under way. */
+export class EstateBusyError extends Error {}
+
+export class Estate {
+  readonly membership = new Membership();
+  readonly #roster: Roster;
+  readonly #own: OwnResponses;
+  /** A shared password does not prove a region. So each tunnel gives a token to the tunnels that it dials in
+   *  its own region, and trusts a request that has it. `#tokens`: theirs, by tunnel id. */
+  readonly #token: string;
+  readonly #tokens = new Map<string, string>();
+  readonly #relays = new Map<string, number>();
+  readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
+  #exchange = { at: Number.NEGATIVE_INFINITY, isRunning: false, isDue: false, state: "" };
+  /** For each region: when its last poll ended (NEVER during one), and the value of #connectedServers at
+   *  its start, or null if it must be repeated. */
+  readonly #polls = new WeakMap<Destination, { readonly at: Millis; readonly servers: string | null }>();
+  #dismissedAt: Millis = Number.NEGATIVE_INFINITY;
+
+  /** `flush` must send what was written to sockets. */
+  constructor(
+    private readonly source: EstateSource,
+    private readonly inSlices: InSlices,
+    flush: () => void,
+  ) {
+    const { tunnel, random } = source.core;
+    this.#roster = new Roster(tunnel, flush);
+    this.#own = new OwnResponses(source, this.#roster, this.membership);
+    tunnel.directory.expected = this.membership.regions;
+    this.#token = base62(random, TOKEN_CHARACTERS);
+    tunnel.requests.flush = flush;
+    tunnel.requests.responder = (request, region) =>
+      this.#respond(Object(request), region).catch((error) => {
+        if (!(error instanceof EstateBusyError)) source.core.world.log.unexpected("estate", error);
+        return encodedResponse({
+          error: error instanceof EstateBusyError ? "too many requests" : "internal error",
+        });
+      });
+  }
+
+  get ledgers(): Ledgers {
+    return this.#own.ledgers;
+  }
+
+  get month(): string {
+    return this.#own.month;
+  }
+
+  /** Brings our ledger up to date. Returns what this process has counted. */
+  count(): LedgerTotals {
+    return this.#own.count();
+  }
+
+  /** Call it once a second; at rest, every five. */
+  check(): void {
+    const { core } = this.source;
+    const now = core.now();
+    this.#roster.check(now);
+    this.membership.updateRegions(core.regions.own, core.tunnel.regions);
+    for (const destination of this.#roster.destinations) this.#pollIfDue(destination, now);
+    const own = this.#own.figures(null);
+    const exchange = this.#exchange;
+    const { announced } = core.tunnel.localRegion;
+    const state = JSON.stringify([this.ledgers.ownLosses, own.rules, own.accounts, own.name, announced]);
+    const isNews = state !== exchange.state;
+    const isSoon = isNews || exchange.isDue || core.tunnel.isRateLimited;
+    if (exchange.isRunning || now - exchange.at < EXCHANGE_MILLIS[isSoon ? "soon" : "routine"]) return;
+    this.#exchange = { at: now, isRunning: true, isDue: false, state };
+    const request = this.#requestOf({ topic: "figures", isNews });
+    this.#roster
+      .ask(core.tunnel.localRegion, { request, read: readFigures, own, isRoutine: true })
+      .then((members) => this.#learn(core.tunnel.localRegion, members, now))
+      .catch((error) => core.world.log.unexpected("estate", error))
+      .finally(() => (this.#exchange.isRunning = false));
+  }
+
+  /** Keeps the membership current while nobody asks for the status, so that the metrics show a bypass even if
+   *  its region has no other tunnel. */
+  #pollIfDue(destination: Destination, now: Millis): void {
+    const { name } = destination;
+    const last = this.#polls.get(destination) ?? { at: Number.NEGATIVE_INFINITY, servers: "" };
+    const servers = this.#connectedServers(name);
+    const hasChanged = servers !== last.servers;
+    if (now - last.at < POLL_MILLIS[hasChanged ? "changed" : "unresolved"]) return;
+    if (!hasChanged && !this.membership.unresolved.some(({ region }) => region === name)) return;
+    this.#polls.set(destination, { at: NEVER, servers });
+    this.#roster.forgetPlain(destination);
+    const { core } = this.source;
+    const request = this.#requestOf({ topic: "figures" });
+    this.#roster
+      .ask(destination, { request, read: readFigures, own: this.#own.figures(null), isRoutine: true })
+      .then((members) => this.#learn(destination, members, now))
+      .catch((error) => core.world.log.unexpected("estate", error))
+      .finally(() => {
+        this.#polls.set(destination, { at: core.now(), servers: now > this.#dismissedAt ? servers : null });
+      });
+  }
+
+  /** The ids of the region's nats-servers that are connected to us, as one text. A server restarts to gain or
+   *  lose its tunnel, and then has a new id. Returns "" if the region has never shown a tunnel, because it
+   *  can have no bypass, and its servers would log each poll. */
+  #connectedServers(region: string): string {
+    const { tunnel } = this.source.core;
+    const [outbound, inbound] = [
+      tunnel.connectionsOf(region, "outbound"),
+      tunnel.connectionsOf(region, "inbound"),
+    ];
+    const hasTunnels =
+      this.membership.hasTunnelsIn(region) ||
+      outbound.some(({ dialed }) => dialed.peerTunnel !== null) ||
+      inbound.some(({ isDirect }) => !isDirect);
+    const ids = [...outbound, ...inbound].map(({ wan }) => wan.serverId);
+    return hasTunnels ? [...new Set(ids)].sort().join() : "";
+  }
+
+  stop(): void {
+    this.#roster.stop();
+  }
+
+  // ---- dismissing ----
+
+  /** Makes all tunnels forget the missing region, or the missing or bypassed server, of this name. Returns
+   *  null if the status shows no such problem. Throws EstateBusyError. */
+  async dismiss(name: string): Promise<Dismissal | null> {
+    const target = dismissable(await this.status(), name);
+    return target && this.#dismissEverywhere(target.region, target.server);
+  }
+
+  /** Tells all tunnels that this one is being removed on purpose. It may go on running meanwhile. */
+  retire(): Promise<Dismissal> {
+    this.#own.isRetiring = true;
+    return this.#dismissEverywhere(this.source.core.regions.own, this.#own.figures(null).name);
+  }
+
+  async #dismissEverywhere(region: string, server: string): Promise<Dismissal> {
+    this.#forget(region, server, "here");
+    const topic = { topic: "dismiss", dismissed: { region, server } };
+    const members = [...(await this.#askAll(topic, readFigures, this.#own.figures(null))).values()].flat();
+    const isTarget = (member: Member<Figures>) => member.region === region && member.name === server;
+    const unreached = members.filter((member) => "failure" in member && !isTarget(member));
+    return { region, ...(server === "" ? {} : { server }), unreached: unreached.map(({ name }) => name) };
+  }
+
+  /** `server`: "" for the whole region. `origin`: who has asked for it, for the log. */
+  #forget(region: string, server: string, origin: string): void {
+    const { core } = this.source;
+    this.#dismissedAt = core.now();
+    this.#roster.dismiss(region, server);
+    if (this.#cached.get("status")?.until !== NEVER) this.#cached.delete("status");
+    if (!this.membership.dismiss(region, server)) return;
+    const what = server === "" ? `Region "${region}"` : `Server "${server}" of region "${region}"`;
+    core.world.log.info(`${what} was dismissed ${origin}`);
+  }
+
+  // ---- asking ----
+
+  /** `price`: per GB, in place of `link.price_per_gb`. Throws EstateBusyError. */
+  async status(price?: number): Promise<Estatez> {
+    const { core } = this.source;
+    const members = await this.#shared("status", async () => {
+      const askedAt = core.now();
+      const own = this.#own.status(null);
+      const regions = await this.#askAll({ topic: "status" }, readStatus, own, async (destination, all) => {
+        // The greetings of nats-servers differ in age, so a missing route must be seen again in new ones.
+        if (!all.some((member) => "plain" in member) || !isSplit(all)) return false;
+        await new Promise<void>((resolve) => after(core.world.clock, SETTLED_MILLIS, resolve));
+        this.#roster.forgetPlain(destination);
+        return true;
+      });
+      for (const [destination, all] of regions) this.#learn(destination, all, askedAt);
+      return this.#withExpected(new Map([...regions].map(([{ name }, all]) => [name, all])));
+    });
+    const { month } = this.#own;
+    const ledgers = this.ledgers.with(unverified(members, core.regions.own), month);
+    const date = dateOf(core.world.clock);
+    return {
+      now: dateText(date),
+      server_name: this.#own.figures(null).name,
+      region: core.regions.own,
+      version: PRODUCT_VERSION,
+      month,
+      ...totalsOfEstate(members, ledgers, month, this.#priceOf(price)),
+      ...findingsOfEstate(members, date),
+    };
+  }
+
+  /** Adds the regions and servers that are expected, but were not found. */
+  #withExpected(found: Members): Members {
+    const all = [...found.values()].flat();
+    const reported = Map.groupBy(
+      all.flatMap((member) => ("response" in member ? member.response.unresolved : [])),
+      ({ region }) => region,
+    );
+    const compared = (region: string): Member<Status>[] =>
+      this.membership.compare(region, found.get(region) ?? [], reported.get(region) ?? []);
+    const regions = new Set([...found.keys(), ...this.membership.regions]);
+    return new Map(regions.values().map((region) => [region, compared(region)]));
+  }
+
+  /** Each message once. Throws EstateBusyError, or a RangeError for an unknown server. */
+  async traffic({ price, ...query }: EstateTrafficQuery): Promise<Trafficz> {
+    const { core } = this.source;
+    const { period, account = "" } = query;
+    const members = await this.#shared(JSON.stringify([period, account]), async () => {
+      const servers = this.#roster.destinations.flatMap((each) => this.#roster.peersOf(each)).length;
+      const limit = Math.max(TUNNEL_ROWS_MIN, Math.min(Math.ceil(ESTATE_ROWS / servers), TRAFFIC_ROWS_MAX));
+      const asked = { period, account, limit, isOnce: true };
+      const own = await this.#sliced(() => this.#own.traffic(null, asked));
+      return [...(await this.#askAll({ topic: "traffic", ...asked }, readTraffic, own)).values()].flat();
+    });
+    const head = {
+      server_id: core.tunnel.options.identity.serverId,
+      now: dateText(dateOf(core.world.clock)),
+    };
+    const asker = { server_name: this.#own.figures(null).name, region: core.regions.own };
+    return { ...head, ...trafficOfEstate(members, query, asker, this.#priceOf(price)) };
+  }
+
+  /** The last hour of all tunnels of our region, in both directions. Throws EstateBusyError. */
+  async trafficOfRegion(): Promise<ReturnType<typeof addedTraffic>> {
+    const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
+    const own = await this.#sliced(() => this.#own.traffic(null, asked));
+    const inquiry = { request: this.#requestOf({ topic: "traffic", ...asked }), read: readTraffic, own };
+    return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.localRegion, inquiry));
+  }
+
+  /** A region is asked a second time if `isDoubted` says so. */
+  async #askAll<T extends ResponseHeader>(
+    topic: object,
+    read: (value: unknown) => T,
+    own: T,
+    isDoubted?: (destination: Destination, members: readonly Member<T>[]) => Promise<boolean>,
+  ) {
+    const inquiry = { request: this.#requestOf(topic), read, own };
+    const asked = this.#roster.destinations.map(async (destination) => {
+      const first = await this.#roster.ask(destination, inquiry);
+      const isRepeated = await isDoubted?.(destination, first);
+      return [destination, isRepeated ? await this.#roster.ask(destination, inquiry) : first] as const;
+    });
+    return new Map(await Promise.all(asked));
+  }
+
+  #requestOf(topic: object): (destination: Destination, tunnelId: string) => object {
+    const { localRegion, options } = this.source.core.tunnel;
+    return (destination, tunnelId) => {
+      if (destination !== localRegion || tunnelId === "") return topic;
+      return {
+        ...topic,
+        from: options.identity.serverId,
+        grant: this.#token,
+        token: this.#tokens.get(tunnelId),
+      };
+    };
+  }
+
+  #shared<T>(key: string, ask: () => Promise<T>): Promise<T> {
+    const { core } = this.source;
+    for (const [known, { until }] of this.#cached) if (core.now() >= until) this.#cached.delete(known);
+    if (!this.#cached.has(key)) {
+      if (this.#cached.size >= CACHED_MAX) throw new EstateBusyError();
+      const result = ask().finally(() => (this.#cached.get(key)!.until = core.now() + CACHE_MILLIS));
+      this.#cached.set(key, { until: Number.POSITIVE_INFINITY, result });
+    }
+    return this.#cached.get(key)!.result as Promise<T>;
+  }
+
+  async #sliced<T>(work: () => Generator<void, T>): Promise<T> {
+    const result = await this.inSlices(work);
+    if (result === null) throw new EstateBusyError();
+    return result;
+  }
+
+  /** The price of a link is that of its far end, seen from here. */
+  #priceOf(price: number | undefined): PriceOf {
+    const { regions } = this.source.core;
+    return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;
+  }
+
+  /** Keeps the servers and ledgers of a region. Of our own region, also the demands, and whose settings
+   *  differ. */
+  #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
+    const { tunnel } = this.source.core;
+    const responses = members.flatMap((member) => ("response" in member ? member.response : []));
+    const isHome = destination === tunnel.localRegion;
+    // Responses from before a dismissal would undo it.
+    if (askedAt > this.#dismissedAt) this.membership.updateServers(destination.name, members);
+    for (const member of members) {
+      if (!("response" in member) || (isHome && member.isRelayed)) continue;
+      this.ledgers.learn(
+        member.response.ledgers.filter(({ region }) => region === destination.name),
+        this.#own.month,
+      );
+    }
+    if (!isHome) return;
+    const own = this.#own.figures(null);
+    const others = responses.filter(({ id }) => id !== own.id);
+    // A tunnel that is silent here may still send, so its share stays reserved.
+    const silent = members.filter((member) => "failure" in member && member.isSilent);
+    const demandsTo = (region: string): Demand[] => [
+      ...members.flatMap((member) => {
+        const all = "response" in member && member.response.id !== own.id ? member.response.demands : [];
+        // A relay could invent connections.
+        return all.filter(({ to }) => to === region).slice(0, member.isRelayed ? 1 : undefined);
+      }),
+      ...silent.map(() => ({ bytesPerSecond: 0, isWaiting: true })),
+    ];
+    tunnel.rateShares.heard(new Map([...tunnel.regions.keys()].map((to) => [to, demandsTo(to)])), askedAt);
+    const plain = members.filter((member) => "plain" in member && tunnel.hasRules);
+    const differing = others.filter(({ rules }) => rules !== "" && rules !== own.rules);
+    tunnel.localRegion.withOtherRules = [...differing, ...plain].map(({ name }) => name);
+    const known = own.accounts === "" ? [] : others.filter(({ accounts }) => accounts !== "");
+    tunnel.localRegion.withOtherAccounts = known
+      .filter((each) => each.accounts !== own.accounts)
+      .map(({ name }) => name);
+  }
+
+  // ---- answering ----
+
+  async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<Uint8Array> {
+    const { topic, via, period, account, limit, isOnce } = request;
+    const target = Object(request["dismissed"]);
+    const dismissed = { region: nameOf(target.region), server: nameOf(target.server) };
+    const reader = this.#readerOf(request, region);
+    const asked: TrafficQuery & { limit: number } = {
+      period: oneOf(PERIODS, period) ?? "minute",
+      account: nameOf(account),
+      limit: Math.min(countOf(limit), TRAFFIC_ROWS_MAX),
+      isOnce: isOnce === true,
+    };
+    if (via !== undefined)
+      return this.#relay(Object(via), { topic: nameOf(topic), ...asked, dismissed }, region);
+    if (topic === "dismiss") this.#forget(dismissed.region, dismissed.server, `from "${nameOf(region)}"`);
+    const own = this.#own;
+    return this.#sliced(function* () {
+      if (topic === "traffic") return encodedResponse(yield* own.traffic(reader, asked));
+      if (topic === "status") return encodedResponse(own.status(reader));
+      if (topic === "figures" || topic === "dismiss") return encodedResponse(own.figures(reader));
+      return encodedResponse({ error: "this version does not know the request" });
+    });
+  }
+
+  /** Relays a request of another region to one of its servers, or to one of ours. The reason for a failure is
+   *  not told, since it would show our network. */
+  async #relay(
+    { region, address }: Record<string, unknown>,
+    topic: object,
+    asker: string,
+  ): Promise<Uint8Array> {
+    const { own } = this.source.core.regions;
+    const open = this.#relays.get(asker) ?? 0;
+    let response: Uint8Array | null = null;
+    if (asker !== own && (region === own || region === asker) && open < RELAYS_MAX) {
+      this.#relays.set(asker, open + 1);
+      response = await this.#roster.relay(
+        nameOf(region),
+        nameOf(address),
+        this.#requestOf({ ...topic, reader: asker }),
+      );
+      if (this.#relays.get(asker) === 1) this.#relays.delete(asker);
+      else this.#relays.set(asker, this.#relays.get(asker)! - 1);
+    }
+    return response ?? encodedResponse({ error: "not relayed" });
+  }
+
+  #readerOf(
+    { from, grant, token, reader, isNews }: Readonly<Record<string, unknown>>,
+    region: string,
+  ): Reader {
+    const { tunnel, regions } = this.source.core;
+    if (region !== regions.own) return region;
+    const id = nameOf(from);
+    const isNew = !this.#tokens.has(id);
+    if (isNew) this.#roster.forgetPlain(tunnel.localRegion);
+    if (isNew || isNews === true) this.#exchange.isDue = true;
+    const isProven = isSameSecret(nameOf(token), this.#token);
+    // Ids are no secret, so only a proven tunnel may replace its token.
+    if (isNew || isProven) this.#tokens.set(id, nameOf(grant));
+    if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
+    if (!isProven) return region;
+    return reader === undefined ? null : nameOf(reader);
+  }
+}
+
+/** The ledgers of our region that other regions have sent. They are shown, which keeps a total from going
+ *  down when our region has lost its state files, but never stored. */
+function unverified(members: Members, own: string): Ledger[] {
+  const all = [...members.values()].flat().filter((member) => member.region !== own || member.isRelayed);
+  return all
+    .flatMap((member) => ("response" in member ? member.response.ledgers : []))
+    .filter(({ region }) => region === own);
+}

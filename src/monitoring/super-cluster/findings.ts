@@ -1,0 +1,180 @@
+// The problems and losses of the estate: those that the tunnels have found by themselves, and those that only
+// a comparison of their responses shows.
+
+import type { Millis } from "../../lib/clock.ts";
+import { readGroup } from "../../protocol/report.ts";
+import { namesText } from "../api/format.ts";
+import { NEVER_TRIED } from "../api/links.ts";
+import type { EstateServer, Estatez } from "../api/shapes/estatez.ts";
+import type { DeniedMessages, RegionProblem } from "../api/shapes/statusz.ts";
+import { joined, recentOf } from "../status/incidents/incident-log.ts";
+import { entryOfGroups } from "../status/problems/all-regions.ts";
+import type { Found } from "../status/problems/kinds.ts";
+import { keyOfGroup } from "../status/problems/own-report.ts";
+import { lossOf } from "../status/problems/region-losses.ts";
+import { SEVERITIES } from "../status/problems/severity.ts";
+import { sumOf } from "../status/tunnel-status.ts";
+import type { Finding, Status } from "./responses.ts";
+import { isMissing, type Member } from "./roster.ts";
+import type { Members } from "./totals.ts";
+
+/** A server has connected its routes this long after its start. */
+const ROUTED_MILLIS: Millis = 5_000;
+
+/** `server`: who has found it; "" for this comparison. */
+interface Sighted {
+  readonly server: string;
+  readonly group: Finding;
+}
+
+export function findingsOfEstate(
+  members: Members,
+  date: Millis,
+): Pick<Estatez, "problems" | "notices" | "losses" | "denied"> {
+  const [own] = members.keys();
+  const regions = [...members].map(([region, all]) => {
+    const responses = all.flatMap((member) => ("response" in member ? member.response : []));
+    return { region, all, responses };
+  });
+  const unreached = regions[0]!.responses.flatMap(({ findings }) =>
+    findings.flatMap(({ severity, about }) => (severity === "critical" ? about : [])),
+  );
+  const entries = regions.flatMap(({ region, all, responses }) => {
+    const isExplained = unreached.includes(region) && all.every((member) => "failure" in member);
+    const compared = [...(isExplained ? [] : missing(all)), ...bypassed(all), ...split(all)];
+    return merged(region, region !== own, [
+      ...compared.map((group) => ({ server: "", group })),
+      ...responses.flatMap(({ name, findings }) =>
+        findings.map((group) => ({ server: name, group: asShown(group) })),
+      ),
+    ]);
+  });
+  // The routes to a server stall when that server does, so they come after other problems of their severity.
+  const rankOf = ({ severity, kind }: (typeof entries)[number]): number =>
+    2 * SEVERITIES.indexOf(severity) + Number(kind.startsWith("route "));
+  entries.sort((one, other) => rankOf(one) - rankOf(other));
+  const listOf = (isNotice: boolean): RegionProblem[] =>
+    entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
+  const losses = regions.flatMap(({ region, responses }) => {
+    const records = responses.flatMap(({ name, incidents }) =>
+      incidents.map((each) => ({ ...each, server: name })),
+    );
+    return joined(recentOf(records, date)).map((incident) => lossOf(region, incident, region !== own));
+  });
+  losses.sort((one, other) => Date.parse(other.end) - Date.parse(one.end));
+  const lists = { notices: listOf(true), losses, denied: sumOfDenied(regions[0]!.responses) };
+  return {
+    problems: listOf(false),
+    ...Object.fromEntries(Object.entries(lists).filter(([, all]) => all.length > 0)),
+  };
+}
+
+/** A first connection attempt is only a notice at its own tunnel, so that a start raises no alert. But here
+ *  its link is shown as stopped, which must not stand beside "no problems". */
+function asShown(finding: Finding): Finding {
+  return finding.code === NEVER_TRIED && finding.severity === "notice"
+    ? { ...finding, severity: "warning" }
+    : finding;
+}
+
+/** Makes one entry of what several servers of a region have found. */
+function merged(region: string, isFar: boolean, found: readonly Sighted[]) {
+  const groups = Map.groupBy(found, ({ group: { kind, code, about, count, hop } }) => {
+    return `${keyOfGroup(kind, code, about, count > 0)}\n${hop}`;
+  });
+  return Array.from(groups.values(), (all) => {
+    const severity = SEVERITIES.find((worst) => all.some(({ group }) => group.severity === worst))!;
+    const entry = entryOfGroups(region, all, isFar && all[0]!.server !== "");
+    return { ...entry, servers: entry.servers.filter(Boolean), critical: severity === "critical", severity };
+  });
+}
+
+function findingOf(found: Found, severity: Finding["severity"]): Finding {
+  return { ...readGroup(found), severity };
+}
+
+/** One finding for the servers that are missing for the same reason. */
+function missing(members: readonly Member<Status>[]): Finding[] {
+  const failed = members.filter((member) => "failure" in member);
+  const groups = Map.groupBy(failed, ({ failure }) => failure);
+  return Array.from(groups, ([why, all]) => {
+    const about = namesOf(all);
+    if (!isMissing(all[0]!)) return findingOf({ kind: "server not asked", about, reason: why }, "notice");
+    const kind = all[0]!.isSilent ? "server silent" : "server missing";
+    return findingOf({ kind, about, reason: why }, "warning");
+  });
+}
+
+function bypassed(members: readonly Member<Status>[]): Finding[] {
+  const all = members.filter(({ isBypassed }) => isBypassed);
+  if (all.length === 0) return [];
+  const reason = "the nats-server runs with plain gateways, although it had a tunnel before";
+  return [findingOf({ kind: "bypass", about: namesOf(all), reason }, "warning")];
+}
+
+/** Returns what `isthmus dismiss` would forget under this name; `server` is "" for a whole region. */
+export function dismissable({ regions, problems }: Estatez, name: string) {
+  if (problems.some(({ kind, about }) => kind === "region missing" && about === name))
+    return { region: name, server: "" };
+  const isTarget = (server: EstateServer): boolean =>
+    server.name === name && (server.state === "missing" || server.state === "bypass");
+  const region = regions.find(({ servers }) => servers.some(isTarget));
+  return region === undefined || name === "" ? null : { region: region.name, server: name };
+}
+
+export function isSplit(members: readonly Member<Status>[]): boolean {
+  return split(members).length > 0;
+}
+
+/** Finds servers of one cluster that run, but have no route to each other. */
+function split(all: readonly Member<Status>[]): Finding[] {
+  const members = all.filter((member) => !("failure" in member));
+  const pairs = members.flatMap((one) => {
+    const others = members.filter((other) => other !== one && lacksRoute(one, other));
+    return others.length === 0 ? [] : { one, others };
+  });
+  const [most] = pairs.sort((a, b) => b.others.length - a.others.length);
+  if (most === undefined) return [];
+  const reason = `${most.one.name} has no route to ${namesOf(most.others)}, so messages from other regions miss some clients`;
+  return [
+    findingOf({ kind: "cluster partitioned", about: most.one.region, hop: "routes", reason }, "critical"),
+  ];
+}
+
+/** A tunnel knows the routes of its nats-server from statistics, which must be younger than both servers. A
+ *  server without a tunnel lists the addresses of its routes in each greeting. */
+function lacksRoute(one: Member<Status>, other: Member<Status>): boolean {
+  if ("failure" in one || "failure" in other || !isServer(other)) return false;
+  if ("plain" in one) {
+    const isSettled = "plain" in other || other.response.serverAgeMs > 3 * ROUTED_MILLIS;
+    const addresses = [other.address, "response" in other ? other.response.address : other.plain.address];
+    return isSettled && !one.plain.routed.some((address) => addresses.includes(address));
+  }
+  if ("plain" in other || !isServer(one)) return false;
+  const ageMs = Math.min(one.response.serverAgeMs, other.response.serverAgeMs);
+  return ageMs > one.response.routedAgeMs + ROUTED_MILLIS && !one.response.routed.includes(other.name);
+}
+
+/** false for a tunnel on a host of its own, and for one whose nats-server is down. */
+function isServer(member: Member<Status>): boolean {
+  if (!("response" in member)) return true;
+  const { serverVersion, deliveries } = member.response;
+  return serverVersion !== "" && !deliveries.some(({ hop }) => hop === "local server");
+}
+
+function namesOf(members: readonly Member<Status>[]): string {
+  return namesText(members.map(({ name }) => name));
+}
+
+function sumOfDenied(responses: readonly Status[]): DeniedMessages[] {
+  const groups = Map.groupBy(
+    responses.flatMap(({ denied }) => denied),
+    ({ about, direction }) => `${direction} ${about}`,
+  );
+  return Array.from(groups.values(), (all) => ({
+    ...all[0]!,
+    messages: sumOf(all.map(({ messages }) => messages)),
+    jobs: sumOf(all.map(({ jobs }) => jobs)),
+    accounts: [...new Set(all.flatMap(({ accounts }) => accounts))],
+  }));
+}

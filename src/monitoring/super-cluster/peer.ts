@@ -1,0 +1,230 @@
+// One gateway address of the estate, and the socket on which this tunnel asks the tunnel at that address. A
+// nats-server there is never sent a line: its INFO says all that is needed.
+
+import { loginFor } from "../../access/accounts/passwords.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { isAddress } from "../../connection/dialing/tls-name.ts";
+import { urlKey } from "../../connection/gateway/options.ts";
+import { closedEarly, type DialFailure } from "../../connection/session/close.ts";
+import { OTHER_NAME } from "../../connection/tls/context.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import { after, type Millis } from "../../lib/clock.ts";
+import { printableName } from "../../lib/printable.ts";
+import { text } from "../../protocol/documents.ts";
+import { Op } from "../../protocol/op.ts";
+import type { Destination } from "../../tunnel/dialing/destination.ts";
+import { Dial } from "../../tunnel/dialing/dial.ts";
+import { realUrlsIn } from "../../tunnel/lines/addresses.ts";
+import { TUNNEL_FIELD } from "../../tunnel/lines/extensions.ts";
+import { lineOf } from "../../tunnel/lines/known-fields.ts";
+import { REQUEST_FIELD } from "../../tunnel/requests.ts";
+import type { GreetedSession } from "../../tunnel/sockets/dialed-session.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { ENCODED_BYTES_MAX, type PeerResult } from "./encoding.ts";
+
+/** A socket is closed after this time without a request. */
+const IDLE_MILLIS: Millis = 90_000;
+
+/** After a refused login or certificate, the address is not dialed for at most this long: each attempt is
+ *  logged there. */
+const REFUSED_MILLIS: Millis = 60_000;
+
+/** The failures that say nothing against the server. */
+export const UNASKED = {
+  password: "it runs a tunnel, but this one has no password for its address",
+  name: "it answers, but this tunnel does not know the host name in its certificate",
+};
+
+type Reply = PeerResult<Uint8Array>;
+
+export class EstatePeer {
+  /** The name that the server at this address has last given; "" if it is not known. */
+  name = "";
+  /** The id of the tunnel that has last greeted; "" if a nats-server has, or nobody. */
+  tunnelId = "";
+  /** When a server last answered at this address, to us or to a tunnel that has told us. */
+  aliveAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When a tunnel last answered on our own socket. */
+  respondedAt: Millis = Number.NEGATIVE_INFINITY;
+  #dial: Dial | null = null;
+  #session: GreetedSession | null = null;
+  #usedAt: Millis = 0;
+  #nextId = 1;
+  readonly #open = new Map<number, { request: (tunnelId: string) => object; end(reply: Reply): void }>();
+  /** A reply that is given again without a dial, and its time. */
+  #kept: { readonly reply: Reply; readonly at: Millis } | null = null;
+
+  /** `flush` must send what was written to sockets. */
+  constructor(
+    private readonly tunnel: Tunnel,
+    readonly destination: Destination,
+    public url: ServerUrl,
+    private readonly flush: () => void,
+  ) {}
+
+  get address(): string {
+    return urlKey(this.url);
+  }
+
+  get isPlain(): boolean {
+    return this.#kept !== null && "plain" in this.#kept.reply;
+  }
+
+  get #now(): Millis {
+    return this.tunnel.host.now();
+  }
+
+  /** Resolves within `withinMillis`, and never rejects. `request` gets the id of the tunnel that is asked. A
+   *  nats-server, or a tunnel that has refused us, is dialed again only after `plainMillis`, because it logs
+   *  each connection. */
+  ask(request: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
+    const kept = this.#kept;
+    if (
+      kept !== null &&
+      this.#now - kept.at < (this.isPlain ? plainMillis : Math.min(plainMillis, REFUSED_MILLIS))
+    )
+      return Promise.resolve(kept.reply);
+    const { promise, resolve } = Promise.withResolvers<Reply>();
+    const id = this.#nextId++;
+    const askedAt = this.#now;
+    const end = (reply: Reply): void => {
+      cancelTimer();
+      this.#open.delete(id);
+      resolve(reply);
+    };
+    const cancelTimer = after(this.tunnel.host.world.clock, withinMillis, () => {
+      end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
+      // A socket that has lost its path would stay silent long after the peer is back.
+      if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
+    });
+    this.#open.set(id, { request, end });
+    this.#usedAt = askedAt;
+    if (this.#session !== null) this.#send(id);
+    else this.#dial ??= this.#begin();
+    this.flush();
+    return promise;
+  }
+
+  /** A tunnel may have been started at this address. */
+  forgetPlain(): void {
+    if (this.isPlain) this.#kept = null;
+  }
+
+  /** Call it every few seconds. */
+  check(): void {
+    if (this.#open.size === 0 && this.#now - this.#usedAt >= IDLE_MILLIS) this.close();
+  }
+
+  close(): void {
+    const session = this.#session;
+    this.#dial?.cancel();
+    this.#dial = this.#session = null;
+    session?.reset("Client Closed");
+  }
+
+  #redial(): void {
+    this.close();
+    if (this.#open.size > 0) this.#dial = this.#begin();
+    this.flush();
+  }
+
+  /** A known tunnel gets the CONNECT at once, so that it does not dial its nats-server for the greeting. */
+  #begin(): Dial {
+    const firstLine = this.tunnelId === "" ? null : this.#connectLine;
+    const greeted = (session: GreetedSession): void => this.#greeted(session, firstLine !== null);
+    const failed = (failure: DialFailure): void => this.#failed(failure);
+    return new Dial(this.destination, this.url, { greeted, failed }, firstLine);
+  }
+
+  /** null if we have no password for this address: ours is a hash, or the region has another one. */
+  get #connectLine(): string | null {
+    const { destination, url } = this;
+    const { options, localRegion, cluster } = this.tunnel;
+    // Any region can announce an address of another one, so the login of a URL is lent only within our own.
+    const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
+    if (withLogin !== url && destination !== localRegion) return null;
+    const [ownUser, ownPass] = loginFor(withLogin, options);
+    const proven = (destination === localRegion ? cluster : destination).provenLogin;
+    const { user, pass } =
+      ownPass === null && proven?.pass ? proven : { user: ownUser ?? "", pass: ownPass ?? "" };
+    if (user !== "" && pass === "" && !options.verifyAndMap) return null;
+    return lineOf("CONNECT", new Map(), {
+      gateway: options.identity.gateway,
+      user,
+      pass,
+      [TUNNEL_FIELD]: "ask",
+    });
+  }
+
+  #greeted(session: GreetedSession, hasLoggedIn: boolean): void {
+    const { peerTunnel, greeting, serverName, serverId, version } = session;
+    const connectLine = hasLoggedIn ? "" : this.#connectLine;
+    this.#dial = this.#kept = null;
+    this.tunnelId = peerTunnel?.id ?? "";
+    // A tunnel on a host of its own greets with the name of a nats-server behind it.
+    const isOwnHost = peerTunnel !== null && this.tunnel.options.hop === null;
+    if (peerTunnel === null || this.name === "")
+      this.name = printableName(isOwnHost ? peerTunnel.name : serverName || serverId);
+    this.aliveAt = this.#now;
+    if (peerTunnel === null || connectLine === null) {
+      session.close("Client Closed");
+      const address = printableName(text(greeting, "gateway_url"));
+      const plain = {
+        name: this.name,
+        version: printableName(version),
+        address,
+        routed: realUrlsIn(greeting),
+      };
+      return this.#endAll(
+        peerTunnel === null ? { plain } : { failure: UNASKED.password, isSilent: false },
+        true,
+      );
+    }
+    this.#session = session;
+    Object.assign(session.reader, { messageFault: null, payloadMax: ENCODED_BYTES_MAX });
+    session.listener = (op) => this.#heard(session, op);
+    session.onClosed = () => this.#closed(session);
+    if (!hasLoggedIn) session.egress.text(connectLine);
+    for (const id of this.#open.keys()) this.#send(id);
+  }
+
+  #send(id: number): void {
+    const request = { ...this.#open.get(id)!.request(this.tunnelId), id };
+    this.#session!.egress.text(`INFO ${JSON.stringify({ [REQUEST_FIELD]: request })}\r\n`);
+  }
+
+  #heard(session: GreetedSession, op: Op): void {
+    if (op !== Op.Message) return;
+    const { buf, subjectFrom, subjectTo, payloadFrom, size } = session.core.frame;
+    const open = this.#open.get(Number(latin1TextOf(buf, subjectFrom, subjectTo)));
+    if (open === undefined) return;
+    this.respondedAt = this.#now;
+    open.end({ response: Uint8Array.from(buf.subarray(payloadFrom, payloadFrom + size)) });
+  }
+
+  #closed(session: GreetedSession): void {
+    if (session !== this.#session) return;
+    this.#session = null;
+    // A socket that has worked may be closed because its tunnel was restarted or reloaded.
+    if (this.respondedAt >= session.startedAt) this.#redial();
+    else this.#failed(closedEarly(session.closing!, session.lastError || session.closing!));
+  }
+
+  #failed({ reason, kind, why }: DialFailure): void {
+    this.#dial = this.#kept = null;
+    this.tunnelId = "";
+    const isRefused = reason === "Authentication Failure" || reason === "TLS Handshake Failure";
+    const failure = kind === "refused" ? "its gateway port is closed" : why.replace(/^(dial )?\S+:\d+: /, "");
+    // Without `advertise`, gossip has only IP addresses, which a valid certificate need not contain.
+    const isNameUnknown = isAddress(this.url.host) && why.includes(OTHER_NAME);
+    this.#endAll(
+      { failure: isNameUnknown ? UNASKED.name : failure, isSilent: kind === "timeout" },
+      isRefused,
+    );
+  }
+
+  #endAll(reply: Reply, isKept: boolean): void {
+    if (isKept) this.#kept = { reply, at: this.#now };
+    for (const { end } of this.#open.values()) end(reply);
+  }
+}

@@ -1,0 +1,249 @@
+// What tunnels answer to each other, and how a response is read. A response is a peer's input: a field of the
+// wrong type counts as empty, lists are cut off, and texts are made printable. Specification:
+// docs/develop/protocol/estate.md.
+
+import { type Incident, readIncidents } from "../../protocol/incident.ts";
+import { type ProblemGroup, readGroup } from "../../protocol/report.ts";
+import { countOf, listOf, textOf } from "../../protocol/report-fields.ts";
+import type { Demand } from "../../wan/queueing/rate-shares.ts";
+import { DELIVERY_STATES, type Delivery, HOPS } from "../api/shapes/delivery.ts";
+import type { DeniedMessages } from "../api/shapes/statusz.ts";
+import {
+  DIRECTIONS,
+  type LinkTraffic,
+  type TrafficRow,
+  type TrafficVolume,
+  VERDICTS,
+} from "../api/shapes/trafficz.ts";
+import { byVerdict } from "../api/traffic.ts";
+import type { ProblemSeverity } from "../status/problems/severity.ts";
+import { type Ledger, nameOf, type RegionCounts, readCounts, readLedgers } from "./ledgers.ts";
+
+/** Bounds of one response. */
+export const LIST_MAX = 256;
+export const FINDINGS_MAX = 32;
+export const TRAFFIC_ROWS_MAX = 2_000;
+const PATTERN_LENGTH_MAX = 1_024;
+
+/** Every response begins with these fields. */
+export interface ResponseHeader {
+  /** The tunnel's server id. */
+  readonly id: string;
+  /** The name and address of its nats-server; of the tunnel itself if it has a host of its own. */
+  readonly name: string;
+  readonly address: string;
+  /** The servers to which its nats-server had routes, `routedAgeMs` ago. */
+  readonly routed: readonly string[];
+  readonly routedAgeMs: number;
+  /** The servers of its region that it knows of, and the time since each has last answered. */
+  readonly roster: readonly RosterEntry[];
+  /** The tunnel is being removed on purpose, so its server is no longer expected to have one. */
+  readonly isRetiring: boolean;
+}
+
+export interface RosterEntry {
+  readonly address: string;
+  readonly name: string;
+  readonly ageMs: number;
+}
+
+/** A server that a tunnel remembers; see membership.ts. */
+export interface KnownServer {
+  readonly region: string;
+  readonly name: string;
+  /** At most two, as `host:port`. */
+  readonly addresses: readonly string[];
+  readonly hadTunnel: boolean;
+}
+
+/** The response to "figures", which the tunnels of a region exchange by themselves. */
+export interface Figures extends ResponseHeader {
+  /** Its own ledger, and its copies of those of its region and of the reader's. */
+  readonly ledgers: readonly Ledger[];
+  /** One for each outbound connection. */
+  readonly demands: readonly (Demand & { readonly to: string })[];
+  /** A digest of its rules; "" for a reader of another region. */
+  readonly rules: string;
+  /** A digest of the accounts of its nats-server; "" if it does not know them, and for such a reader. */
+  readonly accounts: string;
+}
+
+/** The response to "status". */
+export interface Status extends Figures {
+  readonly version: string;
+  readonly serverVersion: string;
+  /** For how long the tunnel has seen its nats-server run. */
+  readonly serverAgeMs: number;
+  readonly deliveries: readonly Delivery[];
+  /** Bytes per second on the wire: sent, and received from nats-servers without a tunnel. */
+  readonly sentRates: RegionCounts;
+  readonly receivedRates: RegionCounts;
+  /** The nats-servers that have dialed this tunnel, with their regions and the regions that they reach. */
+  readonly dialers: readonly Dialer[];
+  readonly findings: readonly Finding[];
+  readonly incidents: readonly Incident[];
+  readonly denied: readonly DeniedMessages[];
+  /** The servers of any region that it has last found missing or in bypass. */
+  readonly unresolved: readonly KnownServer[];
+}
+
+export interface Dialer {
+  readonly name: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+export interface Finding extends ProblemGroup {
+  readonly severity: ProblemSeverity;
+}
+
+/** The response to "traffic". */
+export interface Traffic extends ResponseHeader {
+  readonly enabled: boolean;
+  readonly seconds: number;
+  readonly links: readonly LinkTraffic[];
+  readonly rows: readonly TrafficRow[];
+}
+
+function readHeader(value: unknown): ResponseHeader {
+  const { id, name, address, routed, routedAgeMs, roster, isRetiring } = Object(value);
+  return {
+    ...{ id: nameOf(id), name: nameOf(name), address: nameOf(address) },
+    routed: listOf(routed).slice(0, LIST_MAX).map(nameOf),
+    routedAgeMs: countOf(routedAgeMs),
+    roster: each(roster, ({ address, name, ageMs }) => {
+      return { address: nameOf(address), name: nameOf(name), ageMs: countOf(ageMs) };
+    }),
+    isRetiring: isRetiring === true,
+  };
+}
+
+export function readKnownServer(value: unknown): KnownServer {
+  const { region, name, addresses, hadTunnel } = Object(value);
+  return {
+    region: nameOf(region),
+    name: nameOf(name),
+    addresses: listOf(addresses).slice(0, 2).map(nameOf),
+    hadTunnel: hadTunnel === true,
+  };
+}
+
+export function readFigures(value: unknown): Figures {
+  const { ledgers, demands, rules, accounts } = Object(value);
+  return {
+    ...readHeader(value),
+    ledgers: readLedgers(ledgers, LIST_MAX),
+    demands: each(demands, ({ to, bytesPerSecond, isWaiting }) => {
+      return { to: nameOf(to), bytesPerSecond: countOf(bytesPerSecond), isWaiting: isWaiting === true };
+    }),
+    rules: nameOf(rules),
+    accounts: nameOf(accounts),
+  };
+}
+
+export function readStatus(value: unknown): Status {
+  const { version, serverVersion, serverAgeMs, deliveries, sentRates, receivedRates } = Object(value);
+  const { dialers, findings, incidents, denied, unresolved } = Object(value);
+  return {
+    ...readFigures(value),
+    ...{ version: nameOf(version), serverVersion: nameOf(serverVersion), serverAgeMs: countOf(serverAgeMs) },
+    deliveries: each(deliveries, readDelivery),
+    sentRates: readCounts(sentRates),
+    receivedRates: readCounts(receivedRates),
+    dialers: each(dialers, ({ name, from, to }) => ({
+      name: nameOf(name),
+      from: nameOf(from),
+      to: nameOf(to),
+    })),
+    findings: each(findings, readFinding, FINDINGS_MAX),
+    incidents: readIncidents(incidents, FINDINGS_MAX),
+    denied: each(denied, readDenied, FINDINGS_MAX),
+    unresolved: each(unresolved, readKnownServer),
+  };
+}
+
+function readDelivery({ to, to_server, state, hop, delay_ms, rtt_ms, last_arrival_ms }: Members): Delivery {
+  return {
+    to: nameOf(to),
+    state: oneOf(DELIVERY_STATES, state) ?? "stopped",
+    ...present({ to_server: nameOf(to_server) || undefined, hop: oneOf(HOPS, hop) }),
+    ...present({ delay_ms: amountOf(delay_ms), rtt_ms: amountOf(rtt_ms) }),
+    ...present({ last_arrival_ms: amountOf(last_arrival_ms) }),
+  };
+}
+
+function readFinding(finding: Members): Finding {
+  return { ...readGroup(finding), severity: oneOf(["critical", "notice"], finding["severity"]) ?? "warning" };
+}
+
+function readDenied({ about, direction, messages, jobs, accounts }: Members): DeniedMessages {
+  const counts = { messages: countOf(messages), jobs: countOf(jobs) };
+  const way = oneOf(DIRECTIONS, direction) ?? "outbound";
+  return {
+    about: nameOf(about),
+    direction: way,
+    ...counts,
+    accounts: listOf(accounts).slice(0, 5).map(nameOf),
+  };
+}
+
+export function readTraffic(value: unknown): Traffic {
+  const { enabled, seconds, links, rows } = Object(value);
+  return {
+    ...readHeader(value),
+    enabled: enabled === true,
+    seconds: countOf(seconds),
+    links: each(links, (link) => ({
+      ...readWay(link),
+      ...byVerdict((verdict) => readVolume(Object(link[verdict]))),
+      ...present({ wire_bytes: amountOf(link["wire_bytes"]) }),
+      ...present({ compression_saved_bytes: amountOf(link["compression_saved_bytes"]) }),
+    })),
+    rows: each(rows, readRow, TRAFFIC_ROWS_MAX + LIST_MAX),
+  };
+}
+
+function readRow(row: Members): TrafficRow {
+  const { account, pattern, example, stream, verdict } = row;
+  return {
+    ...readWay(row),
+    account: nameOf(account),
+    pattern: textOf(pattern, PATTERN_LENGTH_MAX) || ">",
+    ...present({
+      example: textOf(example, PATTERN_LENGTH_MAX) || undefined,
+      stream: nameOf(stream) || undefined,
+    }),
+    verdict: oneOf(VERDICTS, verdict) ?? "sent",
+    ...readVolume(row),
+    share: 0,
+  };
+}
+
+function readWay({ region, direction }: Members): Pick<TrafficRow, "region" | "direction"> {
+  return { region: nameOf(region), direction: oneOf(DIRECTIONS, direction) ?? "outbound" };
+}
+
+function readVolume({ messages, bytes }: Members): TrafficVolume {
+  return { messages: countOf(messages), bytes: countOf(bytes) };
+}
+
+type Members = Readonly<Record<string, unknown>>;
+
+function each<T>(list: unknown, read: (members: Members) => T, max = LIST_MAX): T[] {
+  return listOf(list)
+    .slice(0, max)
+    .map((item) => read(Object(item)));
+}
+
+export function oneOf<const T extends string>(values: readonly T[], value: unknown): T | undefined {
+  return values.find((known) => known === value);
+}
+
+function amountOf(value: unknown): number | undefined {
+  return typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER ? value : undefined;
+}
+
+/** Leaves out the members that are undefined. */
+export function present<T extends object>(members: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
+  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never;
+}

@@ -1,0 +1,336 @@
+// The servers of the estate that this tunnel knows of, and how all of them are asked at once. Their addresses
+// come from the gateways' gossip and from the responses of their regions. So a server that has left its
+// cluster is still asked, and shown as missing.
+
+import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
+import { after, type Millis } from "../../lib/clock.ts";
+import { REGION_URL_MAX } from "../../lib/limits.ts";
+import type { Destination } from "../../tunnel/dialing/destination.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
+import { EstatePeer, UNASKED } from "./peer.ts";
+import type { ResponseHeader, RosterEntry } from "./responses.ts";
+
+/** An address that gossip no longer names is not dialed after this time without a response. Its server is
+ *  still expected; see membership.ts. */
+const FORGET_MILLIS: Millis = 900_000;
+
+/** A peer has this time to answer, and the round trips of a new socket. */
+const RESPONSE_MILLIS: Millis = 3_000;
+const RESPONSE_MILLIS_MAX: Millis = 7_000;
+const ROUND_TRIPS = 5;
+
+/** After this time and those round trips, the request also goes by way of another tunnel. */
+const DETOUR_MILLIS: Millis = 750;
+/** That tunnel waits this long. */
+const RELAYED_MILLIS: Millis = 1_000;
+const RELAYS_MAX = 3;
+
+/** An address that servers share is dialed this many times for each server that has not answered. */
+const SHARED_DIALS = 4;
+const SHARED_DIALS_MAX = 32;
+/** The pause after such dials have found nobody. */
+const SEARCH_MILLIS: Millis = 60_000;
+
+/** A nats-server without a tunnel is dialed again after this time: for a person, and otherwise. */
+const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
+
+/** One server, with what it has answered. `isRelayed`: the outcome is only the word of another tunnel. */
+export type Member<T> = PeerResult<T> & {
+  readonly region: string;
+  readonly name: string;
+  readonly address: string;
+  readonly isRelayed?: boolean;
+  /** It runs without a tunnel, but has had one. */
+  readonly isBypassed?: boolean;
+};
+
+type Reply = PeerResult<unknown> & { readonly isRelayed?: boolean };
+
+export interface Inquiry<T extends ResponseHeader> {
+  /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
+  request(destination: Destination, tunnelId: string): object;
+  read(value: unknown): T;
+  /** The response of this tunnel. */
+  readonly own: T;
+  /** Nobody waits for the result. */
+  readonly isRoutine?: boolean;
+}
+
+export class Roster {
+  readonly #peers = new Map<Destination, EstatePeer[]>();
+  readonly #searchedAt = new WeakMap<Destination, Millis>();
+
+  constructor(
+    private readonly tunnel: Tunnel,
+    private readonly flush: () => void,
+  ) {}
+
+  /** Our own region first. */
+  get destinations(): Destination[] {
+    return [this.tunnel.localRegion, ...this.tunnel.regions.values()];
+  }
+
+  /** The servers of our region that have answered. */
+  get entries(): RosterEntry[] {
+    const now = this.tunnel.host.now();
+    return this.peersOf(this.tunnel.localRegion)
+      .filter(({ aliveAt }) => now - aliveAt < FORGET_MILLIS)
+      .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
+  }
+
+  peersOf(destination: Destination): EstatePeer[] {
+    const peers = this.#peers.getOrInsert(destination, []);
+    for (const url of destination.urls) {
+      const known = peers.filter(({ address }) => address === urlKey(url));
+      for (const peer of known) peer.url = url;
+      if (known.length === 0) peers.push(new EstatePeer(this.tunnel, destination, url, this.flush));
+    }
+    return peers;
+  }
+
+  /** Closes idle sockets, and forgets servers. Call it every few seconds. */
+  check(now: Millis): void {
+    const destinations = new Set(this.destinations);
+    for (const [destination, peers] of this.#peers) {
+      const listed = new Set(destination.urls.map(urlKey));
+      // An address that servers share has a peer for each of them.
+      const isKept = ({ address, name, aliveAt }: EstatePeer, at: number): boolean => {
+        const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
+        return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
+      };
+      const kept = destinations.has(destination) ? peers.filter(isKept) : [];
+      for (const peer of peers)
+        if (kept.includes(peer)) peer.check();
+        else peer.close();
+      if (kept.length > 0) this.#peers.set(destination, kept);
+      else this.#peers.delete(destination);
+    }
+  }
+
+  stop(): void {
+    for (const peers of this.#peers.values()) for (const peer of peers) peer.close();
+  }
+
+  /** Asks all servers of a region, and returns them by name. It takes seconds if one does not answer. */
+  async ask<T extends ResponseHeader>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
+    const region = destination.name;
+    const { own } = inquiry;
+    const isHome = destination === this.tunnel.localRegion;
+    const replies = new Map<EstatePeer, Member<T>>();
+    const asked = new Set<EstatePeer>();
+    const decoder = new ResponseDecoder(REGION_BYTES_MAX);
+    const askAll = async (): Promise<void> => {
+      const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
+      for (const peer of peers) asked.add(peer);
+      const others = peers.filter(({ address, tunnelId }) => !isHome || !isOwn(own, address, tunnelId));
+      await Promise.all(others.map(askOne));
+    };
+    const askOne = async (peer: EstatePeer): Promise<void> => {
+      const member = this.#memberOf(peer, await this.#reply(peer, inquiry, decoder), inquiry);
+      replies.set(peer, member);
+      // Our login goes to these addresses, so they are trusted like gossip: not from a relay, and not on a
+      // host of its own.
+      if (!("response" in member) || member.isRelayed || this.tunnel.options.hop === null) return;
+      this.#learn(destination, member.response.roster);
+      await askAll();
+    };
+    const members = (): Member<T>[] => {
+      const self = isHome ? [{ region, name: own.name, address: own.address, response: own }] : [];
+      return distinct(destination, self, replies, this.tunnel.host.now());
+    };
+    await askAll();
+    await this.#search(destination, members, askOne);
+    return members().sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
+  }
+
+  /** Behind a load balancer, the servers of a region have one address. It is dialed until all have
+   *  answered. */
+  async #search<T extends ResponseHeader>(
+    destination: Destination,
+    members: () => Member<T>[],
+    askOne: (peer: EstatePeer) => Promise<void>,
+  ): Promise<void> {
+    const unseen = (): number => members().filter(({ address }) => address === "").length;
+    const { announced } = destination;
+    const now = this.tunnel.host.now();
+    if (announced.length === 0 || now < (this.#searchedAt.get(destination) ?? 0)) return;
+    for (let before = unseen(); before > 0; before = unseen()) {
+      const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
+      const dials = Array.from({ length }, (_, at) => {
+        return new EstatePeer(this.tunnel, destination, announced[at % announced.length]!, this.flush);
+      });
+      const known = new Set(members().flatMap((member) => ("failure" in member ? [] : member.name)));
+      this.#searchedAt.set(destination, now + SEARCH_MILLIS);
+      await Promise.all(dials.map(askOne));
+      for (const peer of dials) {
+        const peers = this.peersOf(destination);
+        if (peer.name === "" || known.has(peer.name) || peers.length >= REGION_URL_MAX) peer.close();
+        else peers.push(peer);
+        known.add(peer.name);
+      }
+      if (unseen() >= before) return;
+      this.#searchedAt.delete(destination);
+    }
+  }
+
+  #learn(destination: Destination, roster: readonly RosterEntry[]): void {
+    const peers = this.peersOf(destination);
+    const now = this.tunnel.host.now();
+    for (const { address, name, ageMs } of roster) {
+      const url = parseGatewayUrl(address);
+      if (url === null || ageMs >= FORGET_MILLIS) continue;
+      const known = peers.find((each) => each.address === urlKey(url));
+      if (known === undefined && peers.length >= REGION_URL_MAX) continue;
+      const peer = known ?? new EstatePeer(this.tunnel, destination, url, this.flush);
+      if (known === undefined) peers.push(peer);
+      peer.name ||= name;
+      peer.aliveAt = Math.max(peer.aliveAt, now - ageMs);
+    }
+  }
+
+  #memberOf<T extends ResponseHeader>(peer: EstatePeer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
+    const region = peer.destination.name;
+    const result = "response" in reply ? { ...reply, response: inquiry.read(reply.response) } : reply;
+    if (!("failure" in result)) {
+      peer.name = "response" in result ? result.response.name : result.plain.name;
+      if (!peer.isPlain) peer.aliveAt = this.tunnel.host.now();
+    }
+    return { region, name: peer.name || peer.address, address: peer.address, ...result };
+  }
+
+  /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
+   *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
+   *  request. */
+  async #reply(
+    peer: EstatePeer,
+    { request, isRoutine }: Inquiry<ResponseHeader>,
+    decoder: ResponseDecoder,
+  ): Promise<Reply> {
+    const { destination } = peer;
+    const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
+    const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
+    const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
+    const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
+    // Our own region is trusted, and sends more rows for the trial of a rule.
+    const own =
+      destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
+    const direct = asking.then((outcome) => own.decode(outcome));
+    const isExpected = isExpectedAt(peer, this.tunnel.host.now());
+    if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
+    const late = this.#pause(withinMillis);
+    const early = await Promise.race([direct, this.#pause(DETOUR_MILLIS + waysMillis)]);
+    if (early !== null && !("failure" in early)) return early;
+    const relayed = Promise.race([this.#relayed(peer, request(destination, ""), decoder), late]);
+    const first = await Promise.race([direct, relayed]);
+    if (first !== null && !("failure" in first)) return first;
+    const [one, other] = await Promise.all([direct, relayed]);
+    return "failure" in one ? (other ?? one) : one;
+  }
+
+  /** Returns null unless a tunnel has got a reply from the peer. */
+  async #relayed(peer: EstatePeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
+    const { localRegion, regions } = this.tunnel;
+    const places = peer.destination === localRegion ? [...regions.values()] : [peer.destination];
+    const relays = places
+      .flatMap((destination) => this.peersOf(destination))
+      .filter(({ address, isPlain }) => address !== peer.address && !isPlain)
+      .sort((one, other) => Math.max(other.respondedAt, 0) - Math.max(one.respondedAt, 0));
+    const relayed = { ...request, via: { region: peer.destination.name, address: peer.address } };
+    for (const relay of relays.slice(0, RELAYS_MAX)) {
+      const reply = await relay.ask(() => relayed, RESPONSE_MILLIS, PLAIN_MILLIS.routine);
+      if (!("response" in reply)) continue;
+      const outcome = decoder.decode(reply);
+      return "failure" in outcome ? null : { ...outcome, isRelayed: true };
+    }
+    return null;
+  }
+
+  /** Passes a request on, but only to an address that this tunnel would dial by itself. Returns the response
+   *  unread, or null without one. */
+  async relay(
+    region: string,
+    address: string,
+    request: Inquiry<ResponseHeader>["request"],
+  ): Promise<Uint8Array | null> {
+    const destination = this.destinations.find(({ name }) => name === region);
+    const peer = destination && this.peersOf(destination).find((known) => known.address === address);
+    if (peer === undefined) return null;
+    const withinMillis = RELAYED_MILLIS + ROUND_TRIPS * this.#roundTripMillis(peer.destination);
+    const reply = await peer.ask(
+      (tunnelId) => request(peer.destination, tunnelId),
+      withinMillis,
+      PLAIN_MILLIS.asked,
+    );
+    return "failure" in reply ? null : "plain" in reply ? encodedResponse(reply) : reply.response;
+  }
+
+  /** The nats-servers of the region are dialed again at the next request. */
+  forgetPlain(destination: Destination): void {
+    for (const peer of this.peersOf(destination)) peer.forgetPlain();
+  }
+
+  /** The server is no longer expected at its addresses, unless gossip names them. */
+  dismiss(region: string, name: string): void {
+    for (const peer of [...this.#peers.values()].flat()) {
+      if (peer.destination.name !== region || peer.name !== name) continue;
+      peer.aliveAt = Number.NEGATIVE_INFINITY;
+      peer.forgetPlain();
+    }
+  }
+
+  #pause(millis: Millis): Promise<null> {
+    return new Promise((resolve) => after(this.tunnel.host.world.clock, millis, () => resolve(null)));
+  }
+
+  #roundTripMillis({ name }: Destination): Millis {
+    const connections = this.tunnel.connectionsOf(name, "outbound");
+    return Math.max(0, ...connections.map(({ dialed }) => dialed.keepalive.rttMillis));
+  }
+}
+
+/** Whether the server has failed to answer, as opposed to our having no way to ask it. */
+export function isMissing(member: Member<unknown>): boolean {
+  return "failure" in member && member.address !== "" && !Object.values(UNASKED).includes(member.failure);
+}
+
+function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean {
+  return tunnelId === "" ? address === own.address : tunnelId === own.id;
+}
+
+/** Whether a server should answer there. A configured URL alone may be out of date. */
+function isExpectedAt({ destination, address, aliveAt }: EstatePeer, now: Millis): boolean {
+  const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
+  return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
+}
+
+/** Lists each server once, however many addresses lead to it, and adds those that are only known by name. */
+function distinct<T extends ResponseHeader>(
+  { name: region }: Destination,
+  self: readonly Member<T>[],
+  replies: ReadonlyMap<EstatePeer, Member<T>>,
+  now: Millis,
+): Member<T>[] {
+  const byName = new Map<string, Member<T>>();
+  for (const member of [...self, ...replies.values()])
+    if (!("failure" in member)) byName.getOrInsert(member.name, member);
+  const responses = [...byName.values()].flatMap((member) => ("response" in member ? member.response : []));
+  const failed = [...replies].filter(([, member]) => "failure" in member);
+  const unnamed: Member<T>[] = [];
+  for (const [peer, member] of failed) {
+    const isAlias = responses.some(({ address }) => address === peer.address);
+    if (!(byName.size === 0 || isExpectedAt(peer, now))) continue;
+    if (peer.name !== "") byName.getOrInsert(peer.name, member);
+    else if (!isAlias) unnamed.push(member);
+  }
+  const unseen = [...new Set(responses.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
+  // A silent address without a name is one of the servers that are known only by name.
+  const named = unseen.slice(unnamed.length, REGION_URL_MAX).map((name) => {
+    return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
+  });
+  return [
+    ...byName.values(),
+    ...new Map(unnamed.map((member) => [member.address, member])).values(),
+    ...named,
+  ];
+}

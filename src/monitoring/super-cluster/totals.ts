@@ -1,0 +1,167 @@
+// Adds up the ledgers and the responses of all tunnels: by server, by region, and for each direction between
+// two regions.
+
+import { LOSS_COUNTS, lossCountsOf } from "../api/losses.ts";
+import { DELIVERY_STATES, type Delivery } from "../api/shapes/delivery.ts";
+import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../api/shapes/estatez.ts";
+import { GB } from "../api/traffic.ts";
+import { countAt, type Ledger } from "./ledgers.ts";
+import { present, type Status } from "./responses.ts";
+import { isMissing, type Member } from "./roster.ts";
+
+/** Returns the price per GB; 0 if there is none. */
+export type PriceOf = (from: string, to: string) => number;
+
+/** The servers of each region, our own region first. */
+export type Members = ReadonlyMap<string, readonly Member<Status>[]>;
+
+/** A part of the totals of one link. `server`: the sender, or "" for servers without a tunnel. */
+interface Part extends EstateTotals {
+  readonly from: string;
+  readonly to: string;
+  readonly server: string;
+}
+
+/** Regions that only other regions name are listed up to this number. */
+const REGIONS_MAX = 64;
+
+const UNKNOWN = { state: "unknown" } as const;
+
+const FIGURES = [
+  "wire_bytes",
+  "saved_bytes",
+  "cost",
+  "saved_cost",
+  "bytes_per_second",
+  ...LOSS_COUNTS,
+] as const;
+
+const NO_LOSSES = lossCountsOf([]);
+
+export function totalsOfEstate(
+  members: Members,
+  ledgers: readonly Ledger[],
+  month: string,
+  priceOf: PriceOf,
+): Pick<Estatez, "regions" | "links" | "totals"> {
+  const answered = [...members.values()].flat().filter((member) => "response" in member);
+  const parts = [
+    ...ledgers.flatMap((ledger) => partsOfLedger(ledger, month, priceOf)),
+    ...answered.flatMap(({ region, response }) => ratesOf(region, response)),
+  ];
+  const byRegion = Map.groupBy(parts, ({ from }) => from);
+  const deliveries = Map.groupBy(answered, ({ region }) => region);
+  const deliveriesFrom = (from: string) =>
+    (deliveries.get(from) ?? []).flatMap(({ response }) => response.deliveries);
+  const [own = "", ...others] = members.keys();
+  const named = answered.flatMap(({ response }) => response.deliveries.map(({ to }) => to));
+  const unknown = [...new Set(named)].filter((name) => !members.has(name)).slice(0, REGIONS_MAX);
+  const names = [own, ...[...others, ...unknown].sort()];
+  const dialers = new Set(answered.flatMap(({ response }) => response.dialers.map(dialerKey)));
+  const linkOf = (from: string, to: string): EstateLink[] => {
+    const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
+    const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
+    // Of a region that we cannot ask, we know only who has a gateway to it.
+    const isHidden = !members.has(from) && deliveriesFrom(to).some((delivery) => delivery.to === from);
+    const isAbsent = !isHidden && (deliveries.has(from) || !members.has(from) || !members.has(to));
+    if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
+    const isCounted = (member: Member<Status>): boolean =>
+      "response" in member || ("plain" in member && dialers.has(dialerKey({ name: member.name, from, to })));
+    const uncounted = (members.get(from) ?? [])
+      .filter((member) => !isCounted(member))
+      .map(({ name }) => name);
+    const worst = worstOf(judged);
+    const delivery = worst.state === "in time" && mayBeCutOff(members.get(from)) ? UNKNOWN : worst;
+    return [{ from, to, ...delivery, totals: sumOf(ofLink), uncounted: isHidden ? [from] : uncounted }];
+  };
+  return {
+    regions: names.map((name) => {
+      const ofRegion = byRegion.get(name) ?? [];
+      const servers = (members.get(name) ?? []).map((member) => serverOf(member, ofRegion));
+      return { name, servers, totals: sumOf(ofRegion) };
+    }),
+    links: names.flatMap((from) => names.flatMap((to) => (from === to ? [] : linkOf(from, to)))),
+    totals: sumOf(parts),
+  };
+}
+
+/** Whether the clients of one server may be cut off, whatever the other tunnels of its region measure. That
+ *  is not so if the tunnels have hosts of their own, because each of those serves all nats-servers. */
+function mayBeCutOff(all: readonly Member<Status>[] = []): boolean {
+  const isBesideServers = all.some((member) => "response" in member && member.response.serverVersion !== "");
+  return isBesideServers && all.some(isMissing);
+}
+
+function dialerKey({ name, from, to }: Status["dialers"][number]): string {
+  return `${from}\n${to}\n${name}`;
+}
+
+function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] {
+  const { region, server, wire, plain, received } = ledger;
+  const bytesOf = (from: string, to: string, wireBytes: number, plainBytes: number): Omit<Part, "server"> => {
+    const [saved, price] = [Math.max(0, plainBytes - wireBytes), priceOf(from, to) / GB];
+    const costs = price === 0 ? {} : { cost: wireBytes * price, saved_cost: saved * price };
+    return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, ...NO_LOSSES };
+  };
+  const sent = Object.entries(wire).map(([to, bytes]) => ({
+    ...bytesOf(region, to, bytes, countAt(plain, to)),
+    server,
+  }));
+  const direct = Object.entries(received).map(([from, bytes]) => {
+    return { ...bytesOf(from, region, bytes, bytes), server: "" };
+  });
+  const losses = LOSS_COUNTS.flatMap((name) =>
+    Object.entries({ "": 0, ...ledger[name] }).map(([to, count]) => {
+      return { from: region, to, server, ...NO_LOSSES, [name]: count };
+    }),
+  );
+  return [...(ledger.month === month ? [...sent, ...direct] : []), ...losses];
+}
+
+function ratesOf(region: string, { name: server, sentRates, receivedRates }: Status): Part[] {
+  return [
+    ...Object.entries(sentRates).map(([to, rate]) => ({ from: region, to, server, bytes_per_second: rate })),
+    ...Object.entries(receivedRates).map(([from, rate]) => ({
+      from,
+      to: region,
+      server: "",
+      bytes_per_second: rate,
+    })),
+  ];
+}
+
+function sumOf(parts: readonly Part[]): EstateTotals {
+  const sums: { -readonly [Name in keyof EstateTotals]: number } = {};
+  for (const part of parts)
+    for (const name of FIGURES) if (part[name] !== undefined) sums[name] = (sums[name] ?? 0) + part[name];
+  return sums;
+}
+
+/** The delivery with the worst state, and of those the one with the longest delay. */
+function worstOf(deliveries: readonly Delivery[]): Omit<EstateLink, "from" | "to" | "totals" | "uncounted"> {
+  const rank = ({ state }: Delivery): number => DELIVERY_STATES.indexOf(state);
+  const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a) || (b.delay_ms ?? 0) - (a.delay_ms ?? 0));
+  if (worst === undefined) return UNKNOWN;
+  const { to, to_server, ...figures } = worst;
+  return figures;
+}
+
+function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServer {
+  const { name, region } = member;
+  const totals = sumOf(ofRegion.filter(({ server }) => server === name));
+  const names = { name, ...present({ address: member.address || undefined }), totals };
+  if ("failure" in member)
+    return { ...names, state: isMissing(member) ? "missing" : "not asked", why: member.failure };
+  if ("plain" in member)
+    return {
+      ...names,
+      state: member.isBypassed ? "bypass" : "no tunnel",
+      server_version: member.plain.version,
+    };
+  const { version, serverVersion, deliveries, dialers } = member.response;
+  const users = [
+    ...new Set(dialers.filter(({ from }) => from === region).map((dialer) => dialer.name)),
+  ].sort();
+  const server = serverVersion === "" ? { dialers: users } : { server_version: serverVersion };
+  return { ...names, state: "tunnel", version, ...server, deliveries };
+}

@@ -1,0 +1,238 @@
+// The configured accounts and users, and the check of a client's or leaf node's login against them.
+
+import { nameKey, subjectKey } from "../../access/accounts/distinguished-name.ts";
+import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
+import { verifyNonce } from "../../access/jwt/nkey.ts";
+import type { AskPassword } from "../../connection/session/password-checks.ts";
+import {
+  alternativeNamesOf,
+  type CertificateNames,
+  userNamesOf,
+} from "../../connection/session/transport.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { hashBytes } from "../../lib/hash.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import type { LeafAuthorization } from "../leaf/options.ts";
+import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
+import type { AccountsOptions, UserOptions } from "./options.ts";
+
+export interface ConnectingPeer extends Pick<AccountMember, "nonce" | "webSocket" | "certificate" | "kind"> {
+  /** The public key whose signature was verified at an earlier login; absent: none. */
+  readonly signedBy?: string | undefined;
+}
+
+export const GLOBAL_ACCOUNT = "$G";
+
+export class ConfiguredUsers {
+  /** Ids of the local accounts. In operator mode, accounts are added at any time. */
+  readonly own = new Set<number>();
+  readonly system: number;
+  readonly #users = new Map<string, UserOptions>();
+  readonly #keys = new Map<string, UserOptions>();
+  readonly #names: Names<UserOptions>;
+  readonly #unknownUsers: UnknownUsers;
+
+  constructor(
+    private readonly options: AccountsOptions,
+    private readonly names: NameTable,
+  ) {
+    for (const name of options.names) this.own.add(names.intern(name));
+    this.system = names.intern(options.systemAccount);
+    this.own.add(this.system);
+    for (const user of options.users) {
+      if (user.user !== null) this.#users.set(user.user, user);
+      if (user.nkey != null) this.#keys.set(user.nkey, user);
+    }
+    this.#names = new Names(options.users);
+    this.#unknownUsers = new UnknownUsers(options.users, names.seed);
+  }
+
+  /** Whether a client must present credentials. With no_auth_user it need not. */
+  authRequired(webSocket: boolean): boolean {
+    return !this.isOpen && this.#noAuthUser(webSocket) === null;
+  }
+
+  /** Whether some user logs in by signature, so that INFO must have a nonce to sign. */
+  get asksSignatures(): boolean {
+    return this.#keys.size > 0 || this.#isOperated;
+  }
+
+  get #isOperated(): boolean {
+    return this.options.operator != null;
+  }
+
+  /** Whether no login is configured. */
+  get isOpen(): boolean {
+    if (this.#isOperated || this.options.admitsGuests === true) return false;
+    return this.#users.size === 0 && this.#keys.size === 0 && this.options.token === null;
+  }
+
+  #noAuthUser(webSocket: boolean): string | null {
+    const { noAuthUser, webSocketNoAuthUser } = this.options;
+    return webSocket ? (webSocketNoAuthUser ?? noAuthUser) : noAuthUser;
+  }
+
+  #mapsCertificates(webSocket: boolean): boolean {
+    const { mapsCertificates = false, webSocketMapsCertificates = false } = this.options;
+    return webSocket ? webSocketMapsCertificates : mapsCertificates;
+  }
+
+  /** Returns the account and permissions for these credentials; null if they are refused. The ways to log in
+   *  are tried in nats-server's order, for clients and leaf nodes alike: nkey, certificate, no credentials,
+   *  token, password. With `mapsCertificates` the certificate names the user. Source: nats-server 2.15,
+   *  auth.go, processClientOrLeafAuthentication. */
+  login(
+    asked: Credentials,
+    from: ConnectingPeer,
+    matches: AskPassword,
+    mapsCertificates = this.#mapsCertificates(from.webSocket),
+  ): LoginAnswer {
+    const { webSocket } = from;
+    const { token } = this.options;
+    const noAuthUser = this.#noAuthUser(webSocket);
+    if (this.isOpen) return this.#global();
+    if (asked.nkey !== "" && this.#keys.size > 0) {
+      const user = this.#keys.get(asked.nkey);
+      // The no_auth_user can log in without any credentials, so its nkey needs no signature either.
+      if (user !== undefined && asked.nkey === noAuthUser) return this.#loginOf(user, from);
+      return user !== undefined && isSigned(asked, from) ? this.#loginOf(user, from, asked.nkey) : null;
+    }
+    if (mapsCertificates && this.#users.size > 0) return this.#mapped(from, asked.pass, matches);
+    if (asked.user === "" && asked.pass === "" && asked.token === "") {
+      const user = this.#users.get(noAuthUser ?? "") ?? this.#keys.get(noAuthUser ?? "");
+      if (noAuthUser !== null) return user === undefined ? null : this.#loginOf(user, from);
+      if (this.options.admitsGuests === true) return this.#global();
+    }
+    if (token !== null && asked.token !== "")
+      return allowed(matches(asked.token, token), () => this.#global());
+    const user = this.#users.get(asked.user);
+    return this.#unknownUsers.login(user, asked, matches, (known) => this.#loginOf(known, from));
+  }
+
+  /** Like login, but for a leaf node. If leaf nodes have their own nkey or users, only those may log in.
+   *  Source: isLeafNodeAuthorized, in the same file. */
+  leafLogin(
+    own: LeafAuthorization | null,
+    asked: Credentials,
+    from: ConnectingPeer,
+    mapsCertificates: boolean,
+    matches: AskPassword,
+  ): LoginAnswer {
+    if (own !== null && own.nkey !== null) {
+      const right = asked.nkey === own.nkey && isSigned(asked, from);
+      return right ? { ...this.#bound(own.nkey, own.account), signedBy: own.nkey } : null;
+    }
+    if (own !== null && own.users.length > 0) {
+      const user = mapsCertificates
+        ? new Names(own.users).first(userNamesOf(from.certificate))
+        : own.users.find((each) => each.user === asked.user);
+      return new UnknownUsers(own.users, this.names.seed).login(user, asked, matches, (known) =>
+        this.#bound(known.user, known.account ?? own.account),
+      );
+    }
+    return own !== null && this.isOpen
+      ? this.#bound("", own.account)
+      : this.login(asked, from, matches, mapsCertificates);
+  }
+
+  /** Logs in as the first user that the certificate names. If the user has a password, it must match too. */
+  #mapped(from: ConnectingPeer, password: string, matches: AskPassword): LoginAnswer {
+    const user = ofCertificate(from.certificate, this.#names);
+    if (user === undefined) return null;
+    const isRight = user.password === null || matches(password, user.password);
+    return allowed(isRight, () => this.#loginOf(user, from));
+  }
+
+  #loginOf(options: UserOptions, from: ConnectingPeer, signedBy = ""): Login | null {
+    const { user, nkey, account, permissions, connectionTypes = [] } = options;
+    if (connectionTypes.length > 0 && !connectionTypes.includes(connectionTypeOf(from))) return null;
+    return {
+      account: this.names.idOf(account),
+      user: user ?? nkey ?? "",
+      publish: permissions?.publish ?? null,
+      subscribe: permissions?.subscribe ?? null,
+      ...(signedBy === "" ? {} : { signedBy }),
+      ...(permissions?.responses === undefined ? {} : { responses: permissions.responses }),
+    };
+  }
+
+  #bound(user: string, account: string | null): Login {
+    const id = this.names.idOf(account ?? GLOBAL_ACCOUNT);
+    return { account: id, user, publish: null, subscribe: null };
+  }
+
+  #global(): Login {
+    return this.#bound("", null);
+  }
+}
+
+function isSigned({ nkey, sig }: Credentials, { nonce, signedBy }: ConnectingPeer): boolean {
+  return signedBy === nkey || verifyNonce(nkey, nonce, sig);
+}
+
+function allowed(isRight: boolean | "waits", login: () => Login | null): LoginAnswer {
+  if (isRight === "waits") return "waits";
+  return isRight ? login() : null;
+}
+
+/** Keeps response times from revealing which user names exist. The password of an unknown user is checked
+ *  against the password of some configured user before the login is refused. So the refusal takes as long as
+ *  for a known user. A given name is always checked against the same configured user. */
+class UnknownUsers {
+  readonly #passwords: readonly string[];
+
+  constructor(
+    users: readonly { readonly password: string | null }[],
+    private readonly seed: number,
+  ) {
+    this.#passwords = users.flatMap(({ password }) => password ?? []);
+  }
+
+  login<U extends { readonly password: string | null }>(
+    user: U | undefined,
+    { user: name, pass }: Credentials,
+    matches: AskPassword,
+    login: (user: U) => Login | null,
+  ): LoginAnswer {
+    if (user !== undefined && user.password !== null)
+      return allowed(matches(pass, user.password), () => login(user));
+    const bytes = bytesOf(name);
+    const hash = hashBytes(this.seed, bytes, 0, bytes.length);
+    const decoy = this.#passwords[((hash ^ (hash >>> 15)) >>> 0) % this.#passwords.length] ?? "-";
+    return allowed(matches(pass, decoy), () => null);
+  }
+}
+
+/** Users by the names that certificates may contain. */
+class Names<U extends { readonly user: string | null }> {
+  readonly plain = new Map<string, U>();
+  /** Users whose name is a certificate subject, in a normalized spelling. */
+  readonly subjects = new Map<string, U>();
+
+  constructor(users: readonly U[]) {
+    for (const user of users) {
+      if (user.user === null) continue;
+      this.plain.set(user.user, user);
+      const key = nameKey(user.user);
+      if (key !== null && !this.subjects.has(key)) this.subjects.set(key, user);
+    }
+  }
+
+  /** The user of the first of these names that has one. */
+  first(names: readonly string[]): U | undefined {
+    return names.map((name) => this.plain.get(name)).find((user) => user !== undefined);
+  }
+}
+
+/** Tries the e-mail, DNS and URI names, then the subject in any spelling, then its literal texts. Users of
+ *  `leafnodes.authorization` and of gateways do not have the second step. */
+function ofCertificate<U extends { readonly user: string | null }>(
+  certificate: CertificateNames | null,
+  names: Names<U>,
+): U | undefined {
+  if (certificate === null) return undefined;
+  const { subject = "" } = certificate;
+  const key = subjectKey(subject);
+  const ofSubject = key === null ? undefined : (names.plain.get(subject) ?? names.subjects.get(key));
+  return names.first(alternativeNamesOf(certificate)) ?? ofSubject ?? names.first(userNamesOf(certificate));
+}

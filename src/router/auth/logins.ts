@@ -1,0 +1,126 @@
+// Decides the logins of clients and leaf nodes. After a reload, every connection's login is checked again
+// with its original credentials and certificate.
+
+import { isDeepStrictEqual } from "node:util";
+import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
+import type { EffectivePermissions } from "../../access/jwt/rights.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import {
+  type AskPassword,
+  PasswordChecks,
+  type PasswordWorld,
+} from "../../connection/session/password-checks.ts";
+import type { LeafOptions } from "../leaf/options.ts";
+import { AccountConnections, type AccountMember, type Admission } from "./account-connections.ts";
+import type { ConfiguredUsers, ConnectingPeer } from "./configured-users.ts";
+import { type AccountsOptions, boundsOf } from "./options.ts";
+
+interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
+  readonly options: { readonly accounts: AccountsOptions };
+  readonly users: ConfiguredUsers;
+  readonly operator: { login(said: Credentials, from: AccountMember): LoginAnswer } | null;
+  readonly leafs: { readonly options: LeafOptions } | null;
+}
+
+export class Logins {
+  readonly passwords: PasswordChecks;
+  /** Logged-in connections, by account. */
+  readonly members: AccountConnections;
+
+  constructor(
+    private readonly core: LoginContext,
+    world: PasswordWorld,
+  ) {
+    this.passwords = new PasswordChecks(world);
+    this.members = new AccountConnections(world.log);
+  }
+
+  /** The login for these credentials, with the limits of its account; null if they are refused. */
+  login(said: Credentials, from: AccountMember): LoginAnswer {
+    const { operator, accounts, options } = this.core;
+    if (operator !== null) return operator.login(said, from);
+    const { login, proof } = this.#configured(said, from, this.passwords.checkFor(from));
+    if (login === null || login === "waits") return login;
+    const account = accounts.text(login.account);
+    const limits = boundsOf(options.accounts, account);
+    return { ...login, limits, isFull: !this.members.admit(from, account, limits, { said, login, proof }) };
+  }
+
+  /** Logs in as a configured user. Also returns `proof`, the configured password that matched; "" if none was
+   *  needed. */
+  #configured(said: Credentials, from: ConnectingPeer, check: AskPassword) {
+    const { users, leafs } = this.core;
+    const { authorization = null, verifyAndMap = false } = leafs?.options.listen ?? {};
+    let proof = "";
+    const matches: AskPassword = (given, wanted) => {
+      const isRight = check(given, wanted);
+      if (isRight === true) proof = wanted;
+      return isRight;
+    };
+    const login =
+      from.kind === Kind.Leaf
+        ? users.leafLogin(authorization, said, from, verifyAndMap, matches)
+        : users.login(said, from, matches);
+    return { login, proof };
+  }
+
+  /** Closes each connection whose login the new options would refuse or put into another account. The others
+   *  get the permissions and limits of the new options. */
+  review(before: AccountsOptions): void {
+    const { operator, options } = this.core;
+    if (operator === null) {
+      for (const [member, admission] of this.members.admissions) this.#checkAgain(member, admission);
+      return this.#reviewBounds(before, options.accounts);
+    }
+    // In operator mode, the accounts' JWTs decide who may log in. Only connections without a JWT of their own
+    // depend on the configuration, because they log in with the JWT in `default_sentinel`.
+    const sentinel = options.accounts.operator?.sentinel ?? null;
+    for (const [member, { said }] of this.members.admissions) {
+      if (said.jwt === "" && member.identity?.jwt !== sentinel)
+        closeMember(member, "default_sentinel has changed");
+    }
+  }
+
+  /** Checks a connection's login against the new options. A password that matched before is not hashed again.
+   *  If the configured password has changed, the connection stays open until the check is done. */
+  #checkAgain(member: AccountMember, admission: Admission): void {
+    const { nonce, webSocket, kind, certificate } = member;
+    const from = { nonce, webSocket, kind, certificate, signedBy: admission.login.signedBy };
+    this.passwords.repeat(member, admission.proof || null, (check) => {
+      const { login, proof } = this.#configured(admission.said, from, check);
+      if (login !== "waits") this.#decided(member, admission, login, proof);
+    });
+  }
+
+  #decided(member: AccountMember, { said, login }: Admission, again: Login | null, proof: string): void {
+    if (again === null) return closeMember(member, "its login is no longer valid");
+    const account = this.core.accounts.text(again.account);
+    if (again.account !== login.account)
+      return closeMember(member, `its user now belongs to account "${account}"`);
+    this.members.admissions.set(member, { said, login: again, proof });
+    member.user = again.user;
+    const rights = rightsOf(again);
+    if (isDeepStrictEqual(rightsOf(login), rights)) return;
+    // A leaf node must reconnect, because wider permissions cannot be applied to its open connection.
+    if (member.kind === Kind.Leaf) return member.close("Configuration Changed", null);
+    member.changePermissions(boundsOf(this.core.options.accounts, account), rights);
+    this.core.stale(again.account);
+  }
+
+  #reviewBounds(before: AccountsOptions, after: AccountsOptions): void {
+    for (const name of after.names) {
+      const bounds = boundsOf(after, name);
+      if (isDeepStrictEqual(boundsOf(before, name), bounds)) continue;
+      this.members.review(name, bounds, (member) => member.changePermissions(bounds, null));
+    }
+  }
+}
+
+function closeMember(member: AccountMember, why: string): void {
+  member.refuse("Authentication Failure", `Closed after the reload: ${why}`, "Authorization Violation");
+}
+
+function rightsOf({ publish, subscribe, responses }: Admission["login"]): EffectivePermissions {
+  return { publish, subscribe, allowResponses: responses ?? null };
+}

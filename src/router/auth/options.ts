@@ -1,0 +1,81 @@
+// Who may log in: configured accounts and users, or the JWTs that an operator has signed.
+
+import { type AccountBounds, NO_BOUNDS } from "../../access/accounts/login.ts";
+import type { TrustOptions } from "../../access/jwt/trust.ts";
+import type { ConnectionType } from "../../access/jwt/user-login.ts";
+import type { Permission } from "../../access/permissions/permission.ts";
+import type { AllowedResponses } from "../../access/permissions/response-permissions.ts";
+import type { Millis } from "../../lib/clock.ts";
+
+export interface UserOptions {
+  /** null for a user with an nkey. */
+  readonly user: string | null;
+  /** null: this user logs in only by nkey or certificate. */
+  readonly password: string | null;
+  /** Public key of a user that has no name. */
+  readonly nkey?: string | null;
+  readonly account: string;
+  /** The only connection types that this user may use; absent or empty: all. */
+  readonly connectionTypes?: readonly ConnectionType[];
+  /** Absent: everything is allowed. */
+  readonly permissions?: {
+    readonly publish: Permission;
+    readonly subscribe: Permission;
+    readonly responses?: AllowedResponses;
+  } | null;
+}
+
+export interface AccountsOptions {
+  /** All accounts, including the global and the system account. */
+  readonly names: readonly string[];
+  readonly systemAccount: string;
+  readonly users: readonly UserOptions[];
+  /** Limits of configured accounts, for those that have any. */
+  readonly bounds?: ReadonlyMap<string, AccountBounds>;
+  /** The token that logs in to the global account; null without one. */
+  readonly token: string | null;
+  /** The user as which clients without credentials log in. null: they are refused, unless no login is
+   *  required or `admitsGuests` is set. */
+  readonly noAuthUser: string | null;
+  /** Like `noAuthUser`, for WebSocket clients; if absent, `noAuthUser` applies to them too. */
+  readonly webSocketNoAuthUser?: string | null;
+  /** Clients and leaf nodes without credentials log in to the global account although users are
+   *  configured. */
+  readonly admitsGuests?: boolean;
+  /** Whether a client's certificate names the user as which it logs in. Absent: false. */
+  readonly mapsCertificates?: boolean;
+  /** Like `mapsCertificates`, for WebSocket clients. */
+  readonly webSocketMapsCertificates?: boolean;
+  /** Operator mode: JWTs decide about logins, and there are no configured users. */
+  readonly operator?: OperatorOptions | null;
+}
+
+export interface OperatorOptions {
+  readonly trust: TrustOptions;
+  /** JWTs of accounts that are known from the start. */
+  readonly preload: readonly string[];
+  /** The user JWT for connections without one; absent or null: they are refused. */
+  readonly sentinel?: string | null;
+  /** Options of the directory that holds account JWTs; absent or null: they are kept in memory only. */
+  readonly directory?: ResolverOptions | null;
+}
+
+/** Options of a directory with account JWTs. */
+export interface ResolverOptions {
+  /** full: has every account. cache: has the accounts that were used here, and looks up the others. */
+  readonly type: "full" | "cache";
+  /** Whether a request signed by an operator may delete accounts. */
+  readonly allowDelete: boolean;
+  /** Maximum number of accounts; null: as many as fit. */
+  readonly limit: number | null;
+  /** Time between two synchronizations with other resolvers. */
+  readonly intervalMillis: Millis;
+  /** How long the cache keeps an account; null: as long as there is room. */
+  readonly ttlMillis: Millis | null;
+  /** Maximum time to wait for other resolvers to answer a lookup. */
+  readonly timeoutMillis: Millis;
+}
+
+export function boundsOf({ bounds }: AccountsOptions, account: string): AccountBounds {
+  return bounds?.get(account) ?? NO_BOUNDS;
+}

@@ -1,0 +1,358 @@
+// A client connection: CONNECT, messages, permissions and limits. Source: client-and-auth.md §1.
+
+import {
+  ACCOUNT_FULL,
+  type ConnectionLimits,
+  endOf,
+  type Identity,
+  type Login,
+} from "../../access/accounts/login.ts";
+import type { EffectivePermissions } from "../../access/jwt/rights.ts";
+import { SubjectFilter } from "../../access/permissions/permission.ts";
+import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import { ProtocolSession } from "../../connection/session/protocol-session.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import type { CertificateNames } from "../../connection/session/transport.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { base62 } from "../../lib/random.ts";
+import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
+import { errorLine, FAULTS } from "../../protocol/fault.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { Op } from "../../protocol/op.ts";
+import { isPublishable } from "../../protocol/subject/subject.ts";
+import { CLIENT } from "../../protocol/verbs.ts";
+import type { ClientHost } from "./host.ts";
+import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported } from "./info.ts";
+import { type ClientOptions, limitsOf } from "./options.ts";
+import { violationOf } from "./permits.ts";
+import { SidTable } from "./sid-table.ts";
+import { removeDenied, SUBSCRIPTIONS_FULL, subscribe, unsubscribe } from "./subscribe.ts";
+import type { Subscription } from "./subscriptions.ts";
+
+/** Delay of the first PING after a client's login; gateways get theirs sooner. */
+const FIRST_CLIENT_PING_MILLIS = 2_000;
+const NONCE_CHARACTERS = 15;
+
+export class ClientSession extends ProtocolSession {
+  readonly kind = Kind.Client;
+  readonly label = "cid";
+  account = 0;
+  user = "";
+  clientName = "";
+  lang = "";
+  version = "";
+  echo = true;
+  headers = false;
+  noResponders = false;
+  /** Permissions to publish and to subscribe. */
+  in = SubjectFilter.ALL;
+  out = SubscribeFilter.ALL;
+  /** The user's identity in operator mode; null for a user from the configuration file. */
+  identity: Identity | null = null;
+  /** Permission to publish responses (allow_responses); null for none. */
+  answers: ResponsePermissions | null = null;
+  readonly subscriptions: SidTable;
+  #connected = false;
+  /** The last CONNECT. */
+  #lastConnect: Connect | undefined;
+  #verbose = false;
+  #pedantic = false;
+  readonly asyncInfo = new AsyncInfo((more) => this.egress.text(clientInfoLine(this.options, this, more)));
+  #authDeadline: Millis;
+  certificate: CertificateNames | null;
+  /** True after the first bytes, which are checked for a TLS handshake. */
+  #hasSpoken = false;
+  /** The text that the client signs to log in; "" if clients do not log in with signatures. */
+  readonly nonce: string;
+  /** The account's limits; null for none. */
+  #granted: ConnectionLimits | null = null;
+  limits: ReturnType<typeof limitsOf>;
+
+  constructor(
+    connection: Connection,
+    public options: ClientOptions,
+    core: SessionCore,
+    readonly host: ClientHost,
+  ) {
+    super(connection, options, core, CLIENT);
+    this.subscriptions = new SidTable(host.subscriptions, core.seed);
+    const { transport } = connection;
+    this.certificate = transport.certificate;
+    // TLS starts after INFO. With WebSocket, it is already established or not used.
+    this.wantsTls = options.tls?.allowClear === false && !transport.secure && !transport.webSocket;
+    this.#authDeadline = connection.now + options.authTimeoutMillis;
+    this.reader.lineMax = Math.max(options.maxControlLine, UNKNOWN_LINE_BYTES);
+    this.limits = limitsOf(options, null);
+    this.reader.payloadMax = options.maxPayload;
+    if (!options.authRequired) this.reader.messageFault = null;
+    this.nonce = options.asksSignatures ? base62(core.random, NONCE_CHARACTERS) : "";
+  }
+
+  /** Sends the first INFO. */
+  greet(): void {
+    this.asyncInfo.send(this.nonce === "" ? {} : { nonce: this.nonce });
+  }
+
+  /** There is no deadline during the TLS handshake, which has a timeout of its own. */
+  override get deadline(): Millis {
+    if (this.closing !== null) return NEVER;
+    if (this.#connected) return Math.min(super.deadline, endOf(this.identity, this.log.clock));
+    return this.wantsTls ? NEVER : this.#authDeadline;
+  }
+
+  override get isUnauthenticated(): boolean {
+    return !this.#connected;
+  }
+
+  get webSocket(): boolean {
+    return this.options.webSocket;
+  }
+
+  override tlsEstablished(certificate: CertificateNames | null, now: Millis): void {
+    this.certificate = certificate;
+    this.#hasSpoken = false;
+    this.#authDeadline = now + this.options.authTimeoutMillis;
+  }
+
+  override receive(chunk: Uint8Array, now: Millis): void {
+    if (!this.#hasSpoken && this.reads && isTlsHandshake(chunk))
+      return this.refuse("Protocol Violation", UNEXPECTED_TLS, FAULTS["verb-unknown"].answer);
+    this.#hasSpoken = true;
+    this.read(chunk, now);
+  }
+
+  protected override fastPath(now: Millis): number {
+    if (this.#verbose || this.#pedantic) return 0;
+    return this.core.fastPath?.fromClient(this, this.reader, now) ?? 0;
+  }
+
+  tick(now: Millis): void {
+    if (this.closing !== null || this.wantsTls) return;
+    if (!this.#connected && now >= this.#authDeadline) {
+      this.close("Authentication Timeout", "Authentication Timeout");
+    } else if (now >= endOf(this.identity, this.log.clock)) {
+      this.close("Authentication Expired", "User Authentication Expired");
+    } else if (this.#connected) this.checkHeartbeat(now);
+  }
+
+  /** Closes a slow consumer, so that it does not affect other clients. */
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (!this.egress.full || this.closing !== null) return;
+    const { name, fields, egress } = this;
+    const reason = "Slow Consumer (Pending Bytes)";
+    this.log.warn(`${name} - Slow Consumer Detected: ${egress.pendingBytes} bytes pending`, {
+      ...fields,
+      reason,
+    });
+    this.close(reason, null, true);
+  }
+
+  /** Removes a subscription that has reached its maximum number of messages, or has ended for another
+   *  reason. */
+  expire(subscription: Subscription): void {
+    if (!this.subscriptions.delete(subscription)) return;
+    this.host.unsubscribed(subscription);
+  }
+
+  /** @hot */
+  protected onMessage(now: Millis): void {
+    const { frame } = this.core;
+    const { counters } = this;
+    if (!this.#connected && !this.#loginWithoutConnect(now)) return;
+    if (frame.headerBytes >= 0 && !this.headers) return this.#headersUnannounced();
+    counters[Count.InMessages]!++;
+    counters[Count.InBytes]! += frame.size;
+    if (this.#pedantic && !isPublishable(frame.buf, frame.subjectFrom, frame.subjectTo))
+      this.egress.text("-ERR 'Invalid Publish Subject'\r\n");
+    this.core.forwarder.fromClient(this, now);
+  }
+
+  override dropInvalid(isMessage: boolean): void {
+    super.dropInvalid(isMessage);
+    this.egress.text(errorLine(isMessage ? "Invalid Publish Subject" : "Invalid Subject"));
+  }
+
+  /** HPUB requires `headers` in CONNECT (client-and-auth.md §1.1). */
+  #headersUnannounced(): void {
+    const why = "HPUB from a client that did not enable headers";
+    this.refuse("Protocol Violation", why, "message headers not supported");
+  }
+
+  /** Checks the permission to publish the message in the frame, which must have its final subject. If it is
+   *  denied, sends an -ERR and returns true. Otherwise sends the +OK of verbose mode and returns false. */
+  refuses(frame: Frame): boolean {
+    const wrong = violationOf(this, frame, this.core.isSystem(this.account));
+    if (wrong === null) {
+      this.acknowledge();
+      return false;
+    }
+    this.counters[Count.Refused]!++;
+    this.denied(...wrong);
+    return true;
+  }
+
+  /** Sends the -ERR for a publish or subscription that the permissions deny, and logs it. */
+  denied(what: string, subject: string, detail = ""): void {
+    const text = `Permissions Violation for ${what} "${subject}"${detail}`;
+    this.egress.text(errorLine(text));
+    this.log.warn(`${this.name} - ${text}`);
+  }
+
+  protected onLine(op: Op, now: Millis): void {
+    switch (op) {
+      case Op.Broken:
+        return this.closeForFault(this.reader.fault);
+      case Op.Connect:
+        return this.#connect(now);
+      case Op.Ping:
+        return this.#ping();
+      case Op.Pong:
+        return void this.keepalive.pong(now);
+      case Op.Ok:
+        return;
+    }
+    if (!this.#connected && !this.#loginWithoutConnect(now)) return;
+    if (op === Op.Subscribe) return subscribe(this, now);
+    if (op === Op.Unsubscribe) return unsubscribe(this);
+    if (op === Op.Err) return this.close("Client Closed");
+    this.closeForFault("verb-unknown");
+  }
+
+  #ping(): void {
+    this.egress.text("PONG\r\n");
+    if (!this.#connected) return;
+    const remote_account = this.core.accounts.text(this.account);
+    const system = this.core.isSystem(this.account) ? { acc_is_sys: true } : {};
+    this.asyncInfo.pinged(() => ({ connect_info: true, remote_account, ...system }));
+  }
+
+  /** Where no login is required, CONNECT is optional, as in nats-server. This logs the client in without
+   *  credentials, and assigns the line in the frame to that login's account. Returns false if the connection
+   *  was closed instead. */
+  #loginWithoutConnect(now: Millis): boolean {
+    const login = this.options.authRequired ? null : this.host.login(NO_CONNECT, this);
+    if (login === null || login === "waits") this.close("Authentication Failure", "Authorization Violation");
+    else if (login.isFull) this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    else {
+      [this.#verbose, this.#pedantic] = [NO_CONNECT.verbose, NO_CONNECT.pedantic];
+      this.#begin(login, now);
+      this.reader.rebindFrame();
+    }
+    return this.closing === null;
+  }
+
+  #connect(now: Millis): void {
+    const fields = this.readDocument(readConnect);
+    if (fields === null) return;
+    const before = this.#lastConnect;
+    const asked = connect(fields, false, before);
+    const lost = `Rejecting connection from gateway "${asked.gateway}" on the client port`;
+    if (asked.gateway !== "") return this.close("Incorrect Port", lost);
+    [this.#verbose, this.#pedantic, this.echo] = [asked.verbose, asked.pedantic, asked.echo];
+    [this.headers, this.noResponders, this.clientName] = [asked.headers, asked.noResponders, asked.name];
+    [this.lang, this.version] = [asked.lang, asked.version];
+    this.#lastConnect = asked;
+    if (this.#connected) this.#connectAgain(asked, before);
+    else this.#authorize(asked, now);
+  }
+
+  /** As in nats-server, a second CONNECT ends all subscriptions. It must have the same login as the first. A
+   *  different login needs a new connection, so that it cannot inherit a permission of the first login. */
+  #connectAgain(asked: Connect, before: Connect | undefined): void {
+    if (!isSameLogin(asked, before ?? NO_CONNECT)) {
+      const why = "second CONNECT with a different login; use a new connection";
+      return this.refuse("Authentication Failure", why, "Authorization Violation");
+    }
+    if (before !== undefined) this.host.unsubscribeAll(this);
+    this.#accept(asked);
+  }
+
+  #authorize(asked: Connect, now: Millis): void {
+    const login = asked.account === "" ? this.host.login(asked, this) : null;
+    if (login === "waits") {
+      return this.postpone((later) => this.#authorize(asked, later));
+    }
+    if (login === null) {
+      const why = `authentication error${asked.user === "" ? "" : ` - User "${asked.user}"`}`;
+      return this.refuse("Authentication Failure", why, "Authorization Violation");
+    }
+    if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    this.#begin(login, now);
+    this.#accept(asked);
+  }
+
+  #begin({ account, user, publish, subscribe, responses, limits, identity }: Login, now: Millis): void {
+    this.account = account;
+    this.user = user;
+    this.identity = identity ?? null;
+    this.#grant({ publish, subscribe, allowResponses: responses ?? null });
+    this.#limit(limits ?? null);
+    this.reader.bind(account);
+    this.#connected = true;
+    this.reader.messageFault = null;
+    this.reader.lineMax = this.options.maxControlLine;
+    this.keepalive.start(now, FIRST_CLIENT_PING_MILLIS);
+  }
+
+  /** Applies new limits and timeouts. Clients that support later INFOs receive a changed max_payload. */
+  reconfigure(options: ClientOptions, now: Millis): void {
+    const told = ({ maxPayload, connectUrls }: ClientOptions): string => `${maxPayload} ${connectUrls}`;
+    const isOther = told(options) !== told(this.options);
+    this.options = options;
+    this.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
+    if (this.#connected) this.reader.lineMax = options.maxControlLine;
+    this.#limit(this.#granted);
+    if (isOther && this.closing === null) this.asyncInfo.changed({});
+  }
+
+  changePermissions(granted: ConnectionLimits | null, permissions: EffectivePermissions | null): void {
+    this.#limit(granted);
+    if (permissions !== null) {
+      this.#grant(permissions);
+      removeDenied(this);
+    }
+    if (this.subscriptions.size > this.limits.subscriptionsMax)
+      this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
+  }
+
+  #limit(granted: ConnectionLimits | null): void {
+    this.#granted = granted;
+    this.limits = limitsOf(this.options, granted);
+    this.reader.payloadMax = this.limits.payloadMax;
+  }
+
+  #grant({ publish, subscribe, allowResponses }: EffectivePermissions): void {
+    this.in = publish === null ? SubjectFilter.ALL : new SubjectFilter(publish);
+    this.out = subscribe === null ? SubscribeFilter.ALL : new SubscribeFilter(subscribe);
+    // Keep `answers` if allow_responses is unchanged, so that responses to earlier requests stay allowed.
+    if (this.answers?.isFor(allowResponses) === true) return;
+    this.answers = allowResponses && new ResponsePermissions(allowResponses, () => this.core.now());
+  }
+
+  #accept(asked: Connect): void {
+    const why = unsupported(asked);
+    if (why !== null) return this.close("Protocol Violation", why);
+    this.asyncInfo.connected(asked.protocol);
+    this.acknowledge();
+  }
+
+  /** Sends the +OK of verbose mode. */
+  acknowledge(): void {
+    if (this.#verbose) this.egress.text("+OK\r\n");
+  }
+
+  protected onClosing(): void {
+    this.host.unsubscribeAll(this);
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    this.host.clientEnded(this, reason, now);
+  }
+}

@@ -1,0 +1,96 @@
+// What gateway sessions need from the server in addition to SessionCore, and the events they report to it.
+
+import type { SubjectRules } from "../../access/border/rules.ts";
+import type { RegionBudget } from "../../access/budgets/region-budget.ts";
+import type { GatewayLogin, GatewayRefusal } from "../../connection/gateway/admission.ts";
+import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { AccountIdentity } from "../../protocol/account-identity.ts";
+import type { GatewayInfo } from "../../protocol/documents.ts";
+import type { CommandWriter } from "../../protocol/gateway-writer.ts";
+import type { ResumableOptions } from "../../wan/options.ts";
+import type { GatewayInbound } from "./inbound.ts";
+import type { GatewayOutbound } from "./outbound.ts";
+import type { GatewayRemotes } from "./remotes.ts";
+
+/** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
+export interface OwnInfo {
+  /** The first line of an accepted connection, which may offer a resumable link. */
+  readonly greeting: Uint8Array;
+  readonly plain: Uint8Array;
+  /** The first INFO of an outbound connection on which we will send the identities of our accounts. */
+  readonly withIdentities: Uint8Array;
+}
+
+/** Decides whether an account's name means the same account at both ends of a connection. */
+export interface IdentityEvents {
+  /** Sends the identities of our accounts, if our first INFO on this connection said that they would
+   *  follow. */
+  sendAll(session: GatewayOutbound): void;
+  received(session: GatewayInbound, account: string, identity: AccountIdentity): void;
+  /** Returns the initial rules of an account: the session's rules, or rules that deny everything until the
+   *  identities at both ends agree. */
+  rulesOf(session: GatewayInbound, account: number): SubjectRules;
+}
+
+export interface GatewayHost {
+  /** The current options. A session keeps the options with which it began. */
+  readonly options: GatewayOptions;
+  /** Writers of the commands around an interest snapshot, shared by all connections. */
+  readonly startWriter: CommandWriter;
+  readonly completeWriter: CommandWriter;
+  readonly info: OwnInfo;
+  readonly identities: IdentityEvents;
+  /** The system account's name, which is the same in all regions. */
+  readonly systemAccount: string;
+  readonly budgets: { of(gateway: string): RegionBudget };
+  /** Returns the current options for the resumable link to this cluster. */
+  resumableOptions(cluster: string): ResumableOptions;
+  /** Returns the accounts that have leaf nodes. Each region is asked to make these accounts interest-only,
+   *  because a leaf node sends only messages for which it has been sent interest. */
+  accountsWithLeafs(): Iterable<number>;
+  /** Another server of our region sent an INFO with this value in its heartbeat field. */
+  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void;
+
+  // ---- inbound connections ----
+
+  /** Returns why a gateway may not connect; null if it may. After "waits", `from` is resumed when the result
+   *  is known. */
+  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
+  /** The peer has identified itself; interest is sent next. */
+  inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
+  /** The session's resumable link continues on a new connection. */
+  inboundResumed(session: GatewayInbound, now: Millis): void;
+  /** Whether this server should receive responses from regions. A standby does so only in the system
+   *  account. */
+  takesResponses(account: number): boolean;
+  /** Other gateways and their URLs, for gossip to this gateway. */
+  gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
+  /** Answers a PING of the remote, now or soon. */
+  inboundPinged(session: GatewayInbound, now: Millis): void;
+  inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;
+
+  // ---- outbound connections ----
+
+  /** Whether the other server of our region could take over from this one. If so, outbound connections are
+   *  closed with a TCP reset, which discards the data in the socket buffer. Otherwise that data could arrive
+   *  after newer messages from the other server. */
+  readonly mayBeReplaced: boolean;
+  /** The handshake is done. Returns false if there is already a connection to this cluster. */
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
+  readonly remotes: GatewayRemotes;
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
+  /** The session's resumable link continues on a new connection. */
+  outboundResumed(session: GatewayOutbound, now: Millis): void;
+  /** `isUnreachable` of a session changed. */
+  reachabilityChanged(): void;
+  /** The remote accepted the connection; sets `confirmed` on the session. */
+  outboundConfirmed(session: GatewayOutbound, now: Millis): void;
+  /** The remote sent the URLs of `gateway`, which is either the remote itself or a third cluster. */
+  urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
+  /** A round trip time was measured, or `isOverdue` or `isDoubted` of a session changed. */
+  distanceMeasured(): void;
+  outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
+}

@@ -1,0 +1,221 @@
+// The interest that a region gets: RS+ and RS- by account. Queue groups and plain interest are separate
+// snapshots, and WebAssembly writes the plain one. Source: gateway.md §3.5.
+
+import { AdvertisedParts } from "../../access/border/advertised-parts.ts";
+import type { SubjectRules } from "../../access/border/rules.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import type { Cursor } from "../../interest/store.ts";
+import { LF } from "../../lib/ascii.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
+import type { CommandWriter } from "../../protocol/gateway-writer.ts";
+import type { InterestLine } from "../../protocol/interest-writer.ts";
+import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import type { Egress } from "../../wan/queueing/egress.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
+import { RECEIVERS } from "../inter-server/receivers.ts";
+import { InterestReview } from "./interest-review.ts";
+
+/** queues: the queue groups, sent when a connection is registered.
+ *  plain: the interest without queue groups, sent between the start command and the complete command.
+ *  allowed, denied: the two walks after a change of the rules; see InterestReview. */
+type SnapshotContent = "queues" | "plain" | "allowed" | "denied";
+
+interface GatewaySnapshot {
+  readonly account: number;
+  readonly content: SnapshotContent;
+  /** The review that this snapshot is part of. If a later review replaces it, the snapshot writes nothing. */
+  readonly review?: InterestReview;
+}
+
+/** The kinds of holders whose interest a region gets, as bits. */
+const HOLDERS = RECEIVERS.region.interest;
+
+/** Length of `RS+ ` and of the space after the account. */
+const HEAD_BYTES = 5;
+
+/** For the work limit of a slice, this many rows searched by WebAssembly count as one subject. */
+const ROWS_PER_SUBJECT = 8;
+
+export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
+  /** One line object is reused, because each change of interest is written for every region. */
+  readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
+  readonly #parts = new AdvertisedParts();
+  /** The reviews in progress, by account. A review lasts from a change of the rules until all resulting
+   *  changes of interest are written. */
+  readonly #reviews = new Map<number, InterestReview>();
+
+  constructor(
+    core: SessionCore,
+    egress: Egress,
+    /** Called when the last line of a snapshot of plain interest is written. */
+    private readonly onSnapshotSent: (account: number) => void,
+    /** Returns the current rules for messages from the region. */
+    private readonly rulesOf: (account: number) => SubjectRules,
+  ) {
+    super(core, egress);
+  }
+
+  /** Appends a snapshot to the queue. Call pump() afterwards. */
+  add(account: number, content: "queues" | "plain"): void {
+    if (content === "plain" && this.#writeWhole(account)) this.onSnapshotSent(account);
+    else this.enqueue({ account, content });
+  }
+
+  /** Starts to update the region's view of our interest, after the account's rules have changed from
+   *  `before`. `hasPlain`: the region has received the account's plain interest, not only queue groups. */
+  review(account: number, before: SubjectRules, hasPlain: boolean): void {
+    const review = new InterestReview(before, this.rulesOf(account), hasPlain, this.#reviews.get(account));
+    this.#reviews.set(account, review);
+    for (const content of ["allowed", "denied"] as const) this.enqueue({ account, content, review });
+    this.continueSlice();
+  }
+
+  /** Passes a change of interest to the account's review, if one is in progress. Call it for every change,
+   *  even one that the current rules deny. */
+  reviewChange(added: boolean, account: number, buf: Uint8Array, from: number, to: number, queue: number) {
+    const review = this.#reviews.size === 0 ? undefined : this.#reviews.get(account);
+    if (review === undefined) return;
+    const pattern = latin1TextOf(buf, from, to);
+    for (const part of review.changed(added, pattern, queue))
+      this.#writePart(false, account, Buffer.from(part, "latin1"), pattern, queue);
+  }
+
+  #reviewSubject({ account, content }: GatewaySnapshot, review: InterestReview, node: number): void {
+    if (review !== this.#reviews.get(account)) return;
+    const length = this.copySubject(node);
+    const pattern = latin1TextOf(this.subject, 0, length);
+    const added = content === "allowed";
+    for (const queue of [...this.queuesAt(node, HOLDERS)]) {
+      for (const part of added ? review.toAdvertise(pattern, queue) : review.toWithdraw(pattern, queue))
+        this.#writePart(added, account, Buffer.from(part, "latin1"), pattern, queue);
+    }
+  }
+
+  override close(): void {
+    super.close();
+    this.#reviews.clear();
+  }
+
+  /** Writes all plain interest of a small account at once, without a snapshot object and a cursor. That
+   *  matters because a region that connects may get thousands of accounts. Returns false if the account is
+   *  too large, has rules, or must wait for earlier output. */
+  #writeWhole(account: number): boolean {
+    const { egress, core } = this;
+    const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
+    if (!this.isIdle || !this.rulesOf(account).isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
+    this.#countSearch(account);
+    const lines = core.store.writeAccounts(account, core.accounts.bytes(account), HOLDERS, room);
+    if (lines === null) return false;
+    if (lines.length > 0) egress.bytes(lines);
+    return true;
+  }
+
+  protected override writeNext(snapshot: GatewaySnapshot, cursor: Cursor): boolean {
+    if (snapshot.content !== "plain") return super.writeNext(snapshot, cursor);
+    this.#writePlain(snapshot, cursor);
+    return false;
+  }
+
+  /** Writes as many lines of plain interest as fit into the slice. One call searches thousands of
+   *  subjects. */
+  #writePlain({ account }: GatewaySnapshot, cursor: Cursor): void {
+    const { egress, core } = this;
+    const rules = this.rulesOf(account);
+    const name = core.accounts.bytes(account);
+    const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
+    this.#countSearch(account);
+    const written = core.store.writeSnapshot(cursor, name, HOLDERS, room);
+    if (rules.isOpen) return egress.bytes(written);
+    // A copy, because write() may use the store.
+    const lines = Buffer.from(written);
+    for (let from = 0; from < lines.length; ) {
+      const end = lines.indexOf(LF, from) + 1;
+      const start = from + HEAD_BYTES + name.length;
+      if (rules.allowsInterest(lines, start, end - 2)) this.write(true, account, lines, start, end - 2, 0);
+      from = end;
+    }
+  }
+
+  /** Charges the search of an account to the current slice, even if none of its interest is sent. This limits
+   *  how many small accounts one slice handles. */
+  #countSearch(account: number): void {
+    this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
+  }
+
+  protected writeSubject(snapshot: GatewaySnapshot, node: number): void {
+    const { account, review } = snapshot;
+    if (review !== undefined) return this.#reviewSubject(snapshot, review, node);
+    const rules = this.rulesOf(account);
+    // A copy, because write() may call queuesAt() too.
+    const queues = this.queuesAt(node, HOLDERS).filter((queue) => queue !== 0);
+    if (queues.length === 0) return;
+    const length = this.copySubject(node);
+    const { subject } = this;
+    if (isPrefixedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
+    for (const queue of queues) this.write(true, account, subject, 0, length, queue);
+  }
+
+  protected override finished({ account, content, review }: GatewaySnapshot): void {
+    if (content === "denied" && review === this.#reviews.get(account)) this.#reviews.delete(account);
+    if (content === "plain") this.onSnapshotSent(account);
+  }
+
+  /** Writes the start or complete command of an account. */
+  command(writer: CommandWriter, account: number): void {
+    const { egress } = this;
+    const name = this.core.accounts.bytes(account);
+    const at = egress.reserve(writer.lineBytes(name));
+    egress.commitLines(writer.write(name, egress.buf, at));
+  }
+
+  /** Writes a change of interest in a pattern. Under an allow list, it writes only the parts of the pattern
+   *  that the list allows. */
+  write(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number): void {
+    const parts = this.rulesOf(account).advertisedParts(subject, from, to);
+    if (parts === null && this.#parts.isEmpty)
+      return this.writeLine(added, account, subject, from, to, queue);
+    const pattern = latin1TextOf(subject, from, to);
+    for (const part of parts ?? [subject.subarray(from, to)])
+      this.#writePart(added, account, part, pattern, queue);
+  }
+
+  /** Writes RS+ or RS- for `part`, one of the patterns that are advertised in place of `pattern`. The RS- is
+   *  left out while another pattern still needs the same part. */
+  #writePart(added: boolean, account: number, part: Uint8Array, pattern: string, queue: number): void {
+    const scope = `${account} ${queue}`;
+    const text = latin1TextOf(part, 0, part.length);
+    if (added) this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue));
+    if (added || this.#parts.remove(scope, text, pattern))
+      this.writeLine(added, account, part, 0, part.length, queue);
+  }
+
+  /** Whether we have interest in exactly this subject and queue group. */
+  #isSubscribed(account: number, subject: Uint8Array, queue: number): boolean {
+    const node = this.core.store.node(account, subject, 0, subject.length);
+    return node !== 0 && this.queuesAt(node, HOLDERS).includes(queue);
+  }
+
+  /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No
+   *  RS- is sent when this interest ends, so the pattern's allowed parts need not be recorded. */
+  restore(account: number, subject: Uint8Array, from: number, to: number): void {
+    const parts = this.rulesOf(account).advertisedParts(subject, from, to) ?? [subject.subarray(from, to)];
+    for (const part of parts) this.writeLine(true, account, part, 0, part.length, 0);
+  }
+
+  /** Writes one RS+ or RS-. For a queue group, we always advertise a weight of 1. */
+  writeLine(
+    added: boolean,
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+  ): void {
+    const line = this.#line;
+    line.account = this.core.accounts.bytes(account);
+    line.queue = this.queueName(queue);
+    line.weight = added ? 1 : 0;
+    this.line(line, subject, from, to);
+  }
+}

@@ -1,0 +1,362 @@
+// An outbound gateway connection: sends messages and receives the remote cluster's interest. Source:
+// gateway.md §3.
+
+import { type RemoteRules, rulesOf } from "../../access/border/rules.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import type { ModeHistory } from "../../connection/gateway/mode-history.ts";
+import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import { denyWaiting } from "../../connection/gateway/waiting-denied.ts";
+import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import { ProtocolSession } from "../../connection/session/protocol-session.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
+import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
+import { PONG_LINE } from "../../protocol/gateway-writer.ts";
+import { Op } from "../../protocol/op.ts";
+import type { Report } from "../../protocol/report.ts";
+import { isSubscribable } from "../../protocol/subject/subject.ts";
+import { GATEWAY } from "../../protocol/verbs.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
+import type { GatewayHost } from "./host.ts";
+import { OrderedPongs } from "./ordered-pongs.ts";
+import type { OutboundAccount } from "./outbound-account.ts";
+import type { OutboundAccounts } from "./outbound-accounts.ts";
+import { OutboundHandshake } from "./outbound-handshake.ts";
+import { OutboundMemory } from "./outbound-memory.ts";
+import { sharingRegionOf } from "./region-limits.ts";
+import { RemoteInterest } from "./remote-interest.ts";
+import { RemoteRows } from "./remote-rows.ts";
+
+export class GatewayOutbound extends ProtocolSession {
+  readonly kind = Kind.GatewayOutbound;
+  readonly label = "gid";
+  /** The connection receives no messages, only interest, which can be millions of lines at a time. */
+  override readonly isLowPriority = true;
+  serverId = "";
+  serverName = "";
+  version = "";
+  /** The peer supports headers (HMSG). */
+  headers = false;
+  /** The peer sends all its interest without being asked (gateway_iom). */
+  peerInterestOnly = false;
+  newReplyPrefix = false;
+  sendsReports = false;
+  /** We send the identities of our accounts. */
+  sendsIdentities = false;
+  /** The last report of the peer; null before the first one. Only monitoring may read it. */
+  report: Report | null = null;
+  ready = false;
+  /** The resumable link has been without a connection for so long that requests to this cluster fail at
+   *  once. */
+  isUnreachable = false;
+  /** The peer has not acknowledged the resumable link's messages for seconds. */
+  isOverdue = false;
+  /** Another server of the peer's region has become active, and the peer has not answered a PING since. Until
+   *  it does, queue groups prefer other remotes. */
+  isDoubted = false;
+  /** The connection leads to another server of our own region, and carries only heartbeats. */
+  readonly isRegionPeer: boolean;
+  /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
+  confirmed = false;
+  readonly memory: OutboundMemory;
+  readonly #interest: RemoteInterest;
+  /** Kinds of names that exceeded a limit and are already in the log. */
+  readonly #warned = new Set<string>();
+  readonly #handshake = new OutboundHandshake(this);
+  readonly #pongs = new OrderedPongs(this.egress);
+  /** Tasks that must finish before the next line is read, the oldest first; see finishLine(). */
+  readonly #unfinished: Generator<void, void>[] = [];
+
+  constructor(
+    connection: Connection,
+    /** The remote's name. After a dial of `west`, the first INFO may change it to `west/1`. */
+    public gateway: string,
+    readonly url: ServerUrl,
+    readonly options: GatewayOptions,
+    core: SessionCore,
+    readonly host: GatewayHost,
+  ) {
+    super(connection, options, core, GATEWAY);
+    this.reader.messageFault = "message-from-acceptor";
+    this.useServerLimits();
+    this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
+    this.region = sharingRegionOf(options, gateway);
+    const rules = rulesOf(options, gateway, core);
+    this.memory = new OutboundMemory(this, host.budgets.of(gateway));
+    this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));
+  }
+
+  /** The interest received for each account. */
+  get accounts(): OutboundAccounts {
+    return this.#interest.accounts;
+  }
+
+  /** Number of subjects with interest; queue groups count separately. */
+  get interestCount(): number {
+    return this.#interest.rows.count;
+  }
+
+  /** The mode changes of the accounts. */
+  get modes(): ModeHistory {
+    return this.#interest.modes;
+  }
+
+  /** Returns the state of an account, and makes it if needed. */
+  state(account: number): OutboundAccount {
+    return this.accounts.state(account);
+  }
+
+  /** Applies new rules. New and waiting messages are checked at once; the remote's stored interest is updated
+   *  in slices. */
+  setRules(rules: RemoteRules): void {
+    const changes = this.#interest.setRules(rules);
+    if (!this.ready || changes.size === 0) return;
+    denyWaiting(
+      this.egress,
+      (account) => changes.get(account),
+      ({ account }, rule) => {
+        const state = this.state(account);
+        state.ruleHits = state.ruleHits.with(rule, 1);
+      },
+    );
+    if (this.closing !== null) return;
+    for (const account of this.host.accountsWithLeafs())
+      if (changes.get(account)?.before.isClosed === true) this.askForInterest(account);
+    for (let steps = SNAPSHOT_SLICE_SUBJECTS; steps > 0 && this.hasUnfinishedLine; steps--) this.#step();
+    // Schedule a flush, so that the driver continues the unfinished work.
+    this.egress.mark();
+  }
+
+  /** Whether applying these rules needs a new connection. Denied interest is discarded when there is no room
+   *  to keep it. If the new rules may allow such interest, only a new connection makes the remote send it
+   *  again. */
+  lacksInterestFor(rules: RemoteRules): boolean {
+    return this.#interest.lacksInterestFor(rules);
+  }
+
+  /** Reports whether the remote wants a message of this account. `rowMatches` says whether its plain rows
+   *  match the subject. Until the snapshot is complete, an optimistic account stays optimistic. Source:
+   *  gateway.md §3.2, §3.5. */
+  wants(account: number, subject: () => string, rowMatches: boolean): boolean {
+    const state = this.accounts.get(account);
+    switch (state?.mode ?? "Unknown") {
+      case "NoInterest":
+        return false;
+      case "Optimistic":
+        return state!.optimistic && !state!.noInterest.has(subject());
+      case "InterestOnly":
+        return rowMatches;
+      case "Transitioning":
+        return rowMatches || (state!.optimistic && !state!.noInterest.has(subject()));
+      default:
+        return !this.peerInterestOnly;
+    }
+  }
+
+  override get deadline(): Millis {
+    if (this.closing !== null) return super.deadline;
+    const unreachableAt = this.isUnreachable ? NEVER : this.disconnectedAt + UNREACHABLE_MILLIS;
+    return this.ready
+      ? Math.min(super.deadline, this.#interest.switchLog.dueAt, unreachableAt)
+      : this.#handshake.deadline;
+  }
+
+  /** Never called: on this connection the reader reports any message as a protocol error. */
+  protected onMessage(): void {}
+
+  /** Replaces the common read loop, so that before each line WebAssembly can read as much interest as
+   *  possible in one batch. */
+  protected override readLines(now: Millis): void {
+    while (this.readsNext()) {
+      if (this.confirmed && !this.isTraced) {
+        this.#interest.readBatch(this.reader, now);
+        if (this.closing !== null) break;
+        if (this.hasUnfinishedLine) continue;
+      }
+      const op = this.reader.next();
+      if (op === Op.Starved) break;
+      if (this.isTraced) this.trace(op, this.core.frame);
+      if (!this.confirmed && op !== Op.Err) this.#handshake.on("Answered", now);
+      if ((op === Op.Subscribe || op === Op.Unsubscribe) && this.ready) this.#line(op === Op.Subscribe);
+      else this.onLine(op, now);
+      this.stopIfOutOfTime();
+    }
+    this.#logSwitches(now);
+    if (this.closing === null) this.enforcePendingMax();
+  }
+
+  /** Does the work of a line or a reload in slices: `work` yields after each step. Later lines of this
+   *  connection wait for the work to finish; other connections do not. */
+  finishLine(work: Generator<void, void>): void {
+    this.#unfinished.push(work);
+  }
+
+  override get hasUnfinishedLine(): boolean {
+    return this.#unfinished.length > 0 && this.reads;
+  }
+
+  protected override readsNext(): boolean {
+    while (this.hasUnfinishedLine && this.linesLeft > 0) {
+      this.#step();
+      this.stopIfOutOfTime();
+    }
+    return super.readsNext();
+  }
+
+  #step(): void {
+    if (this.#unfinished[0]!.next().done === true) this.#unfinished.shift();
+  }
+
+  #logSwitches(now: Millis): void {
+    if (this.#interest.switchLog.dueAt > now) return;
+    const switched = this.#interest.switchLog.take(now, (account) => this.core.accounts.text(account));
+    this.log.info(`${this.name} - Gateway "${this.gateway}" ${switched}`);
+  }
+
+  tick(now: Millis): void {
+    if (this.closing !== null) return;
+    if (!this.ready && now >= this.#handshake.deadline) this.#handshake.on("Late", now);
+    else if (this.ready) {
+      this.#logSwitches(now);
+      this.checkHeartbeat(now);
+      if (!this.isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#reaches(false);
+    }
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.closing === null) this.#pongs.writeDue(now);
+  }
+
+  /** Makes the remote send all its interest in an account, because our leaf nodes need it. We send the event
+   *  that announces a leaf node, which makes a nats-server switch the account to interest-only. Source:
+   *  leafnode.md §18, [V: 2.8.4]. */
+  askForInterest(account: number): void {
+    if (this.peerInterestOnly || !this.ready || this.state(account).out.isClosed) return;
+    const name = this.core.accounts.text(account);
+    const { serverId, serverName, version } = this.options.identity;
+    const server = { id: serverId, name: serverName, host: this.options.identity.host, ver: version };
+    const body = JSON.stringify({ server, acc: name });
+    const subject = `$SYS.ACCOUNT.${name}.LEAFNODE.CONNECT`;
+    // If the rules deny the system account, the region must not learn its name, so use nats-server's default.
+    const own = this.host.systemAccount;
+    const system = this.state(this.core.accounts.idOf(own)).out.isClosed ? "$SYS" : own;
+    this.egress.text(`RMSG ${system} ${subject} ${Buffer.byteLength(body)}\r\n${body}\r\n`);
+  }
+
+  protected onLine(op: Op, now: Millis): void {
+    if (this.#handshake.takes(op, now)) return;
+    switch (op) {
+      case Op.Broken:
+        return this.closeForFault(this.reader.fault);
+      case Op.Ping:
+        // Only an Isthmus server, recognized by its reports, gets its PONG after the pending messages. A
+        // nats-server would close the connection if its PONGs were late.
+        return this.sendsReports ? this.#pongs.pinged(now) : this.egress.bytes(PONG_LINE);
+      case Op.Pong:
+        return this.#pong(now);
+      case Op.Err:
+        return this.#refusedByPeer();
+      case Op.Ok:
+        return;
+      case Op.Ambiguous:
+        return this.dropInvalid(false);
+      case Op.AccountAdd:
+      case Op.AccountRemove:
+        return this.#interest.accountLine(op === Op.AccountAdd ? "A+" : "A-", now);
+      default:
+        return this.closeForFault("verb-unknown");
+    }
+  }
+
+  #line(added: boolean): void {
+    const { frame } = this.core;
+    const isValid = isSubscribable(frame.buf, frame.subjectFrom, frame.subjectTo);
+    if (isValid) this.#interest.line(added);
+    else this.dropInvalid(false);
+  }
+
+  warnOfLimit(what: string): void {
+    if (this.#warned.has(what)) return;
+    this.#warned.add(what);
+    const why = "interest in further ones is ignored until it reconnects";
+    this.log.warn(`${this.name} - Too many ${what} from gateway "${this.gateway}": ${why}`);
+  }
+
+  /** Handles the INFO in the frame, which begins or completes the snapshot of an account's interest. */
+  command(info: GatewayInfo, now: Millis): void {
+    const word = info.command === 2 ? "start" : "complete";
+    const name = commandAccount(info.commandPayload);
+    if (name === null) {
+      const text = `Account absent from receive-all-subscriptions-${word} command`;
+      return this.close("Protocol Violation", text);
+    }
+    const { frame } = this.core;
+    const command = info.command === 2 ? 2 : 3;
+    this.#interest.shapes.learn(frame.buf, frame.lineFrom, frame.lineTo, command, info.commandPayload);
+    this.#interest.command(this.#interest.accountOf(name, 0, name.length), command, now);
+  }
+
+  #refusedByPeer(): void {
+    this.lastError = this.errorText;
+    this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
+  }
+
+  #reaches(isReachable: boolean): void {
+    this.isUnreachable = !isReachable;
+    this.host.reachabilityChanged();
+  }
+
+  override resumableBegins(now: Millis): void {
+    this.#handshake.on("Open", now);
+  }
+
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
+    this.host.outboundPaused(this, why, now);
+  }
+
+  /** Sets `isDoubted`, and sends a PING whose answer clears it. */
+  doubt(): void {
+    this.isDoubted = true;
+    this.sync();
+    this.host.distanceMeasured();
+  }
+
+  #pong(now: Millis): void {
+    const isNews = this.keepalive.pong(now) || this.isDoubted;
+    this.isDoubted &&= !this.isSynced;
+    if (isNews) this.host.distanceMeasured();
+  }
+
+  override linkOverdue(isOverdue: boolean): void {
+    this.isOverdue = isOverdue;
+    this.host.distanceMeasured();
+  }
+
+  override linkRefused(why: string, now: Millis): void {
+    this.host.remotes.refused(this, why, now);
+  }
+
+  override linkResumed(now: Millis): void {
+    this.host.outboundResumed(this, now);
+    super.linkResumed(now);
+    if (this.isUnreachable) this.#reaches(true);
+  }
+
+  protected onClosing(): void {
+    this.abort ||= this.host.mayBeReplaced;
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    for (const work of this.#unfinished.splice(0)) work.return();
+    this.#interest.rows.clearRecords();
+    this.memory.tables.clear();
+    this.memory.withheld.clear();
+    this.host.outboundEnded(this, reason, now);
+  }
+}

@@ -1,0 +1,324 @@
+// The known gateways, configured or discovered, and when to dial each of them. One attempt is a round of all
+// its URLs in random order. Source: gateway.md §5.
+//
+// An entry `west` begins as one remote. When `west/1` answers at one of its URLs, that URL moves to a remote
+// `west/1`, and `west` goes on with the other URLs until it has none left.
+
+import type { RemotesContext } from "../../connection/dialing/remotes.ts";
+import {
+  type ReachedServer,
+  type RemoteEvent,
+  ResumableRemote,
+  ResumableRemotes,
+} from "../../connection/dialing/resumable-remotes.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import type { DialRequest } from "../../connection/gateway/dial-request.ts";
+import { entryOf, type GatewayOptions, isRemoved, urlKey } from "../../connection/gateway/options.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { REDIAL_MILLIS } from "../../lib/limits.ts";
+import { shuffled } from "../../lib/random.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
+import type { GatewayInfo } from "../../protocol/documents.ts";
+import type { GatewayOutbound } from "./outbound.ts";
+import type { RegionLimits } from "./region-limits.ts";
+import { RegionUrls, type UrlSource } from "./region-urls.ts";
+import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
+import { UrlOwners } from "./url-owners.ts";
+
+/** The short pause after losing a connection that had been stable. It applies to a discovered region (source:
+ *  gateway.md §5.4), and when the peer no longer has our resumable link. */
+const REDIAL_SOON_MILLIS: Millis = 20;
+
+/** Pause between two rounds while a resumable link waits for its next connection. */
+const RESUME_MILLIS: Millis = 150;
+
+export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
+  /** True if configured, false if discovered. */
+  explicit = false;
+  readonly urls = new RegionUrls();
+  /** The URLs that remain in this round. The last one is being tried. */
+  round: ServerUrl[] = [];
+  /** When an inbound connection from the region last made us dial it early; see prompted(). */
+  promptedAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(readonly name: string) {
+    super();
+  }
+
+  /** Whether a dial or a connection uses this URL now. */
+  uses(url: ServerUrl): boolean {
+    const current = this.round.at(-1);
+    return this.state !== "waiting" && current !== undefined && urlKey(current) === urlKey(url);
+  }
+}
+
+export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRemote> {
+  /** By name. */
+  readonly all = new Map<string, GatewayRemote>();
+  protected readonly noun = "gateway";
+  readonly #owners = new UrlOwners();
+
+  constructor(
+    private readonly world: RemotesContext & { dial(request: DialRequest): void },
+    private options: GatewayOptions,
+    /** Whether the region has a connection to this cluster. */
+    private readonly hasInbound: (name: string) => boolean,
+    private readonly limits: RegionLimits,
+  ) {
+    super(world);
+    this.reconfigure(options);
+  }
+
+  /** Applies new options, and forgets the remotes that they no longer allow. */
+  reconfigure(options: GatewayOptions): void {
+    const before = this.options;
+    this.options = options;
+    for (const [name, remote] of this.all) {
+      const isDiscovered = entryOf(before, name) === undefined;
+      if (isDiscovered ? !this.#keeps(remote) : isRemoved(before, options, name)) this.all.delete(name);
+      else if (isDiscovered && entryOf(options, name) !== undefined) {
+        remote.urls.forgetLearned();
+        remote.round = remote.round.slice(-1);
+      }
+    }
+    this.#assignUrls();
+  }
+
+  /** Whether a discovered region is kept after a reload. Any peer may have announced that region's address,
+   *  so the server at that address may be an impostor. The reload must not give such a server the rights of a
+   *  new entry in `gateways`, or let it escape new rules. */
+  #keeps({ name, session, state }: GatewayRemote): boolean {
+    const entry = entryOf(this.options, name);
+    const isHarmless = !distinguishesRegions(this.options);
+    if (entry === undefined) return !this.options.rejectUnknown && (isHarmless || this.hasInbound(name));
+    if (session === null || state !== "connected") return false;
+    return isHarmless || entry.urls.some((url) => urlKey(url) === urlKey(session.url));
+  }
+
+  /** Gives each remote its configured URLs. A remote that has none left is forgotten, or counts as
+   *  discovered if it has a connection. */
+  #assignUrls(): void {
+    const groups = this.#owners.group(this.options);
+    for (const name of groups.keys()) if (!this.all.has(name)) this.all.set(name, new GatewayRemote(name));
+    for (const [name, remote] of this.all) {
+      const isIdle = remote.explicit && remote.session === null && !groups.has(name);
+      if (isIdle && !this.hasInbound(name)) this.all.delete(name);
+      remote.explicit = groups.has(name);
+      remote.urls.configured = groups.get(name) ?? [];
+    }
+  }
+
+  /** Whether the remote's name might not be the name of a real gateway. Until a server answers, we cannot
+   *  tell if the entry `west` is a cluster, or stands for `west/1` and `west/2`. Such a name must not be
+   *  gossiped: a nats-server that learns a wrong name dials it for ever. */
+  mayStandForServers(remote: GatewayRemote): boolean {
+    const { name, explicit, session } = remote;
+    return explicit ? !namesServer(name) && session?.ready !== true : this.#isUnnamed(remote);
+  }
+
+  /** Whether the remote is only a placeholder, such as `west` beside `west/1`. It holds the URLs at which no
+   *  server of that region has answered yet. */
+  #isUnnamed({ name, session }: GatewayRemote): boolean {
+    if (namesServer(name) || session?.ready === true) return false;
+    const names = [this.options.identity.gateway, ...this.all.keys()];
+    return names.some((other) => other !== name && regionOf(other) === name);
+  }
+
+  /** A dialed server has sent its first INFO. If it has a different name within the dialed region, such as
+   *  `west/1` for `west`, the URL moves to the remote of that name. The session moves too, or closes if it is
+   *  not needed. */
+  answered(session: GatewayOutbound, { gateway, serverId }: GatewayInfo, now: Millis): void {
+    const { url } = session;
+    const { identity } = this.options;
+    const from = this.remoteOf(session);
+    if (from === undefined || gateway === from.name) return;
+    if (entryOf(this.options, from.name)?.name !== regionOf(gateway)) return;
+    if (!from.urls.configured.some((each) => urlKey(each) === urlKey(url))) return;
+    if ((gateway === identity.gateway) !== (serverId === identity.serverId)) return;
+    const leaving = from.urls.configured.length === 1 ? from.name : "";
+    if (!this.limits.admitsName(gateway, now, leaving)) return;
+    if (from.next === session) from.next = null;
+    else from.session = null;
+    from.enter("waiting", now);
+    this.#owners.set(url, gateway);
+    this.#assignUrls();
+    const to = this.all.get(gateway);
+    if (to?.state === "waiting" && to.session === null) {
+      session.gateway = gateway;
+      to.round = [url];
+      to.outage.begin(now);
+      this.opened(to, session);
+    } else {
+      session.isReplaced = true;
+      session.close("Duplicate Remote Gateway", null, true);
+    }
+    this.tick(now);
+  }
+
+  /** Adds URLs of a gateway; if the gateway is new, the next tick dials it. Ignores gossip about a listed or
+   *  connected gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
+  learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
+    const { identity, rejectUnknown } = this.options;
+    if (name === "" || regionOf(name) === regionOf(identity.gateway)) return;
+    const isListed = entryOf(this.options, name) !== undefined;
+    if (isListed ? source === "gossip" : rejectUnknown) return;
+    const known = this.all.get(name);
+    if (known === undefined && isListed && this.#claimsUrl(name, texts)) return;
+    if (!believesLogin(this.options, name)) {
+      const why = "it has no login of its own; list its URL in gateway.gateways, or give that entry a login";
+      if (known === undefined && !this.all.has(regionOf(name))) this.limits.refuse("login", name, why, now);
+    } else if (known === undefined) this.#discover(name, texts, now, source);
+    else if (source === "region" || known.session?.ready !== true || known.session.disconnectedAt !== NEVER)
+      known.urls.add(source, texts, this.limits.urlsMaxOf(name));
+  }
+
+  /** Like learn(), for gossip that may come from another region. If regions have rules or logins of their
+   *  own, the gossip is ignored. Otherwise its sender could invent a region at its own address. It would then
+   *  bypass the rules that apply to it, and we would send it the login that is meant for other regions. */
+  learnFromRegion(name: string, texts: readonly string[], now: Millis): void {
+    const { options } = this;
+    if (!distinguishesRegions(options)) return this.learn(name, texts, now);
+    const isOwn = regionOf(name) === regionOf(options.identity.gateway);
+    if (isOwn || options.rejectUnknown || this.all.has(name) || entryOf(options, name) !== undefined) return;
+    const why =
+      "only gossip names it, and regions have rules or logins of their own; list it in gateway.gateways";
+    this.limits.refuse("gossip", name, why, now);
+  }
+
+  /** The server of an outbound connection has sent all URLs of its gateway. */
+  announced({ gateway, url }: GatewayOutbound, texts: readonly string[]): void {
+    this.all.get(gateway)?.urls.replace(texts, url, this.limits.urlsMaxOf(gateway));
+  }
+
+  /** A new server of a listed region has logged in. Returns true if it announces one of the region's
+   *  configured URLs, which is then assigned to that server. */
+  #claimsUrl(name: string, texts: readonly string[]): boolean {
+    const region = this.all.get(regionOf(name));
+    const url = region?.urls.configured.find((each) => texts.includes(urlKey(each)));
+    if (region === undefined || url === undefined) return false;
+    if (region.uses(url)) return true;
+    region.round = region.round.filter((each) => urlKey(each) !== urlKey(url));
+    this.#owners.set(url, name);
+    this.#assignUrls();
+    return true;
+  }
+
+  #discover(name: string, texts: readonly string[], now: Millis, source: UrlSource): void {
+    if (!this.limits.admitsName(name, now)) return;
+    const remote = new GatewayRemote(name);
+    remote.urls.add(source, texts, this.limits.urlsMaxOf(name));
+    if (remote.urls.all.length === 0) return;
+    remote.nextAt = now;
+    this.all.set(name, remote);
+    this.log.info(`Discovered gateway "${name}"`);
+  }
+
+  /** Dials a region at once because it has just connected to us, and so is probably reachable. This happens
+   *  at most once a second: two regions that close each other's connections would otherwise redial without
+   *  any pause. */
+  prompted(name: string, now: Millis): void {
+    for (const remote of [this.all.get(name), this.all.get(regionOf(name))]) {
+      if (remote?.state === "waiting" && now - remote.promptedAt >= REDIAL_MILLIS)
+        remote.nextAt = remote.promptedAt = now;
+    }
+    this.tick(now);
+  }
+
+  /** The region accepted the connection. */
+  ready(session: GatewayOutbound, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote !== undefined) this.connected(remote, now);
+  }
+
+  protected dialNext(remote: GatewayRemote, now: Millis): void {
+    // Only the same server can continue a resumable link, so it is tried first.
+    const first = remote.session && urlKey(remote.session.url);
+    const rank = (url: ServerUrl): number => Number(urlKey(url) === first);
+    remote.round = shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b));
+    this.#continueRound(remote, now);
+  }
+
+  protected dial(remote: GatewayRemote): void {
+    this.world.dial(this.requestFor(remote, remote.round.at(-1)!));
+  }
+
+  requestFor({ name, urls, outage }: GatewayRemote, url: ServerUrl): DialRequest {
+    const listed = entryOf(this.options, name)?.urls ?? [];
+    const tlsName = urls.tlsNameOf(url, listed);
+    return { remote: name, outage, url: withLogin(this.options, name, url), tlsName };
+  }
+
+  protected tryNext(remote: GatewayRemote, now: Millis): void {
+    const failed = remote.round.pop();
+    if (failed !== undefined && this.#isLastRound(remote)) remote.urls.forgetGossip(failed);
+    this.#continueRound(remote, now);
+  }
+
+  /** Whether this round is the last one that `connect_retries` allows. If it fails, discovered URLs and
+   *  regions may be forgotten. */
+  #isLastRound({ outage, session }: GatewayRemote): boolean {
+    return outage.attempts >= this.options.connectRetries && session === null;
+  }
+
+  #continueRound(remote: GatewayRemote, now: Millis): void {
+    if (remote.round.length > 0) return this.attempt(remote, now);
+    const { name, explicit, session, reason, lastError } = remote;
+    if (!explicit && this.#isLastRound(remote) && !this.hasInbound(name)) {
+      this.log.info(`Removed implicit gateway "${name}" after failed attempts: ${lastError}`);
+      this.all.delete(name);
+      return;
+    }
+    const text = this.#isUnnamed(remote)
+      ? "Error connecting to a server of region"
+      : "Error connecting to gateway";
+    remote.failed(this.log, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
+    note(remote, { at: now, what: "dial failed", why: lastError });
+    const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
+    const isCut = session !== null && session.disconnectedAt !== NEVER && !isRefused;
+    this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));
+  }
+
+  protected override closed(
+    remote: GatewayRemote,
+    session: GatewayOutbound,
+    reason: CloseReason,
+    now: Millis,
+  ): void {
+    super.closed(remote, session, reason, now);
+    const { lastError } = session;
+    note(remote, { at: now, what: "closed", why: lastError === "" ? reason : `${reason}: ${lastError}` });
+  }
+
+  protected lost(remote: GatewayRemote, session: GatewayOutbound, now: Millis): void {
+    const { explicit, reason } = remote;
+    // Redial at once: we closed the connection ourselves, to apply new rules or to drop old messages.
+    if (reason === "Configuration Changed" || (reason === "Standby" && session.abort))
+      return remote.enter("waiting", now);
+    // If a discovered region refuses our login, that does not count as a failed attempt. Failed attempts get
+    // a discovered region removed, and this region may only have changed its password.
+    const hasFailed = !session.ready || (explicit && !session.confirmed);
+    if (hasFailed && this.isStarted) {
+      remote.lastError = session.lastError || reason;
+      return this.tryNext(remote, now);
+    }
+    const hasLasted = session.confirmed && now - session.startedAt >= REDIAL_MILLIS;
+    const isSoon = hasLasted && (!explicit || reason === "Not Resumed");
+    this.wait(remote, now + (isSoon ? REDIAL_SOON_MILLIS : REDIAL_MILLIS));
+  }
+
+  protected serverOf({ serverId, serverName }: GatewayOutbound): ReachedServer {
+    return { id: serverId, name: serverName };
+  }
+
+  protected wordsFor({ gateway }: GatewayOutbound) {
+    return { connection: `Connection to gateway "${gateway}"`, peer: gateway };
+  }
+}
+
+/** Adds an event to the remote's history, unless it repeats the cause of the previous failure. Otherwise a
+ *  long outage would push its own start out of the history. */
+function note({ history, outage }: GatewayRemote, event: RemoteEvent): void {
+  const last = history.toArray().findLast(({ what }) => what === event.what);
+  if (outage.attempts <= 1 || last?.why !== event.why) history.pushOver(event);
+}

@@ -1,0 +1,198 @@
+// A leaf node that connected to us: its login, permissions and limits. Source: leafnode.md §2, §7, §8.
+
+import {
+  ACCOUNT_FULL,
+  type ConnectionLimits,
+  endOf,
+  type Identity,
+  type Login,
+} from "../../access/accounts/login.ts";
+import type { EffectivePermissions } from "../../access/jwt/rights.ts";
+import { SubjectFilter } from "../../access/permissions/permission.ts";
+import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
+import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import type { CertificateNames } from "../../connection/session/transport.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { LEAF_INTEREST_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { base62 } from "../../lib/random.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import {
+  type LeafServerInfo,
+  leafConnectedInfoLine,
+  leafUpdateInfoLine,
+} from "../../protocol/leaf-writer.ts";
+import { AcceptedHandshake } from "./accepted-handshake.ts";
+import type { LeafContext } from "./host.ts";
+import type { LeafIdentity, LeafListenOptions } from "./options.ts";
+import { LeafSession } from "./session.ts";
+
+const NONCE_CHARACTERS = 15;
+const EVERYTHING = { allow: null, deny: [] };
+
+/** Errors that a leaf node sends right before it closes the connection. */
+const ENDINGS: ReadonlySet<CloseReason> = new Set(["Loop Detected", "Maximum Message Payload Exceeded"]);
+
+export class LeafAccepted extends LeafSession {
+  readonly solicited = false;
+  user = "";
+  /** The text that the leaf node signs. */
+  readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
+  readonly own: LeafIdentity;
+  protected readonly handshake: AcceptedHandshake;
+  certificate: CertificateNames | null;
+  /** The user's identity in operator mode; null for any other user. */
+  identity: Identity | null = null;
+  readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
+
+  constructor(
+    connection: Connection,
+    context: LeafContext,
+    public options: LeafListenOptions,
+  ) {
+    super(connection, context, true);
+    const { transport } = connection;
+    this.own = context.identity;
+    this.certificate = transport.certificate;
+    this.reader.lineMax = UNKNOWN_LINE_BYTES;
+    this.reader.payloadMax = this.own.maxPayload;
+    this.handshake = new AcceptedHandshake(this);
+    // TLS follows the first INFO. A WebSocket has its TLS already, or has none.
+    this.wantsTls = options.tlsRequired && !transport.secure && !transport.webSocket;
+  }
+
+  protected get handshakeDeadline(): Millis {
+    return this.handshake.deadline;
+  }
+
+  protected onHandshakeDue(now: Millis): void {
+    this.handshake.on("Late", now);
+  }
+
+  override tlsEstablished(certificate: CertificateNames | null): void {
+    this.certificate = certificate;
+  }
+
+  /** Sends the new URLs at which this cluster accepts leaf nodes. */
+  announceUrls({ host, port, urls, webSocketUrls }: LeafListenOptions): void {
+    this.options = { ...this.options, host, port, urls, webSocketUrls };
+    if (this.ready && this.closing === null) this.egress.text(leafUpdateInfoLine(this.ownInfo()));
+  }
+
+  /** Announces lame duck mode. nats-server does not send this to leaf nodes, but accepts it. */
+  announceLameDuck(): void {
+    if (this.ready && this.closing === null) this.egress.text(leafUpdateInfoLine(this.ownInfo(), true));
+  }
+
+  override get deadline(): Millis {
+    return this.closing === null ? Math.min(super.deadline, endOf(this.identity, this.log.clock)) : NEVER;
+  }
+
+  override tick(now: Millis): void {
+    if (now < endOf(this.identity, this.log.clock)) super.tick(now);
+    else this.close("Authentication Expired", "User Authentication Expired");
+  }
+
+  get webSocket(): boolean {
+    return this.transport.webSocket;
+  }
+
+  /** Applies new limits and permissions. If the permissions have changed, the connection is closed so that
+   *  the leaf node logs in again, because wider permissions cannot be sent to a connected leaf node. */
+  changePermissions(limits: ConnectionLimits, permissions: EffectivePermissions | null): void {
+    this.#limit(limits);
+    if (this.rows.count > this.interestMax) {
+      return this.close("Maximum Subscriptions Exceeded", "maximum subscriptions exceeded");
+    }
+    if (permissions === null || this.identity === null) return;
+    const of = ({ publish, subscribe }: Pick<Login, "publish" | "subscribe">): string =>
+      JSON.stringify([publish, subscribe]);
+    if (of(permissions) === of(this.identity.user)) return;
+    this.close("Authentication Failure", "Authorization Violation");
+  }
+
+  /** Applies the smaller of the server's and the account's limits. */
+  #limit({ subs, payload }: ConnectionLimits): void {
+    this.interestMax = subs < 0 ? LEAF_INTEREST_MAX : Math.min(LEAF_INTEREST_MAX, subs);
+    const { maxPayload } = this.own;
+    this.reader.payloadMax = payload < 0 ? maxPayload : Math.min(maxPayload, payload);
+  }
+
+  protected onError(text: string): void {
+    const said = reasonOfError(text);
+    if (!this.ready && said === null) return this.close("Authentication Failure", "Authorization Violation");
+    this.lastError = text;
+    // An -ERR can come before CONNECT, if our INFO has shown the peer that it dialed the wrong address.
+    const ends = said !== null && (!this.ready || ENDINGS.has(said));
+    const reason = ends ? said : null;
+    const fields = reason === null ? this.fields : { ...this.fields, reason };
+    this.log.error(`${this.name} - Leafnode Error ${text}`, fields);
+    if (reason === "Maximum Message Payload Exceeded") this.host.payloadRefused(this);
+    if (reason !== null) this.close(reason);
+  }
+
+  override resumableBegins(now: Millis): void {
+    this.handshake.on("ResumableBegins", now);
+  }
+
+  /** The login is accepted: applies it, and ends the handshake. */
+  begin(asked: LeafConnect, login: Login, now: Millis): void {
+    if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    this.user = login.user;
+    this.identity = login.identity ?? null;
+    this.isHub = !asked.isHub;
+    this.isolated = this.options.isolate || asked.isolate;
+    this.remoteName = asked.name === "" ? asked.serverId : asked.name;
+    this.remoteServerId = asked.serverId;
+    this.remoteVersion = asked.version;
+    this.proto = asked.protocol;
+    this.remoteAccount = asked.remoteAccount;
+    this.cluster = asked.cluster;
+    this.headers = asked.headers;
+    if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
+    this.bind(login.account);
+    if (login.limits !== undefined) this.#limit(login.limits);
+    this.reader.lineMax = this.limits.maxControlLine;
+    this.in = new SubjectFilter(login.publish ?? EVERYTHING);
+    const responses = login.responses ?? null;
+    this.answers = responses && new ResponsePermissions(responses, () => this.core.now());
+    this.groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
+    this.out = this.groups.plain.alsoDenying({ deny: asked.denyPub });
+    this.isUntrusted = this.out.hasAllowList;
+    this.host.replaceDuplicate(this);
+    this.welcome(login);
+    this.handshakeDone(now);
+  }
+
+  /** Sends the INFO that answers CONNECT. */
+  welcome({ account, subscribe, publish }: Login): void {
+    const remoteAccount = this.core.accounts.text(account);
+    const isSystem = this.core.isSystem(account);
+    const login = { remoteAccount, isSystem, import: subscribe, export: publish };
+    this.egress.text(leafConnectedInfoLine(this.ownInfo(), login));
+  }
+
+  ownInfo(): LeafServerInfo {
+    const { own, options, transport } = this;
+    const { mode } = options.compression;
+    return {
+      serverId: own.serverId,
+      serverName: own.serverName,
+      version: own.version,
+      host: options.host,
+      port: options.port,
+      headers: true,
+      maxPayload: this.reader.payloadMax,
+      cluster: own.cluster,
+      clientId: this.id,
+      nonce: this.nonce,
+      urls: options.urls,
+      webSocketUrls: options.webSocketUrls,
+      tlsRequired: options.tlsRequired,
+      tlsVerify: options.tlsVerify,
+      compression: transport.webSocket ? "off" : mode === "not supported" ? null : mode,
+      offersResumable: this.offersResumable && this.encoder === null,
+    };
+  }
+}

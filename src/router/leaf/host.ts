@@ -1,0 +1,75 @@
+// What leaf node sessions need from the server in addition to SessionCore, and the events they report to it.
+
+import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import type { ResumableOptions } from "../../wan/options.ts";
+import type { LeafAccepted } from "./accepted.ts";
+import type { HubSession } from "./hub-session.ts";
+import type { LeafIdentity, LeafLimits } from "./options.ts";
+import type { LeafRemotes } from "./remotes.ts";
+import type { LeafSession } from "./session.ts";
+
+/** What a new session gets from the server. Identity and limits stay as they were at that moment. */
+export interface LeafContext {
+  readonly core: SessionCore;
+  readonly host: LeafHost;
+  readonly identity: LeafIdentity;
+  readonly limits: LeafLimits;
+}
+
+export interface LeafHost {
+  readonly remotes: LeafRemotes;
+  readonly failover: HubEvents;
+  readonly inspector: InspectorEvents;
+  /** The current options of resumable links. */
+  readonly resumableOptions: ResumableOptions;
+  /** Whether a leaf node that connects now may use a resumable link. */
+  readonly offersResumable: boolean;
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  leafPaused(session: LeafSession, why: string, now: Millis): void;
+  /** The session's resumable link continues on a new connection. */
+  leafResumed(session: LeafSession, now: Millis): void;
+  /** Returns our `$LDS.` subject for the account. If a peer advertises this subject to us, there is a
+   *  loop. */
+  loopSubject(account: number): Uint8Array;
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
+  /** Closes an older connection of the same leaf node with an error. */
+  replaceDuplicate(session: LeafAccepted): void;
+  /** The hub has accepted the login, and named its account. If that is the wrong account, returns a sentence
+   *  that says why; otherwise null. */
+  checkAccount(session: HubSession): string | null;
+  /** The handshake is done: the connection now sends and receives messages. */
+  leafReady(session: LeafSession, now: Millis): void;
+  /** The connection no longer sends or receives messages, but stays open. */
+  leafWithdrawn(session: LeafSession): void;
+  /** The peer closes the connection because a message was larger than it accepts. */
+  payloadRefused(session: LeafSession): void;
+  /** Calls `change` repeatedly until it returns false, spread over this turn and later ones. Each call
+   *  changes one row of interest. */
+  inSlices(change: () => boolean): void;
+  /** Schedules the removal of a closed connection's interest. */
+  scheduleRemoval(session: LeafSession): void;
+  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
+}
+
+/** Events of hub connections for the failover, which decides when such a connection forwards messages. Used
+ *  only on a server with gateways. */
+export interface HubEvents {
+  loggedIn(session: HubSession, now: Millis): void;
+  /** The hub has answered the PING of check(). */
+  checked(session: HubSession, now: Millis): void;
+  /** The hub has added or removed interest below PRESENCE_PREFIX. */
+  onPresence(session: HubSession, subject: string, isThere: boolean): void;
+  closing(session: HubSession): void;
+}
+
+/** Reads the imports that the cluster has configured for the account of each connection to a hub. */
+export interface InspectorEvents {
+  add(session: HubSession, now: Millis): void;
+  remove(session: HubSession): void;
+  /** The remote with `inspect` has logged in. */
+  connected(now: Millis): void;
+}

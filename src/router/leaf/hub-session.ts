@@ -1,0 +1,298 @@
+// A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
+// it sends no interest, keeps the hub's interest outside the store, and reads presence subscriptions.
+// src/router/sidecar/failover may then call startForwarding(), and later stopForwarding().
+
+import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import { aliveAt } from "../../connection/session/keepalive.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
+import { namesServer } from "../../lib/region-name.ts";
+import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
+import {
+  isLoopSubject,
+  isOtherDomainApi,
+  isServersOwn,
+  PRESENCE_PREFIX,
+} from "../../protocol/subject/reserved.ts";
+import { COLUMNS } from "../inter-server/receivers.ts";
+import type { HubSeat } from "./fence.ts";
+import type { LeafContext } from "./host.ts";
+import { ImportRule } from "./import-rule.ts";
+import { KeptInterest } from "./kept-interest.ts";
+import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
+import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
+import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
+import { LeafSession } from "./session.ts";
+
+/** Bits for the kinds of interest that may be an echo: the cluster has learned the interest from the regions,
+ *  and advertises it to us as its own. */
+export const Echo = {
+  /** The JetStream API of other domains. */
+  Api: 1,
+  /** Interest in the subjects of JetStream consumers and buckets that exist in a region. Its echo would look
+   *  like a name clash between the cluster and that region. */
+  Names: 2,
+  /** Queue groups that a region has. */
+  Groups: 4,
+} as const;
+
+export abstract class HubSession extends LeafSession {
+  readonly solicited = true;
+  readonly identity: LeafIdentity;
+  /** The session's entry in `leafnodes.remotes`. */
+  readonly entry: LeafRemote;
+  readonly options: LeafRemoteOptions;
+  readonly url: LeafUrl;
+  /** The time limit for the hub's silence between CONNECT and the end of its snapshot of interest. */
+  readonly snapshotMillis: Millis;
+  /** The session has logged in as a standby. Never true without gateways, or if we are the hub. */
+  #isJoined = false;
+  /** The hub restricts our login. */
+  hasPermissions = false;
+  /** When the hub answered the first check(). That PONG follows the hub's whole snapshot of interest. */
+  snapshotAt: Millis = NEVER;
+  /** The sequence number of the PING that check() sent; 0 once it is answered. */
+  #check = 0;
+  readonly #kept = new KeptInterest();
+  /** The subjects that must not cross this connection because of the cluster's imports. follow() changes
+   *  it. */
+  rule = ImportRule.NONE;
+  /** Interest of the hub that is kept out of the store even while the connection forwards. */
+  readonly #withheld = new KeptInterest();
+  #echoes = 0;
+  /** The number of loop detection subjects in the hub's interest. The hub has one of its own, and passes on
+   *  one for each leaf node other than us. */
+  #loopSubjects = 0;
+  /** The number of messages that had been written when the output was last empty. */
+  #flushedMessages = 0;
+
+  constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
+    super(connection, context, remote.options.hub);
+    this.identity = context.identity;
+    this.entry = remote;
+    this.options = remote.options;
+    this.url = url;
+    this.snapshotMillis = Math.max(HUB_SNAPSHOT_MILLIS, remote.stallMillis);
+  }
+
+  /** The cluster name in our CONNECT. */
+  get loginCluster(): string {
+    return this.identity.loginCluster ?? this.identity.cluster;
+  }
+
+  get seat(): HubSeat {
+    return { name: this.identity.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
+  }
+
+  get #isSidecar(): boolean {
+    return !this.isHub && this.core.hasGateways;
+  }
+
+  override get isLongDistance(): boolean {
+    return !this.#isSidecar;
+  }
+
+  get isStandby(): boolean {
+    return !this.ready && this.snapshotAt !== NEVER;
+  }
+
+  /** Whether the account has other leaf node connections anywhere in the cluster, not counting standbys. */
+  get hasOtherLeafs(): boolean {
+    return this.#loopSubjects > 1;
+  }
+
+  /** Whether the output has messages, and not only protocol lines. */
+  get hasPendingMessages(): boolean {
+    return this.counters[Count.OutMessages]! > this.#flushedMessages;
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.egress.pendingBytes === 0) this.#flushedMessages = this.counters[Count.OutMessages]!;
+  }
+
+  /** The handshake is done. */
+  joined(now: Millis): void {
+    if (!this.#isSidecar) return this.handshakeDone(now);
+    this.#isJoined = true;
+    this.reader.messageFault = null;
+    this.startPings(now, this.limits.pingMillis);
+    this.host.inspector.add(this, now);
+    this.host.failover.loggedIn(this, now);
+  }
+
+  /** Call it when the hub has answered the login, has sent its snapshot, or is late with either. */
+  timeLogin(now: Millis): void {
+    this.entry.loginMillis = now - this.startedAt;
+  }
+
+  /** Adds or removes a presence subscription at the hub. */
+  writePresence(text: string, isThere: boolean): void {
+    const subject = bytesOf(text);
+    this.interestSender.write(subject, 0, subject.length, 0, isThere ? 1 : 0);
+  }
+
+  /** Sends our interest to the hub, and moves the hub's interest into the store, so that other peers get
+   *  it. */
+  startForwarding(now: Millis): void {
+    this.handshakeDone(now);
+    this.#storeKept();
+  }
+
+  /** Makes the session a standby again: withdraws our interest, and moves the hub's interest out of the
+   *  store. Returns false if the connection must be closed instead. One such case is that we have refused
+   *  some of the hub's interest: the hub sends it again only on a new connection. */
+  stopForwarding(): boolean {
+    if (!this.isSnapshotSent || this.ignoredInterestCount > 0 || !this.withdraw()) return false;
+    this.#echoes = 0;
+    this.#storeWithheld();
+    this.host.inSlices(() => {
+      if (this.ready || this.closing !== null || this.rows.count === 0) return false;
+      const line = storedLine(this, this.rows.at(this.rows.count - 1));
+      // If `#kept` already has the line, the hub has sent a newer weight meanwhile. Do not overwrite it.
+      if (!this.#kept.has(line)) this.#keeps(line);
+      removeStored(this, line);
+      return true;
+    });
+    return true;
+  }
+
+  /** Sets the kinds of `Echo` interest that are kept out of the store. The cluster may have learned such
+   *  interest from another server that advertised it for the regions, and the regions must not get their own
+   *  interest back (rule 11 of src/router/sidecar/failover/failover.ts). */
+  withhold(echoes: number): void {
+    if (echoes === this.#echoes) return;
+    this.#echoes = echoes;
+    this.#storeWithheld();
+  }
+
+  get isWithholding(): boolean {
+    return this.#echoes !== 0;
+  }
+
+  /** Applies a new import rule. If that is not possible now, `this.rule` stays unchanged, and the caller
+   *  tries again later. */
+  abstract follow(rule: ImportRule): void;
+
+  /** Call it when the service imports have changed. It withholds stored interest that they now cover, and
+   *  stores withheld interest that they no longer cover. */
+  protected reviewInterest(): void {
+    this.#storeWithheld();
+    let at = this.rows.count;
+    this.host.inSlices(() => {
+      // Backwards, because a removal fills its gap with the last row.
+      at = Math.min(at, this.rows.count) - 1;
+      if (at < 0 || this.closing !== null) return false;
+      const line = storedLine(this, this.rows.at(at));
+      if (this.#isImportedService(line) && this.#keeps(line)) removeStored(this, line);
+      return true;
+    });
+  }
+
+  #storeWithheld(): void {
+    for (const line of this.#withheld.take()) this.#kept.add(line);
+    if (this.ready) this.#storeKept();
+  }
+
+  #storeKept(): void {
+    if (this.#kept.isEmpty) return;
+    const lines = this.#kept.take();
+    this.host.inSlices(() => {
+      if (!this.ready) return false;
+      const { done, value } = lines.next();
+      if (done !== true && !this.#keeps(value)) storeInterest(this, value);
+      return done !== true;
+    });
+  }
+
+  override get isSnapshotSent(): boolean {
+    return super.isSnapshotSent && this.#kept.isEmpty;
+  }
+
+  override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
+    if (this.#takesPresence(line, isThere)) return true;
+    if (!this.#isSidecar) return false;
+    if (isLoopSubject(line.buf, line.subjectFrom, line.subjectTo)) this.#loopSubjects += isThere ? 1 : -1;
+    if (this.#isForeignLoopSubject(line)) return true;
+    this.#kept.remove(line);
+    this.#withheld.remove(line);
+    return isThere && this.#keeps(line);
+  }
+
+  /** Returns true if the line is a presence subscription, which only the failover gets. Such a line is never
+   *  stored: stored interest is sent to the regions, which could return it to the cluster. */
+  #takesPresence({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
+    if (this.isHub || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
+    const subject = textOf(buf, subjectFrom, subjectTo);
+    if (!subject.startsWith(PRESENCE_PREFIX)) return false;
+    if (this.#isJoined && queuesTo === queuesFrom) this.host.failover.onPresence(this, subject, isThere);
+    return true;
+  }
+
+  /** Whether to ignore a loop detection subject from the hub (rule 11 of
+   *  src/router/sidecar/failover/failover.ts). While a route is down, the cluster may still hold such a
+   *  subject that it learned from the other server of our region. If we passed it on, the region that it came
+   *  from would see a loop and disconnect from its own cluster. Loops through this server are still detected,
+   *  by our own loop detection subject. */
+  #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);
+  }
+
+  #keeps(line: LeafInterestLine): boolean {
+    if (this.ready && !this.#isImportedService(line) && !this.#mayBeOfRegions(line)) return false;
+    const kept = this.ready ? this.#withheld : this.#kept;
+    if (!kept.add(line)) this.refuseInterest();
+    return true;
+  }
+
+  #isImportedService({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
+    return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to, false);
+  }
+
+  #mayBeOfRegions({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
+    const withholds = (echo: number): boolean => (this.#echoes & echo) !== 0;
+    if (withholds(Echo.Api) && isOtherDomainApi(buf, from, to, this.ownApi)) return true;
+    const { queues, store } = this.core;
+    const isPlain = queuesTo === queuesFrom;
+    const queue = isPlain ? 0 : queues.find(buf, queuesFrom, queuesTo);
+    const isCandidate = isPlain
+      ? withholds(Echo.Names) && jetStreamNameOf(buf, from, to) !== null
+      : withholds(Echo.Groups) && queue !== 0;
+    return isCandidate && store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
+  }
+
+  /** Sends a PING. When the hub answers it, `host.failover.checked()` is called. */
+  check(): void {
+    this.ping();
+    this.#check = this.keepalive.pings;
+  }
+
+  get isChecking(): boolean {
+    return this.#check !== 0;
+  }
+
+  protected override pong(now: Millis): void {
+    super.pong(now);
+    if (this.#check === 0 || this.keepalive.pongs < this.#check) return;
+    this.#check = 0;
+    if (this.snapshotAt === NEVER) this.timeLogin(now);
+    this.snapshotAt = Math.min(this.snapshotAt, now);
+    this.host.failover.checked(this, now);
+  }
+
+  protected get handshakeDeadline(): Millis {
+    return this.isStandby ? this.keepalive.deadline : aliveAt(this, this.core.now()) + this.snapshotMillis;
+  }
+
+  protected override onClosing(): void {
+    this.#kept.clear();
+    this.#withheld.clear();
+    super.onClosing();
+    if (!this.#isJoined) return;
+    this.host.inspector.remove(this);
+    this.host.failover.closing(this);
+  }
+}

@@ -1,0 +1,130 @@
+// The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
+// leafnode.md §3.
+
+import type { SessionCore } from "../../connection/session/core.ts";
+import type { Cursor } from "../../interest/store.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { isLoopSubject } from "../../protocol/subject/reserved.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
+import { interestForLeaf } from "../inter-server/receivers.ts";
+import type { LeafHost } from "./host.ts";
+import type { LeafSession } from "./session.ts";
+
+/** The patterns of routed replies, for requests that crossed a gateway. The second pattern is for nats-server
+ *  before 2.1.2. */
+const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
+
+/** Selects all kinds of holders. `weightFor` then decides whose interest this particular leaf node gets. */
+const ALL_HOLDERS = -1;
+
+/** Maximum number of hidden subjects that one step of a snapshot skips. Skipping this many takes about as
+ *  long as writing one subject. */
+const SKIPPED_MAX = 32;
+
+interface LeafSnapshot {
+  readonly account: number;
+  /** What happens to the subjects that the peer is allowed to know of. */
+  readonly allowed: "add" | "keep" | "withdraw";
+  /** Tells whether the peer already has the plain line of a subject, which must not be sent twice. Only a
+   *  repeated snapshot has this test; see again(). */
+  readonly wasSent: SubjectTest | null;
+}
+
+type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
+
+export class LeafInterestSender extends InterestSender<LeafSnapshot> {
+  /** Whether snapshots also withdraw denied subjects, which the peer may have got before the permissions
+   *  changed. */
+  #removesDenied = false;
+
+  constructor(
+    core: SessionCore,
+    private readonly host: LeafHost,
+    private readonly session: LeafSession,
+  ) {
+    super(core, session.egress);
+  }
+
+  /** Sends the loop detection subject, and then all interest. */
+  start(): void {
+    const loop = this.host.loopSubject(this.session.account);
+    this.write(loop, 0, loop.length, 0, 1);
+    if (this.core.hasGateways) {
+      for (const subject of MAPPED_REPLIES) this.write(subject, 0, subject.length, 0, 1);
+    }
+    this.#snapshot("add");
+  }
+
+  /** Sends all interest once more, and removes what permissions no longer allow. `wasSent` tells whether a
+   *  subject was in the earlier snapshots. It is ignored if those snapshots are not finished. */
+  again(wasSent: SubjectTest): void {
+    this.#removesDenied = true;
+    this.#snapshot("add", this.isIdle ? wasSent : null);
+  }
+
+  /** Removes what permissions no longer allow, after the snapshots that are in progress. */
+  removeDenied(): void {
+    this.#removesDenied = true;
+    this.enqueue({ account: this.session.account, allowed: "keep", wasSent: null });
+    this.pump();
+  }
+
+  /** The reverse of start(). Returns false if the withdrawal does not fit into one slice, or if a snapshot is
+   *  under way. The interest can then only be removed by closing the connection. */
+  withdraw(): boolean {
+    if (!this.isIdle) return false;
+    for (const subject of [...MAPPED_REPLIES, ...this.session.expectedReplies])
+      this.write(subject, 0, subject.length, 0, 0);
+    this.#snapshot("withdraw");
+    const loop = this.host.loopSubject(this.session.account);
+    this.write(loop, 0, loop.length, 0, 0);
+    return this.isIdle;
+  }
+
+  /** Drops all pending snapshots, and starts a new one. */
+  #snapshot(allowed: LeafSnapshot["allowed"], wasSent: SubjectTest | null = null): void {
+    this.close();
+    this.enqueue({ account: this.session.account, allowed, wasSent });
+    this.pump();
+  }
+
+  /** Skips subjects whose holders are all hidden from the peer. For an isolated leaf node, that is nearly
+   *  every subject. */
+  protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
+    const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
+    const node = cursor.nextOf(holders, SKIPPED_MAX);
+    if (node !== 0) this.writeSubject(snapshot, node);
+    return true;
+  }
+
+  protected writeSubject({ allowed, wasSent }: LeafSnapshot, node: number): void {
+    const length = this.copySubject(node);
+    const { session, subject } = this;
+    const isAllowed = session.maySendInterest(subject, 0, length);
+    if (isAllowed ? allowed === "keep" : !this.#removesDenied) return;
+    const isAdded = isAllowed && allowed === "add";
+    // Withdraw a loop detection subject whatever its weight: the peer may still have one whose weight is now
+    // 0 because its region is disconnected.
+    if (!isAdded && isLoopSubject(subject, 0, length)) this.write(subject, 0, length, 0, 0);
+    let isPlain = false;
+    for (const queue of this.queuesAt(node, ALL_HOLDERS)) {
+      const weight = this.core.interest.weightFor(session, node, queue);
+      if (weight === 0) continue;
+      if (queue === 0) isPlain = true;
+      else this.write(subject, 0, length, queue, isAdded ? weight : 0);
+    }
+    if (isPlain && !(isAdded && wasSent?.(subject, 0, length)))
+      this.write(subject, 0, length, 0, Number(isAdded));
+  }
+
+  /** Writes one LS+, or LS- if the weight is 0. */
+  write(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
+    if (queue === 0 && this.isRepeated("", subject, from, to, weight)) return;
+    const name = this.queueName(queue);
+    this.line({ verb: "LS", origin: null, account: null, queue: name, weight }, subject, from, to);
+  }
+
+  protected override written(at: number): void {
+    this.session.refusedInterest?.written(this.egress.buf.subarray(at, this.egress.to));
+  }
+}

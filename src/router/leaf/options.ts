@@ -1,0 +1,126 @@
+// Options of leaf node connections, accepted and solicited, as plain values.
+
+import type { LeafDialOptions, LeafUrl } from "../../connection/dialing/targets.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { ResumableOptions } from "../../wan/options.ts";
+import type { LinkOptions } from "../../wan/queueing/options.ts";
+import type { CompressionOptions } from "../inter-server/compression.ts";
+
+/** This server's identity, as INFO and CONNECT show it. */
+export interface LeafIdentity {
+  readonly serverId: string;
+  readonly serverName: string;
+  /** The nats-server version whose behavior is implemented. */
+  readonly version: string;
+  readonly cluster: string;
+  /** The cluster name for logging in at hubs, if it differs from `cluster`: see
+   *  src/router/sidecar/failover/presence.ts. */
+  readonly loginCluster?: string;
+  readonly maxPayload: number;
+}
+
+/** A user of `leafnodes.authorization`. The password is plain text or a bcrypt hash. */
+export interface LeafUser {
+  readonly user: string;
+  readonly password: string;
+  /** The user's account. null: the account of the `authorization` block, or else the global account. */
+  readonly account: string | null;
+}
+
+/** Logins that `leafnodes.authorization` accepts. Source: leafnode.md §7. */
+export interface LeafAuthorization {
+  readonly users: readonly LeafUser[];
+  /** Public key of the only leaf node that may log in; null without one. */
+  readonly nkey: string | null;
+  /** The account of users that have none of their own; null: the global account. */
+  readonly account: string | null;
+}
+
+/** Limits of all leaf node connections, accepted and solicited. */
+export interface LeafLimits {
+  readonly pingMillis: Millis;
+  readonly pingMax: number;
+  /** Maximum pending bytes of one connection; further messages are dropped and counted. */
+  readonly pendingMax: number;
+  readonly link: LinkOptions;
+  /** Maximum bytes of a control line from a logged-in leaf node. */
+  readonly maxControlLine: number;
+}
+
+export interface LeafListenOptions {
+  /** Shown in INFO. */
+  readonly host: string;
+  readonly port: number;
+  /** `host:port` of each listener of this cluster for leaf nodes, sent as leafnode_urls; at least our own. */
+  readonly urls: readonly string[];
+  /** Like `urls`, for WebSocket listeners; empty without such a listener. */
+  readonly webSocketUrls: readonly string[];
+  readonly authTimeoutMillis: Millis;
+  readonly compression: CompressionOptions;
+  /** The oldest version that a leaf node may have, as x.y.z; null: any version. */
+  readonly minVersion: string | null;
+  /** No leaf node gets the interest of other leaf nodes. */
+  readonly isolate: boolean;
+  readonly tlsRequired: boolean;
+  readonly tlsVerify: boolean;
+  /** TLS begins before INFO: always, never, or if a first byte arrives within this time. */
+  readonly handshakeFirst: boolean | Millis;
+  /** The user is taken from the leaf node's TLS certificate. */
+  readonly verifyAndMap: boolean;
+  /** null: leaf nodes log in like clients. */
+  readonly authorization: LeafAuthorization | null;
+}
+
+/** Contents of a .creds file. */
+export interface LeafCredentials {
+  readonly jwt: string;
+  readonly seed: string;
+  /** The public key of the user's account in the cluster; "" if the JWT cannot be decoded. */
+  readonly clusterAccount: string;
+  /** When the user expires, in milliseconds since 1970; Infinity if the user does not expire. */
+  readonly expiresAt: Millis;
+  /** The user's limit of a payload, in bytes; -1: none. */
+  readonly payloadMax: number;
+}
+
+export interface LeafRemoteOptions extends LeafDialOptions {
+  readonly urls: readonly LeafUrl[];
+  /** The local account of the connection; "" with `inspect`. */
+  readonly account: string;
+  /** The hub's name for the account of the login; absent or null: not configured. */
+  readonly remoteAccount?: string | null;
+  readonly credentials: LeafCredentials | null;
+  /** The file of the credentials; absent or null: none. */
+  readonly credentialsFile?: string | null;
+  readonly nkeySeed: string | null;
+  readonly denyImports: readonly string[];
+  readonly denyExports: readonly string[];
+  /** The connection only reads the imports of the cluster, and belongs to no account. Absent: false. */
+  readonly inspect?: boolean;
+  /** This server is the hub although it connects to the remote. */
+  readonly hub: boolean;
+  /** Does not send the interest of other leaf nodes over this connection. */
+  readonly isolate: boolean;
+  /** Asks the hub not to send us the interest of its other leaf nodes. */
+  readonly requestIsolation: boolean;
+  readonly disabled: boolean;
+  readonly noRandomize: boolean;
+  readonly ignoreDiscovered: boolean;
+  readonly reconnectMillis: Millis;
+  readonly compression: CompressionOptions;
+  /** Requires TLS whatever the hub's INFO says; set by a tls block or a tls:// or wss:// URL. */
+  readonly tlsRequired: boolean;
+}
+
+export interface LeafOptions {
+  readonly identity: LeafIdentity;
+  readonly limits: LeafLimits;
+  /** The options of resumable links with other Isthmus servers. */
+  readonly resumable: ResumableOptions;
+  /** null: leaf nodes are not accepted. */
+  readonly listen: LeafListenOptions | null;
+  readonly remotes: readonly LeafRemoteOptions[];
+  /** The configuration declares that the cluster has no imports. A sidecar without an `inspect` remote is
+   *  then not reported as a problem. */
+  readonly clusterHasNoImports: boolean;
+}

@@ -1,0 +1,311 @@
+// The configured hubs, and when to dial each of them. One attempt tries one URL. Source: leafnode.md §10.
+
+import { pauseFactor } from "../../connection/dialing/outage.ts";
+import type { RemotesContext } from "../../connection/dialing/remotes.ts";
+import {
+  type ReachedServer,
+  ResumableRemote,
+  ResumableRemotes,
+} from "../../connection/dialing/resumable-remotes.ts";
+import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import { tlsNameOf } from "../../connection/dialing/tls-name.ts";
+import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
+import type { Session } from "../../connection/session/session.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { HUB_STALL_MILLIS_MAX } from "../../lib/limits.ts";
+import type { Random } from "../../lib/random.ts";
+import { Fence, type FenceOrder } from "./fence.ts";
+import { HubUrls } from "./hub-urls.ts";
+import { leafUrlKey, withCredentials } from "./leaf-url.ts";
+import { LoginQueue } from "./login-queue.ts";
+import type { LeafRemoteOptions } from "./options.ts";
+import type { LeafSolicited } from "./solicited.ts";
+
+/** A connection to open. */
+export interface LeafDialRequest {
+  readonly remote: LeafRemote;
+  /** The URL to dial. It includes the user and password to send, even if the hub announced it without
+   *  them. */
+  readonly url: LeafUrl;
+  /** The host name for verifying the certificate. */
+  readonly tlsName: string;
+  /** The connection is a login attempt of this fence, and not the remote's own connection. */
+  readonly fence?: Fence;
+}
+
+/** Minimum pause, so that no configuration causes a busy loop. */
+const PAUSE_MILLIS_MIN: Millis = 10;
+
+/** After a hub is lost, another server of its cluster is dialed after a random pause of up to this length.
+ *  The pause keeps many leaf nodes from dialing that server at once. */
+const OTHER_HUB_MILLIS: Millis = 50;
+
+/** A standby's snapshot is twice that of the active server, and the hub may make two at once. */
+const STALL_PER_LOGIN = 4;
+
+const NAMED_URLS_MAX = 3;
+
+/** One entry of `leafnodes.remotes`. */
+export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
+  readonly urls: HubUrls;
+  /** The last connection ended because another server logged in with our server name and cluster name; see
+   *  fence.ts. */
+  wasFenced = false;
+  /** The cluster of the hub at the last connection; "" before the first one. */
+  cluster = "";
+  /** The number of connections closed by loop detection: in total, and since the last close for another
+   *  reason. */
+  loops = 0;
+  loopsInRow = 0;
+  /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
+  addedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** How long the last login took with the hub's snapshot of interest, or was awaited in vain. */
+  loginMillis: Millis = 0;
+
+  constructor(
+    public options: LeafRemoteOptions,
+    random: Random,
+  ) {
+    super();
+    this.urls = new HubUrls(options, random);
+    if (!options.disabled && options.urls.length > 0) return;
+    this.enter("disabled");
+    this.reason = "Disabled";
+  }
+
+  /**
+   * How long a healthy hub may be silent. While nats-server lists an account's interest for a leaf node, it
+   * stalls that account, for seconds with a million subscriptions. It finishes the list even if the leaf node
+   * has gone, so each new login adds to the stall. Source: initLeafNodeSmapAndSendSubs in leafnode.go.
+   */
+  get stallMillis(): Millis {
+    return Math.min(HUB_STALL_MILLIS_MAX, STALL_PER_LOGIN * this.loginMillis);
+  }
+
+  /** Its URLs as `host:port`, or its position in the configuration if it has none. */
+  get name(): string {
+    const { urls, index } = this.options;
+    if (urls.length === 0) return `#${index}`;
+    const named = urls.slice(0, NAMED_URLS_MAX).map(leafUrlKey).join(", ");
+    return urls.length > NAMED_URLS_MAX ? `${named}, …` : named;
+  }
+}
+
+export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
+  /** In the order of the configuration. */
+  all: readonly LeafRemote[];
+  /** The remotes that connect an account: all except the one with `inspect`. */
+  ofAccounts: readonly LeafRemote[];
+  protected readonly noun = "leafnode remote";
+  /** Limits the concurrent logins at nearby hubs. It is null for distant hubs: each login there takes long,
+   *  so all remotes dial at once. */
+  readonly logins: LoginQueue | null;
+
+  constructor(
+    private readonly world: RemotesContext & { dialLeaf(request: LeafDialRequest): void },
+    options: readonly LeafRemoteOptions[],
+    areHubsNear = false,
+  ) {
+    super(world);
+    this.logins = areHubsNear ? new LoginQueue((request) => world.dialLeaf(request)) : null;
+    this.all = options.map((each) => new LeafRemote(each, this.random));
+    this.ofAccounts = this.all.filter(connectsAccount);
+  }
+
+  /** Applies new remotes; `isSame` decides which of the current ones stay. Returns the removed ones. */
+  reconfigure(
+    options: readonly LeafRemoteOptions[],
+    isSame: (one: LeafRemoteOptions, other: LeafRemoteOptions) => boolean,
+    now: Millis,
+  ): LeafRemote[] {
+    const byAccount = Map.groupBy(this.all, ({ options }) => options.account);
+    this.all = options.map((each) => {
+      const left = byAccount.get(each.account);
+      const at = left?.findIndex((remote) => isSame(remote.options, each)) ?? -1;
+      const remote = at < 0 ? new LeafRemote(each, this.random) : left!.splice(at, 1)[0]!;
+      if (left === undefined) remote.addedAt = now;
+      remote.options = each;
+      return remote;
+    });
+    this.ofAccounts = this.all.filter(connectsAccount);
+    return [...byAccount.values()].flat();
+  }
+
+  /** The hub announced the URLs of its cluster: in leafnode_urls or, over WebSocket, in ws_connect_urls. */
+  discovered(session: Session, urls: readonly string[]): void {
+    const remote = this.remoteOf(session);
+    if (remote?.urls.announced(urls) !== true) return;
+    this.log.debug(`Leaf remote "${remote.name}" announced ${remote.urls.discovered.length} other URLs`);
+  }
+
+  /** The handshake is done. */
+  ready(session: Session, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    remote.cluster = remote.session?.cluster ?? "";
+    this.connected(remote, now, leafUrlKey(remote.urls.current!));
+  }
+
+  /** Records that the connection is open as a standby, and forwards nothing. `why` is "" if the reason is the
+   *  election in our region. */
+  standsBy(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    remote.cluster = remote.session?.cluster ?? "";
+    remote.outage.end(now);
+    remote.reason = "Standby";
+    remote.lastError = why;
+    remote.history.pushOver({ at: now, what: "standby", why });
+    const { name: peer, options } = remote;
+    const fields = { kind: "leaf", peer, account: options.account, reason: remote.reason } as const;
+    const text = `Connected to hub "${peer}" as a standby for account "${options.account}"`;
+    this.log.info(why === "" ? text : `${text}: ${why}`, fields);
+  }
+
+  /** Makes the cluster close the connection of another server, in the account of the remote. We only know
+   *  which hub a URL leads to once we are connected. So the URL of an existing connection to the wanted hub
+   *  is tried first, and then all other URLs at once. */
+  fence(remote: LeafRemote, order: FenceOrder, done: (hasLoggedIn: boolean) => void): void {
+    const attempt = (urls: readonly LeafUrl[], then: typeof done): void => {
+      const fence = new Fence(order, urls.length, then);
+      for (const url of urls) this.#dial({ ...requestFor(remote, url), fence });
+    };
+    const there = this.all.find(({ session }) => session?.remoteServerId === order.seat.hub)?.session;
+    const key = order.seat.hub === "" || there == null ? "" : leafUrlKey(there.url);
+    const known = remote.urls.order.filter((url) => leafUrlKey(url) === key);
+    const others = remote.urls.order.filter((url) => !known.includes(url));
+    if (known.length === 0 || others.length === 0) attempt(remote.urls.order, done);
+    else attempt(known, (hasLoggedIn) => (hasLoggedIn ? done(true) : attempt(others, done)));
+  }
+
+  /** Tests the login: opens a second connection to this session's URL, logs in, and disconnects at once. It
+   *  uses a fence with a name that no server has, so the hub closes no other connection. Resolves to null if
+   *  the hub accepts the login. */
+  tryLogin({ entry, seat, url }: LeafSolicited): Promise<DialFailure | null> {
+    const order = { seat: { ...seat, name: `${seat.name}-login-check`, hub: "" }, isNeeded: () => true };
+    return new Promise((resolve) => {
+      const fence = new Fence(order, 1, (hasLoggedIn, failure) => resolve(hasLoggedIn ? null : failure!));
+      this.#dial({ ...requestFor(entry, url), fence });
+    });
+  }
+
+  override stop(): void {
+    super.stop();
+    this.logins?.clear();
+  }
+
+  #dial(request: LeafDialRequest): void {
+    // The `inspect` connection, which reads the cluster's imports, skips the login queue, because the other
+    // connections wait for it.
+    if (this.logins === null || request.remote.options.inspect === true) this.world.dialLeaf(request);
+    else this.logins.add(request);
+  }
+
+  protected dialNext(remote: LeafRemote, now: Millis): void {
+    const { urls, session, outage } = remote;
+    // Only the same server can continue a resumable link, so it is tried first.
+    if (session !== null && outage.attempts === 0) urls.repeat();
+    else urls.advance();
+    this.attempt(remote, now);
+  }
+
+  protected dial(remote: LeafRemote): void {
+    this.#dial(requestFor(remote, remote.urls.current!));
+  }
+
+  protected tryNext(remote: LeafRemote, now: Millis): void {
+    this.#failed(remote, now);
+    const pause = pauseOf(remote);
+    this.wait(remote, now + pause, pause + 1);
+  }
+
+  #failed(remote: LeafRemote, now: Millis): void {
+    const peer = leafUrlKey(remote.urls.current!);
+    const text = `Error trying to connect as leafnode to remote server "${peer}"`;
+    const isLogged = remote.failed(
+      this.log,
+      text,
+      { kind: "leaf", peer, account: remote.options.account },
+      now,
+    );
+    if (isLogged)
+      remote.history.pushOver({ at: now, what: "dial failed", why: `${peer}: ${remote.lastError}` });
+  }
+
+  /** A connection that ends within its handshake counts as a failed attempt. */
+  protected override closed(
+    remote: LeafRemote,
+    session: LeafSolicited,
+    reason: CloseReason,
+    now: Millis,
+  ): void {
+    super.closed(remote, session, reason, now);
+    const { lastError, startedAt } = session;
+    remote.wasFenced = /duplicate remote leafnode/i.test(lastError);
+    const why = lastError === "" ? reason : `${reason}: ${lastError}`;
+    const isLoop = /loop detected/i.test(why);
+    if (isLoop) remote.loops++;
+    remote.loopsInRow = isLoop ? remote.loopsInRow + 1 : 0;
+    if (!hasJoined(session)) {
+      remote.lastError = lastError || reason;
+      return this.#failed(remote, now);
+    }
+    const seconds = Math.max(0, Math.round((now - startedAt) / 1_000));
+    remote.history.pushOver({ at: now, what: "closed", why: `${why} (after ${seconds} s)` });
+  }
+
+  protected lost(remote: LeafRemote, session: LeafSolicited, now: Millis): void {
+    // Redial at once: we closed the connection ourselves, to reconnect as a standby.
+    if (remote.reason === "Standby" && session.ready) return remote.enter("waiting", now);
+    const extra = extraDelayOf(remote, session, now);
+    if (extra === 0 && hasOtherHub(remote, session, now)) return this.wait(remote, now, OTHER_HUB_MILLIS);
+    const pause = pauseOf(remote);
+    this.wait(remote, now + pause + extra, Math.floor(pause / 10) + 1);
+  }
+
+  protected serverOf({ remoteServerId, remoteName }: LeafSolicited): ReachedServer {
+    return { id: remoteServerId, name: remoteName };
+  }
+
+  protected wordsFor({ remoteName }: LeafSolicited) {
+    return { connection: `Leafnode connection to "${remoteName}"`, peer: remoteName };
+  }
+}
+
+function connectsAccount({ options }: LeafRemote): boolean {
+  return options.inspect !== true;
+}
+
+function requestFor(remote: LeafRemote, url: LeafUrl): LeafDialRequest {
+  const { options } = remote;
+  return { remote, url: withCredentials(url, options), tlsName: tlsNameOf(url.host, options.urls) };
+}
+
+function hasJoined({ ready, isStandby }: LeafSolicited): boolean {
+  return ready || isStandby;
+}
+
+/** Returns the pause before the next dial: the reconnect interval, which grows after many failed rounds. A
+ *  round tries each URL once. After a resumable link has lost its connection, the dials of the first round
+ *  have only the minimum pause. */
+function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
+  const rounds = outage.attempts / urls.order.length;
+  if (session !== null && rounds < 1) return PAUSE_MILLIS_MIN;
+  return Math.max(PAUSE_MILLIS_MIN, options.reconnectMillis) * pauseFactor(rounds);
+}
+
+/** Returns the extra pause before the next dial, for errors that a retry does not fix, such as a loop. A
+ *  failover, or a start of all servers of a region, can look like a loop for a moment. So there is no extra
+ *  pause when a loop is first detected. A real loop closes the next connection too, and the pause applies
+ *  then. */
+function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolicited, now: Millis): Millis {
+  const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;
+  return mayPass ? 0 : delayMillis;
+}
+
+/** Whether another server of the cluster can replace the lost one at once. Not if the lost connection was
+ *  short-lived: the next one would probably close for the same reason. */
+function hasOtherHub({ urls, options }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
+  const hasLasted = hasJoined(session) && now - session.startedAt > options.reconnectMillis;
+  return urls.order.length > 1 && hasLasted;
+}

@@ -1,0 +1,337 @@
+// A leaf node connection, the part that both ends share: interest and messages of one account. Source:
+// leafnode.md §3–§8.
+
+import { allowsNamedSubjects } from "../../access/permissions/named-subjects.ts";
+import { SubjectFilter } from "../../access/permissions/permission.ts";
+import type { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
+import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { InterestKind, Kind } from "../../connection/session/kind.ts";
+import type { WayBack } from "../../connection/session/routed-replies.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import { rangeEquals, textOf } from "../../lib/bytes.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
+import { Op } from "../../protocol/op.ts";
+import {
+  behindPrefixes,
+  isJetStreamOwn,
+  isLoopSubject,
+  isServersOwn,
+} from "../../protocol/subject/reserved.ts";
+import { LEAF } from "../../protocol/verbs.ts";
+import { CompressibleSession } from "../inter-server/compressible-session.ts";
+import { OwnedRows } from "../inter-server/owned-rows.ts";
+import { ReplyInterest } from "../inter-server/reply-interest.ts";
+import { DisconnectedQueues } from "./disconnected-queues.ts";
+import type { LeafContext, LeafHost } from "./host.ts";
+import { LeafInterestSender } from "./interest-sender.ts";
+import type { LeafLimits } from "./options.ts";
+import { PayloadBound } from "./payload-bound.ts";
+import { mayReceive, maySend } from "./permits.ts";
+import type { RefusedInterest } from "./refused-interest.ts";
+import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
+
+const NOTHING = new Uint8Array(0);
+
+export abstract class LeafSession extends CompressibleSession {
+  readonly kind = Kind.Leaf;
+  readonly label = "lid";
+  /** The local account of the connection; 0 until it is known. */
+  account = 0;
+  /** true: we are the hub and the peer is a spoke; false: the other way round. */
+  isHub: boolean;
+  /** The peer does not get the interest of other leaf nodes. */
+  isolated = false;
+  remoteName = "";
+  remoteServerId = "";
+  remoteVersion = "";
+  /** The server that we dialed is an Isthmus server. */
+  isIsthmus = false;
+  /** The name of the peer's cluster. It is the origin of the peer's messages. */
+  cluster = "";
+  remoteAccount = "";
+  /** The peer accepts HMSG. */
+  headers = false;
+  /** The subject prefix of the JetStream API in the peer's domain; empty if the peer has no domain. */
+  ownApi: Uint8Array = NOTHING;
+  readonly payload = new PayloadBound();
+  /** `ready`: the connection sends and receives messages now. `wasReady`: it has done so at some time. They
+   *  differ after it has become a standby again. */
+  ready = false;
+  wasReady = false;
+  /** Subjects that we may send to the peer, and that it may send to us. */
+  out = SubjectFilter.ALL;
+  in = SubjectFilter.ALL;
+  /** The part of `in` that our own deny_imports sets. */
+  imports = SubjectFilter.ALL;
+  /** The subscribe permissions that name queue groups: they limit what may be sent to those groups. */
+  groups = SubscribeFilter.ALL;
+  /** Replies that the peer may publish in addition to its permissions; null: none. */
+  answers: ResponsePermissions | null = null;
+  /** Maximum number of the peer's subscriptions. */
+  interestMax = LEAF_INTEREST_MAX;
+  /** The number of the peer's subscriptions that we have refused. It does not send them again. */
+  ignoredInterestCount = 0;
+  /** The part of our interest that the peer has refused; null if the peer has connected to us. */
+  readonly refusedInterest: RefusedInterest | null = null;
+  readonly limits: LeafLimits;
+  readonly host: LeafHost;
+  readonly rows: OwnedRows;
+  readonly #replyInterest: ReplyInterest;
+  readonly #disconnectedQueues: DisconnectedQueues;
+  readonly interestSender: LeafInterestSender;
+
+  constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
+    super(connection, limits, core, LEAF);
+    this.limits = limits;
+    this.host = host;
+    this.isHub = isHub;
+    this.rows = new OwnedRows(core);
+    this.interestSender = new LeafInterestSender(core, host, this);
+    this.#replyInterest = new ReplyInterest(
+      core,
+      (node) => core.interest.weightFor(this, node, 0),
+      (account, reply, weight) => {
+        if (!this.#replyInterest.isSubscribed(account, reply))
+          this.interestSender.write(reply, 0, reply.length, 0, weight);
+      },
+    );
+    this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
+  }
+
+  /** true for the end that connected. */
+  abstract readonly solicited: boolean;
+
+  /** Each end has its own table of transitions, and handles -ERR in its own way. */
+  protected abstract readonly handshake: { takes(op: Op, now: Millis): boolean };
+  protected abstract onError(text: string): void;
+  /** The deadline for the next step of the handshake. If it passes, onHandshakeDue() is called. */
+  protected abstract get handshakeDeadline(): Millis;
+  protected abstract onHandshakeDue(now: Millis): void;
+
+  /** `in` and `out` without the ImportRule. That rule applies only to a message's own subject, and not to the
+   *  subjects in its reply or headers. */
+  get permitted(): { readonly in: SubjectFilter; readonly out: SubjectFilter } {
+    return this;
+  }
+
+  protected override fastPath(now: Millis): number {
+    return this.ready ? (this.core.fastPath?.fromLeaf(this, this.reader, now) ?? 0) : 0;
+  }
+
+  /** @hot */
+  protected onMessage(now: Millis): void {
+    const { counters } = this;
+    const { buf, subjectFrom, subjectTo, size } = this.core.frame;
+    counters[Count.InMessages]!++;
+    counters[Count.InBytes]! += size;
+    // A standby advertises no interest, so it drops any message that arrives.
+    if (!this.ready) return;
+    if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
+    // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
+    // headers before it sends a message.
+    const isOwn = isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo);
+    if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
+      this.counters[Count.Refused]!++;
+      return;
+    }
+    this.core.forwarder.fromLeaf(this, now);
+  }
+
+  protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {
+    if (mayReceive(this, buf, from, to)) return true;
+    this.counters[Count.Refused]!++;
+    // Close the connection only if the peer is a spoke that connected to us. Only such a peer has been sent
+    // its permissions, and so must obey them.
+    if (this.solicited || !this.isHub) return false;
+    this.closeForViolation("Publish", textOf(buf, from, to));
+    return false;
+  }
+
+  closeForViolation(what: string, subject: string): void {
+    const text = `Permissions Violation for ${what} to "${subject}"`;
+    this.log.error(`${this.name} - ${text}`);
+    this.close("Protocol Violation", text);
+  }
+
+  protected onLine(op: Op, now: Millis): void {
+    if (this.handshake.takes(op, now)) return;
+    switch (op) {
+      case Op.Subscribe:
+        return addInterest(this);
+      case Op.Unsubscribe:
+        return removeInterest(this);
+      case Op.Ping:
+        return this.egress.text("PONG\r\n");
+      case Op.Pong:
+        return this.pong(now);
+      case Op.Ok:
+        return;
+      case Op.Err:
+        return this.onError(this.errorText);
+      default:
+        return this.closeForFault(op === Op.Broken ? this.reader.fault : "verb-unknown");
+    }
+  }
+
+  /** Returns true if the session handles this LS+ or LS- itself, in place of the interest store. */
+  takesInterest(_line: LeafInterestLine, _isThere: boolean): boolean {
+    return false;
+  }
+
+  /** There is no room for the peer's LS+. */
+  refuseInterest(): void {
+    this.ignoredInterestCount++;
+    this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
+  }
+
+  /** The kind of holder under which the store has the peer's interest. */
+  get holder(): InterestKind {
+    return this.isHub ? InterestKind.Spoke : InterestKind.Hub;
+  }
+
+  /** Closes the connection because our own `$LDS` interest came back, or would come back. Source: leafnode.md
+   *  §6. */
+  closeForLoop(): void {
+    const account = this.core.accounts.text(this.account);
+    const text = `Loop detected for leafnode account="${account}". Delaying attempt to reconnect for 30s`;
+    this.refuse("Loop Detected", text);
+  }
+
+  // ---- called by the server ----
+
+  override get isSnapshotSent(): boolean {
+    return this.interestSender.isIdle;
+  }
+
+  maySend(buf: Uint8Array, from: number, to: number): boolean {
+    return maySend(this, buf, from, to);
+  }
+
+  /** Called when the interest that this peer may see in a subject and queue group has changed. `weight` is
+   *  the new number of members; 0 if the last member has left. */
+  interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
+    if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
+    if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
+    this.interestSender.write(subject, from, to, queue, weight);
+    this.enforcePendingMax();
+  }
+
+  sendLoopSubjectsAgain(): void {
+    if (this.ready && this.closing === null)
+      this.interestSender.again((...subject) => !isLoopSubject(...subject));
+  }
+
+  /** Whether our interest in this subject may be sent to the peer. */
+  maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
+    if (isServersOwn(subject, from, to, !this.isHub)) return true;
+    // The peer never sends us requests for its own JetStream domain, and closes the connection if we
+    // advertise interest in them. Source: leafnode.md §14.
+    const { ownApi } = this;
+    if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
+      return false;
+    return !isJetStreamOwn(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to));
+  }
+
+  /** Call it before sending the hub a request that crossed a gateway. The hub gets the reply subject without
+   *  its routing prefix. This method remembers the prefix, and advertises interest in the reply subject so
+   *  that responses come here. */
+  expectResponse(wayBack: WayBack): void {
+    const { buf, from, to, prefixBytes } = wayBack;
+    this.prefixed.remember(wayBack);
+    if (this.maySendInterest(buf, from + prefixBytes, to)) this.#replyInterest.add(wayBack);
+  }
+
+  get expectedReplies(): Iterable<Uint8Array> {
+    return this.#replyInterest.replies();
+  }
+
+  override get deadline(): Millis {
+    if (this.closing !== null) return NEVER;
+    if (!this.ready) return this.handshakeDeadline;
+    return Math.min(super.deadline, this.#replyInterest.deadline, this.#disconnectedQueues.deadline);
+  }
+
+  tick(now: Millis): void {
+    if (this.closing !== null) return;
+    if (this.ready) {
+      this.#replyInterest.expire(now);
+      this.#disconnectedQueues.tick(now);
+      this.payload.expire(now);
+      this.checkHeartbeat(now);
+    } else if (now >= this.handshakeDeadline) this.onHandshakeDue(now);
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.closing === null && !this.interestSender.isIdle) this.interestSender.pump();
+  }
+
+  /** The resumable link has been without a connection for a second. */
+  get isUnreachable(): boolean {
+    return this.#disconnectedQueues.isUnreachable;
+  }
+
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
+    if (this.ready && this.closing === null) {
+      this.#disconnectedQueues.paused(this.disconnectedAt);
+      return this.host.leafPaused(this, why, now);
+    }
+    this.close("Client Closed");
+    this.abort = true;
+    this.egress.mark();
+  }
+
+  override linkResumed(now: Millis): void {
+    this.#disconnectedQueues.resumed();
+    this.host.leafResumed(this, now);
+    super.linkResumed(now);
+  }
+
+  // ---- common steps of the handshakes ----
+
+  protected bind(account: number): void {
+    this.account = account;
+    if (this.egress.queue !== null) this.egress.queue.account = account;
+    this.reader.bind(account);
+  }
+
+  /** Must be called before the peer's first interest, which is stored under this origin. */
+  setOrigin(): void {
+    const own = this.remoteServerId === "" ? this.id : this.remoteServerId;
+    this.originKey = this.cluster === "" ? `#${own}` : this.cluster;
+  }
+
+  /** The handshake is done: sends our interest, and accepts messages from now on. */
+  protected handshakeDone(now: Millis): void {
+    this.setOrigin();
+    this.ready = this.wasReady = true;
+    this.reader.messageFault = null;
+    this.allowLargeBlocks();
+    this.startPings(now, Math.min(FIRST_PING_MILLIS, this.limits.pingMillis));
+    this.host.leafReady(this, now);
+    if (this.closing === null) this.interestSender.start();
+  }
+
+  /** The reverse of handshakeDone(). Returns false if the connection must be closed instead. */
+  protected withdraw(): boolean {
+    if (!this.interestSender.withdraw()) return false;
+    this.#replyInterest.clear();
+    this.ready = false;
+    this.host.leafWithdrawn(this);
+    return true;
+  }
+
+  protected override onClosing(): void {
+    super.onClosing();
+    this.interestSender.close();
+    this.host.scheduleRemoval(this);
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    this.host.leafEnded(this, reason, now);
+  }
+}

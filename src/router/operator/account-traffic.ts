@@ -1,0 +1,127 @@
+// Imports, exports and mappings of operator-mode accounts, computed from their JWTs. An import takes effect
+// only if the exporting account's JWT allows it. Source: client-and-auth.md §4.
+
+import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
+import { activation } from "../../access/jwt/activation.ts";
+import { isRefusal } from "../../access/jwt/refusal.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { covers } from "../../protocol/subject/match.ts";
+import {
+  type ImportOptions,
+  type ResponseType,
+  type ServiceImportOptions,
+  type StreamImportOptions,
+  THRESHOLD_MILLIS,
+  withJetStream,
+} from "../routing/imports/options.ts";
+
+const NANOS_PER_MILLI = 1_000_000;
+
+const RESPONSES: Readonly<Record<string, ResponseType>> = { Stream: "stream", Chunked: "chunked" };
+
+export interface AccountTraffic {
+  readonly options: ImportOptions;
+  /** Earliest expiry of an import, in seconds since 1970; 0: none expires. */
+  readonly until: number;
+  /** Reasons why imports were left out, for the log. */
+  readonly refused: readonly string[];
+}
+
+/** `claimsOf` returns null for an unknown account. */
+export function trafficOf(
+  claims: AccountClaims,
+  claimsOf: (key: string) => AccountClaims | null,
+  nowSeconds: number,
+  systemAccount: string,
+): AccountTraffic {
+  const streams: StreamImportOptions[] = [];
+  const services: ServiceImportOptions[] = [];
+  const refused: string[] = [];
+  let until = 0;
+  for (const each of claims.imports) {
+    const exporter = claimsOf(each.account);
+    const found = exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, nowSeconds);
+    if (typeof found === "string") {
+      refused.push(`import of ${JSON.stringify(each.subject)} from ${each.account}: ${found}`);
+      continue;
+    }
+    if (found.until > 0) until = until === 0 ? found.until : Math.min(until, found.until);
+    if (each.kind === "stream") streams.push(streamOf(each));
+    else services.push(serviceOf(each, found.exported));
+  }
+  const mappings = [...claims.mappings].map(([source, destinations]) => ({
+    source,
+    destinations: destinations.map(({ subject, weight, cluster }) => ({
+      destination: subject,
+      weight,
+      cluster: cluster === "" ? null : cluster,
+    })),
+  }));
+  const { subject: account, limits } = claims;
+  const { memoryStorage, diskStorage } = limits.jetStream;
+  const hasJetStream = limits.tiers.size > 0 || memoryStorage !== 0 || diskStorage !== 0;
+  const all = hasJetStream ? withJetStream(account, systemAccount, services) : services;
+  return { options: { account, streams, services: all, mappings }, until, refused };
+}
+
+interface Grant {
+  readonly exported: ExportClaim;
+  /** When the import expires, in seconds since 1970; 0: never. */
+  readonly until: number;
+}
+
+/** Returns the export that allows this import, or the reason why there is none. */
+function grantOf(
+  claim: ImportClaim,
+  { subject: importer }: AccountClaims,
+  exporter: AccountClaims,
+  nowSeconds: number,
+): Grant | string {
+  const wanted = exportedSubject(claim);
+  const named = exporter.exports.filter(
+    ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject),
+  );
+  const exact = named.findLast(({ subject }) => subject === wanted);
+  let why = "the account does not export it";
+  for (const exported of exact === undefined ? named : [exact]) {
+    const { accountTokenPosition: position, tokenRequired } = exported;
+    if (position > 0) {
+      if (wanted.split(".")[position - 1] === importer) return { exported, until: 0 };
+      why = "the account token names another account";
+    } else if (!tokenRequired) return { exported, until: 0 };
+    else {
+      const held = activation(claim, importer, exporter, exported, nowSeconds);
+      if (!isRefusal(held)) return { exported, until: held.expires };
+      why = held.text;
+    }
+  }
+  return why;
+}
+
+/** The subject as the exporting account names it. */
+function exportedSubject({ kind, subject, localSubject, to }: ImportClaim): string {
+  return kind === "service" && localSubject === "" && to !== "" ? to : subject;
+}
+
+function streamOf({ account, subject, localSubject, to: prefix }: ImportClaim): StreamImportOptions {
+  const prefixed = prefix === "" ? subject : `${prefix.replace(/\.$/, "")}.${subject}`;
+  return { account, subject, to: localSubject === "" ? prefixed : localSubject };
+}
+
+function serviceOf(claim: ImportClaim, exported: ExportClaim): ServiceImportOptions {
+  const { account, subject, localSubject, share } = claim;
+  const { responseType, responseThresholdNanos: threshold } = exported;
+  return {
+    account,
+    subject: exportedSubject(claim),
+    to: localSubject === "" ? subject : localSubject,
+    response: RESPONSES[responseType] ?? "single",
+    thresholdMillis: threshold > 0 ? Math.ceil(threshold / NANOS_PER_MILLI) : THRESHOLD_MILLIS,
+    share,
+  };
+}
+
+function isWithin(subject: string, pattern: string): boolean {
+  const [wide, narrow] = [bytesOf(pattern), bytesOf(subject)];
+  return covers(wide, 0, wide.length, narrow, 0, narrow.length);
+}

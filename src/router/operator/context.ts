@@ -1,0 +1,36 @@
+// What operator mode uses of the server and of the outside world.
+
+import type { Clock } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
+import type { Random } from "../../lib/random.ts";
+import type { ConfiguredUsers } from "../auth/configured-users.ts";
+import type { Logins } from "../auth/logins.ts";
+import type { AccountsOptions } from "../auth/options.ts";
+import type { ClientOptions } from "../client/options.ts";
+import type { RoutingHost } from "../routing/receivers/host.ts";
+import type { System } from "../system.ts";
+import type { AccountDisk } from "./resolver.ts";
+
+export interface OperatorContext
+  extends Pick<RoutingHost, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
+  readonly world: OperatorWorld;
+  readonly options: {
+    readonly accounts: AccountsOptions;
+    readonly client: Pick<ClientOptions, "serverId" | "serverName" | "version" | "host" | "cluster">;
+  };
+  readonly users: Pick<ConfiguredUsers, "own">;
+  readonly logins: Pick<Logins, "members">;
+  readonly system: System;
+  readonly gateways: { accountAdded(account: number): void } | null;
+}
+
+export interface OperatorWorld {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Fetches the JWT of an account and passes it to `Operator.fetched`. Absent: accounts are known from the
+   *  start. */
+  fetchAccount?(key: string): void;
+  /** The directory of account JWTs, if the resolver has one. */
+  readonly accountDisk?: AccountDisk;
+}

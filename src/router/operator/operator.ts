@@ -1,0 +1,371 @@
+// Operator mode: logins to accounts defined by JWTs, and the effect of new JWTs on connections. Source:
+// client-and-auth.md §4.
+
+import type { Credentials, LoginAnswer } from "../../access/accounts/login.ts";
+import type { AccountClaims } from "../../access/jwt/claims.ts";
+import { isRefusal, type JwtRefusal } from "../../access/jwt/refusal.ts";
+import type { Stored } from "../../access/jwt/resolver-store.ts";
+import { Trust } from "../../access/jwt/trust.ts";
+import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { FairShare } from "../../connection/session/source-limits.ts";
+import { dateOf, type Millis, NEVER, timeOfDate } from "../../lib/clock.ts";
+import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../../lib/limits.ts";
+import { type AccountMember, connectionTypeOf } from "../auth/account-connections.ts";
+import type { OperatorOptions } from "../auth/options.ts";
+import { AccountImports } from "./account-imports.ts";
+import type { OperatorContext } from "./context.ts";
+import { type AccountFile, AccountResolver } from "./resolver.ts";
+import { answerClaims, SystemHubs, SystemPeers } from "./resolver-peers.ts";
+
+export interface KnownAccount {
+  readonly claims: AccountClaims;
+  readonly jwt: string;
+  readonly receivedAt: Millis;
+}
+
+interface AccountFetch {
+  readonly until: Millis;
+  /** The IP address whose login caused the fetch; "" if no login did, as when a known account imports from
+   *  this one. */
+  readonly ip: string;
+  readonly logins: AccountMember[];
+}
+
+const MILLIS = 1_000;
+
+/** Time during which an account that was not found is not fetched again. */
+const MISSING_MILLIS: Millis = 1_000;
+
+/** Maximum number of accounts that are remembered as not found. */
+const MISSING_MAX = 4_096;
+
+export class Operator {
+  readonly #trust: Trust;
+  /** Keeps account JWTs, and asks other resolvers for missing ones. */
+  readonly resolver: AccountResolver;
+  readonly #imports: AccountImports;
+  readonly #hubs: SystemHubs;
+  /** Accounts that are being fetched, with the logins that wait for them. */
+  readonly #fetching = new Map<string, AccountFetch>();
+  readonly #fetches = new FairShare(FETCHES_MAX);
+  readonly #waiting = new FairShare(WAITING_LOGINS_MAX);
+  /** Accounts that were not found recently, and until when they are not fetched again. */
+  readonly #absent = new Map<string, Millis>();
+  /** When the newest JWT of each account arrived. */
+  readonly #takenAt = new Map<string, Millis>();
+  /** Public keys of the local accounts. */
+  readonly #known = new Set<string>();
+  /** When accounts expire, for those that do. */
+  readonly #ends = new Map<string, Millis>();
+  /** The account that could not be fetched. It is set only while the logins that waited for it are
+   *  resumed. */
+  #missing = "";
+
+  constructor(
+    private readonly core: OperatorContext,
+    { trust, preload, directory = null }: OperatorOptions,
+  ) {
+    const { clock, log, accountDisk = null } = core.world;
+    this.#trust = new Trust(trust);
+    this.#hubs = new SystemHubs(core);
+    this.resolver = new AccountResolver(
+      this.#trust,
+      directory,
+      accountDisk,
+      () => this.#server(),
+      log,
+      clock,
+    );
+    this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
+    const claimsOf = (key: string) => this.resolver.store.claims(key);
+    this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
+    this.#storeAll(this.resolver.read(), preload);
+    answerClaims(core.system, this.resolver, log);
+    if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
+  }
+
+  /** Call it after a reload. Adds the known accounts to the new set of local accounts, and stores the
+   *  preloaded JWTs. */
+  reconfigure(preload: readonly string[]): void {
+    for (const key of this.#known) this.core.users.own.add(this.core.accounts.idOf(key));
+    this.#storeAll([], preload);
+  }
+
+  /** Stores the accounts that were read from the directory. It does not throw: unusable files are only
+   *  logged. Returns the public keys of accounts whose claims are new. */
+  restore(files: readonly AccountFile[]): string[] {
+    return this.#storeAll(files, []);
+  }
+
+  /** Stores all accounts before their imports are resolved, because they may import from each other. Returns
+   *  their public keys. */
+  #storeAll(files: readonly AccountFile[], preload: readonly string[]): string[] {
+    const taken: { key: string; stored: Stored }[] = this.resolver
+      .restore(files)
+      .filter((key) => this.#register(this.resolver.store.claims(key)!))
+      .map((key) => ({ key, stored: "changed" }));
+    for (const jwt of preload) {
+      const claims = this.#trust.signedAccount(jwt);
+      if (isRefusal(claims)) this.core.world.log.error(`Account JWT rejected: ${claims.text}`);
+      else {
+        const stored = this.#keep(jwt, claims);
+        if (stored === "unkept")
+          this.core.world.log.error(`Account ${claims.subject}: unable to store its JWT`);
+        taken.push({ key: claims.subject, stored });
+      }
+    }
+    for (const { key, stored } of taken) this.#changed(key, stored);
+    return taken.map(({ key }) => key);
+  }
+
+  /** The account with this public key; null if it is unknown. */
+  account(key: string): KnownAccount | null {
+    const claims = this.resolver.store.claims(key);
+    const jwt = this.resolver.store.jwt(key);
+    return claims === null || jwt === null ? null : { claims, jwt, receivedAt: this.#takenAt.get(key) ?? 0 };
+  }
+
+  login(asked: Credentials, from: AccountMember): LoginAnswer {
+    const jwt = asked.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : asked.jwt;
+    if (jwt === "") return null;
+    const key = this.#trust.issuerAccountOf(jwt);
+    if (key === null) return this.#refused(from, "the JWT names no permitted account");
+    const claims = this.#claims(key);
+    if (claims === null) return this.#ask(key, { jwt, sig: asked.sig }, from);
+    const nowSeconds = this.#nowSeconds();
+    const user = this.#trust.user(jwt, claims, {
+      nonce: from.nonce,
+      signature: asked.sig,
+      connectionType: connectionTypeOf(from),
+      sourceIp: from.remote.ip,
+      nowSeconds,
+    });
+    if (isRefusal(user)) return this.#refused(from, user.text);
+    const account = this.#own(claims);
+    if (account === 0) return this.#refused(from, "maximum number of accounts exceeded");
+    const { publish, subscribe, allowResponses: responses } = user;
+    const login = { account, publish, subscribe, responses };
+    const admission = { said: asked, login, proof: "" };
+    const isFull = !this.core.logins.members.admit(from, key, claims.limits, admission);
+    const limits = connectionLimits(user, claims);
+    return { ...login, user: user.userKey, limits, isFull, identity: { user, jwt } };
+  }
+
+  /** Fetches the account if it is unknown. Called when another server of this cluster has interest in it:
+   *  regions may send its messages to any of our servers, so this one must know it too. */
+  needed(key: string): void {
+    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
+    if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
+  }
+
+  /** Called with the JWT that fetchAccount asked for, or with null and the reason `why`. */
+  fetched(key: string, jwt: string | null, why: string): void {
+    const waiting = this.#fetching.get(key);
+    if (waiting === undefined) return;
+    const problem = jwt === null ? why : this.#take(jwt, key);
+    if (problem !== null) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
+    this.#finishFetch(key, waiting, problem !== null);
+  }
+
+  /** This server as it appears in responses to system requests. */
+  #server(): Readonly<Record<string, unknown>> {
+    const { serverName: name, serverId: id, version: ver, host, cluster } = this.core.options.client;
+    return { name, host, id, cluster, ver, jetstream: false };
+  }
+
+  /** Called when the store has new claims for these accounts, or has deleted them. */
+  #resolved(changed: readonly string[], deleted: readonly string[]): void {
+    for (const key of changed) {
+      const claims = this.resolver.store.claims(key);
+      if (claims !== null && this.#register(claims)) this.#changed(key, "changed");
+    }
+    for (const key of deleted) this.#deleted(key);
+  }
+
+  /** Closes all connections of a deleted account. Source: nats-server 2.15, removeCb. */
+  #deleted(key: string): void {
+    const { core } = this;
+    this.#takenAt.delete(key);
+    this.#ends.delete(key);
+    this.#known.delete(key);
+    core.users.own.delete(core.accounts.idOf(key));
+    core.world.log.warn(`Account ${key} was deleted`);
+    core.logins.members.closeAll(key, "Authentication Expired", "Account Authentication Expired");
+    this.#imports.changed(key);
+  }
+
+  /** When tick must be called next. */
+  get deadline(): Millis {
+    let earliest = NEVER;
+    for (const at of this.#ends.values())
+      earliest = Math.min(earliest, timeOfDate(this.core.world.clock, at));
+    for (const { until } of this.#fetching.values()) earliest = Math.min(earliest, until);
+    return Math.min(earliest, this.#imports.deadline, this.resolver.deadline);
+  }
+
+  tick(now: Millis): void {
+    this.#imports.tick();
+    if (this.#hubs.hasNew()) this.resolver.catchUp(now);
+    this.resolver.tick(now);
+    const date = dateOf(this.core.world.clock);
+    for (const [key, at] of this.#ends) {
+      if (at > date) continue;
+      this.#ends.delete(key);
+      this.#review(key);
+    }
+    for (const [key, { until }] of this.#fetching) if (until <= now) this.fetched(key, null, "no answer");
+  }
+
+  #nowSeconds(): number {
+    return Math.floor(dateOf(this.core.world.clock) / MILLIS);
+  }
+
+  #refused({ name }: AccountMember, why: string): null {
+    this.core.world.log.warn(`${name} - ${why}`);
+    return null;
+  }
+
+  /** Returns the known claims of an account. Returns null if there are none, or if they have expired and a
+   *  newer JWT can be fetched. */
+  #claims(key: string): AccountClaims | null {
+    const claims = this.resolver.store.claims(key);
+    const isOver = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
+    return isOver && key !== this.#missing && this.#canFetch(key) ? null : claims;
+  }
+
+  /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
+   *  and the fetches that they cause are limited by source address. */
+  #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
+    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
+    if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
+      return this.#refused(from, `account ${key} is unknown`);
+    }
+    const refusal = this.#trust.earlyRefusal(jwt, from.nonce, sig);
+    if (refusal !== null) return this.#refused(from, refusal.text);
+    const { ip } = from.remote;
+    const mayWait = this.#waiting.take(ip);
+    const fetch = mayWait ? this.#startFetch(key, ip) : null;
+    if (fetch === null) {
+      if (mayWait) this.#waiting.giveBack(ip);
+      return this.#refused(from, `too many pending account lookups from ${ip}`);
+    }
+    fetch.logins.push(from);
+    return "waits";
+  }
+
+  #canFetch(key: string): boolean {
+    return this.core.world.fetchAccount !== undefined || this.resolver.looksUp(key);
+  }
+
+  /** Starts to fetch an account unless a fetch is running; null if it cannot be fetched. */
+  #startFetch(key: string, ip = ""): AccountFetch | null {
+    const { world } = this.core;
+    const known = this.#fetching.get(key);
+    if (known !== undefined) return known;
+    if (!this.#canFetch(key) || !this.#fetches.take(ip)) return null;
+    const fetch = { until: world.clock.now() + this.resolver.lookupMillis, ip, logins: [] };
+    this.#fetching.set(key, fetch);
+    if (world.fetchAccount !== undefined) world.fetchAccount(key);
+    else this.resolver.lookUp(key, (jwt) => this.fetched(key, jwt, ""));
+    return fetch;
+  }
+
+  #finishFetch(key: string, { ip, logins }: AccountFetch, isMissing: boolean): void {
+    this.#fetching.delete(key);
+    this.#fetches.giveBack(ip);
+    for (const { remote } of logins) this.#waiting.giveBack(remote.ip);
+    const now = this.core.world.clock.now();
+    if (isMissing) this.#rememberMissing(key, now + MISSING_MILLIS);
+    this.#missing = isMissing ? key : "";
+    for (const arrival of logins) arrival.resume(now);
+    this.#missing = "";
+  }
+
+  #rememberMissing(key: string, until: Millis): void {
+    this.#absent.delete(key);
+    this.#absent.set(key, until);
+    const [oldest] = this.#absent.keys();
+    if (this.#absent.size > MISSING_MAX) this.#absent.delete(oldest!);
+  }
+
+  /** Verifies and stores a JWT, which must belong to the account `wanted`. Returns why the JWT is refused, or
+   *  null. */
+  #take(jwt: string, wanted: string): string | null {
+    const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
+    if (isRefusal(claims)) return claims.text;
+    const stored = this.#keep(jwt, claims);
+    if (stored === "full") return "maximum number of accounts exceeded";
+    if (stored === "older") return "a newer JWT of this account is in use";
+    if (stored === "unkept") return "unable to store the JWT";
+    this.#changed(claims.subject, stored);
+    return null;
+  }
+
+  #changed(key: string, stored: Stored): void {
+    if (stored === "added" || stored === "changed") this.#imports.changed(key);
+    if (stored === "changed") this.#review(key);
+  }
+
+  #keep(jwt: string, claims: AccountClaims): Stored {
+    const stored = this.resolver.store.put(jwt, claims);
+    if (stored !== "added" && stored !== "changed") return stored;
+    this.resolver.cached(claims.subject);
+    return this.#register(claims) ? stored : "full";
+  }
+
+  /** Registers claims that are in the store. false: there is no room for another account. */
+  #register(claims: AccountClaims): boolean {
+    this.#takenAt.set(claims.subject, dateOf(this.core.world.clock));
+    if (claims.expires > 0) this.#ends.set(claims.subject, claims.expires * MILLIS);
+    else this.#ends.delete(claims.subject);
+    return this.#own(claims) !== 0;
+  }
+
+  /** Adds the account to the local accounts and returns its id; 0 if there is no room. */
+  #own({ subject: key }: AccountClaims): number {
+    const { accounts, users, generations } = this.core;
+    const account = accounts.intern(key);
+    if (account === 0) return 0;
+    this.#known.add(key);
+    if (users.own.has(account)) return account;
+    users.own.add(account);
+    generations.bump(account);
+    this.core.gateways?.accountAdded(account);
+    return account;
+  }
+
+  /** Checks the account's connections against its current claims. */
+  #review(key: string): void {
+    const claims = this.resolver.store.claims(key);
+    if (claims === null) return;
+    this.core.logins.members.review(
+      key,
+      claims.limits,
+      (member) => this.#regrant(member, claims),
+      (member) => this.#stays(member, claims),
+    );
+  }
+
+  #stays(member: AccountMember, claims: AccountClaims): boolean {
+    if (member.identity === null) return false;
+    const refusal = this.#trust.review(member.identity.user, claims, this.#nowSeconds());
+    if (refusal === null) return true;
+    this.core.world.log.warn(`${member.name} - ${refusal.text}`);
+    member.close(...closeReasonOf(refusal));
+    return false;
+  }
+
+  #regrant(member: AccountMember, claims: AccountClaims): void {
+    const { user } = member.identity!;
+    const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
+    member.changePermissions(connectionLimits(user, claims), permissions);
+  }
+}
+
+/** The close reason and error text for a connection that must not stay. */
+function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
+  if (code === "revoked") return ["Credentials Revoked", "User Authentication Revoked"];
+  if (code === "account-expired") return ["Authentication Expired", "Account Authentication Expired"];
+  return ["Authentication Failure", "Authorization Violation"];
+}

@@ -1,0 +1,192 @@
+// The store of account JWTs: in memory, or also in a directory that is synchronized with other servers.
+// Source: client-and-auth.md §4.1, nats-server 2.15.
+
+import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "../../access/jwt/limits.ts";
+import { isRefusal } from "../../access/jwt/refusal.ts";
+import {
+  answerRequest,
+  merge,
+  RESOLVER_PACK,
+  type ResolverAnswer,
+  type ResolverHost,
+  resolverRequest,
+} from "../../access/jwt/resolver-messages.ts";
+import { type JwtStorage, ResolverStore } from "../../access/jwt/resolver-store.ts";
+import type { Trust } from "../../access/jwt/trust.ts";
+import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
+import { FETCH_MILLIS_MAX } from "../../lib/limits.ts";
+import type { Log } from "../../lib/log.ts";
+import type { ResolverOptions } from "../auth/options.ts";
+
+/** A file that may hold an account, or the reason why it is ignored. */
+export type AccountFile =
+  | { readonly file: string; readonly key: string; readonly jwt: string }
+  | { readonly file: string; readonly problem: string };
+
+/** The resolvers of other servers. */
+export interface ResolverPeers {
+  /** Whether any of them has a subscription to this subject. */
+  reaches(subject: string): boolean;
+  /** Sends a request to all of them; `onReply` is called for each response. */
+  request(subject: string, payload: Uint8Array, onReply: (payload: Uint8Array) => void): void;
+}
+
+export interface AccountDisk extends JwtStorage {
+  /** Reads all accounts of the directory. */
+  load(): readonly AccountFile[];
+}
+
+const MILLIS = 1_000;
+
+export class AccountResolver {
+  readonly store: ResolverStore;
+  /** null: there is no way to reach other resolvers. */
+  peers: ResolverPeers | null = null;
+  /** Called with the public keys of accounts whose claims are new, and of deleted accounts. */
+  onChange: (changed: readonly string[], deleted: readonly string[]) => void = () => {};
+  /** When each account was added to the cache. */
+  readonly #cachedAt = new Map<string, Millis>();
+  #packAt: Millis;
+
+  constructor(
+    private readonly trust: Trust,
+    private readonly options: ResolverOptions | null,
+    private readonly disk: AccountDisk | null,
+    private readonly server: ResolverHost["server"],
+    private readonly log: Log,
+    private readonly clock: Clock,
+  ) {
+    const accountsMax = Math.min(options?.limit ?? STORED_ACCOUNTS_MAX, STORED_ACCOUNTS_MAX);
+    const bounds = { accountsMax, bytesMax: STORED_BYTES_MAX, evicts: options?.type === "cache" };
+    this.store = new ResolverStore(bounds, disk);
+    this.#packAt = options?.type === "full" ? clock.now() + options.intervalMillis : NEVER;
+  }
+
+  /** Reads the directory. Throws file system errors. */
+  read(): readonly AccountFile[] {
+    return this.disk?.load() ?? [];
+  }
+
+  /** Stores the content of the directory. Returns the public keys of accounts with new claims. Unusable files
+   *  are logged and left in place. */
+  restore(files: readonly AccountFile[]): string[] {
+    const changed: string[] = [];
+    for (const entry of files) {
+      const problem = "problem" in entry ? entry.problem : this.#restore(entry.key, entry.jwt, changed);
+      if (problem !== null) this.log.error(`Account file ${entry.file} ignored: ${problem}`);
+    }
+    return changed;
+  }
+
+  #restore(key: string, jwt: string, changed: string[]): string | null {
+    // An unchanged JWT is not verified again: a reload reads every file, and there may be a hundred thousand.
+    if (this.store.jwt(key) === jwt) return null;
+    const claims = this.trust.signedAccount(jwt);
+    if (isRefusal(claims)) return claims.text;
+    if (claims.subject !== key) return `it contains the JWT of account ${claims.subject}`;
+    const stored = this.store.restore(jwt, claims);
+    if (stored === "full") return "maximum number of accounts exceeded";
+    if (stored === "older") return "a newer JWT of this account is in use";
+    if (stored !== "same") changed.push(key);
+    this.cached(key);
+    return null;
+  }
+
+  /** Returns the response to a message on this subject of the system account; null if it is no resolver
+   *  request. `payload` has no headers. */
+  answerRequest(subject: string, payload: Uint8Array): ResolverAnswer | null {
+    const request = resolverRequest(subject);
+    if (request === null) return null;
+    const isCache = this.options?.type === "cache";
+    if (isCache && (request.ask === "pack" || request.ask === "lookup")) return null;
+    const { trust, store, server } = this;
+    const allowDelete = isCache || (this.options?.allowDelete ?? false);
+    const host = { trust, store, server, isCache, allowDelete };
+    const answered = answerRequest(request, payload, host, Math.floor(dateOf(this.clock) / MILLIS));
+    this.#report(answered.changed, answered.deleted);
+    return answered;
+  }
+
+  /** Whether this resolver holds every account. */
+  get isFull(): boolean {
+    return this.options?.type === "full";
+  }
+
+  /** Whether other resolvers can be asked for a missing account. */
+  looksUp(key: string): boolean {
+    return this.options !== null && (this.peers?.reaches(lookupSubject(key)) ?? false);
+  }
+
+  get lookupMillis(): Millis {
+    return this.options?.timeoutMillis ?? FETCH_MILLIS_MAX;
+  }
+
+  /** Asks the other resolvers; `found` is called with the first JWT that arrives. */
+  lookUp(key: string, found: (jwt: string) => void): void {
+    let isOver = false;
+    this.peers?.request(lookupSubject(key), new Uint8Array(0), (payload) => {
+      if (isOver || payload.length === 0) return;
+      isOver = true;
+      found(textOf(payload));
+    });
+  }
+
+  get deadline(): Millis {
+    const { ttlMillis } = this.options ?? { ttlMillis: null };
+    const [oldest] = this.#cachedAt.values();
+    const ends = ttlMillis === null || oldest === undefined ? NEVER : oldest + ttlMillis;
+    return Math.min(ends, this.peers === null ? NEVER : this.#packAt);
+  }
+
+  tick(now: Millis): void {
+    this.#expire(now);
+    if (this.peers === null || this.options === null || now < this.#packAt) return;
+    this.#packAt = now + this.options.intervalMillis;
+    this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => this.#merge(textOf(payload)));
+  }
+
+  /** Asks the other resolvers for the updates that this one may have missed. Deletions are not reported this
+   *  way. */
+  catchUp(now: Millis): void {
+    if (this.isFull) this.#packAt = now;
+    else for (const key of this.store.keys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
+  }
+
+  /** Stores the `key|jwt` lines of another resolver. An empty message only marks the end of its response. */
+  #merge(lines: string): void {
+    if (lines !== "") this.#report(merge(lines, { trust: this.trust, store: this.store }), []);
+  }
+
+  /** Call it when an account was stored. If accounts expire from the cache, this restarts the account's
+   *  TTL. */
+  cached(key: string): void {
+    this.#cachedAt.delete(key);
+    if (this.options?.ttlMillis != null) this.#cachedAt.set(key, this.clock.now());
+  }
+
+  #expire(now: Millis): void {
+    const { ttlMillis } = this.options ?? { ttlMillis: null };
+    if (ttlMillis === null) return;
+    for (const [key, at] of this.#cachedAt) {
+      if (at + ttlMillis > now) return;
+      this.#cachedAt.delete(key);
+      this.store.delete(key);
+    }
+  }
+
+  #report(changed: readonly string[], deleted: readonly string[]): void {
+    for (const key of changed) this.cached(key);
+    for (const key of deleted) this.#cachedAt.delete(key);
+    if (changed.length + deleted.length > 0) this.onChange(changed, deleted);
+  }
+}
+
+function lookupSubject(key: string): string {
+  return `$SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP`;
+}
+
+/** Decodes a response as Latin-1: JWTs are ASCII, so other bytes fail verification anyway. The limit is twice
+ *  that of a JWT, because a line of a pack also has the account's key. */
+function textOf(payload: Uint8Array): string {
+  return Buffer.from(payload.subarray(0, 2 * JWT_CHARACTERS_MAX)).toString("latin1");
+}

@@ -1,0 +1,119 @@
+// The clients of the server, and the calls that their sessions make.
+
+import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { Connect } from "../../protocol/connect.ts";
+import type { ConfiguredUsers } from "../auth/configured-users.ts";
+import type { ClientHost } from "../client/host.ts";
+import type { ClientOptions, SharedClientOptions } from "../client/options.ts";
+import { ClientSession } from "../client/session.ts";
+import type { Subscription, SubscriptionTable } from "../client/subscriptions.ts";
+import type { Pair } from "../sidecar/failover/failover.ts";
+import type { OpenSocket, PeerContext } from "./context.ts";
+import type { Routes } from "./routes.ts";
+
+interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> {
+  readonly options: { readonly client: SharedClientOptions };
+  readonly users: Pick<ConfiguredUsers, "authRequired" | "asksSignatures">;
+  readonly routes: Pick<Routes, "gossip">;
+  readonly pair: Pick<Pair, "admit"> | null;
+}
+
+export class Clients implements ClientHost {
+  /** All client sessions, including closing ones, until they have ended. */
+  readonly all = new Set<ClientSession>();
+  readonly subscriptions: SubscriptionTable;
+  #tcpOptions: ClientOptions;
+  #webSocketOptions: ClientOptions;
+
+  constructor(private readonly core: ClientsContext) {
+    this.subscriptions = core.subscriptions;
+    this.#tcpOptions = this.options(false);
+    this.#webSocketOptions = this.options(true);
+  }
+
+  accept(socket: Required<OpenSocket>): ClientSession {
+    const { core } = this;
+    const options = socket.transport.webSocket ? this.#webSocketOptions : this.#tcpOptions;
+    const session = new ClientSession(core.connection(socket, options.pendingMax), options, core, this);
+    // Log at debug level, as in nats-server: there may be thousands a second.
+    if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
+    this.all.add(session);
+    // A standby sends no INFO. After an INFO, nats.js would wait for its timeout before it tries the next
+    // URL.
+    core.pair?.admit(session);
+    if (session.closing === null) session.greet();
+    if (this.all.size > core.options.client.maxConnections) {
+      session.close("Maximum Connections Exceeded", "maximum connections exceeded");
+    }
+    return session;
+  }
+
+  /** Gives the current options to new and connected clients. */
+  renew(now: Millis): void {
+    this.#tcpOptions = this.options(false);
+    this.#webSocketOptions = this.options(true);
+    for (const client of this.all)
+      client.reconfigure(client.webSocket ? this.#webSocketOptions : this.#tcpOptions, now);
+  }
+
+  /** Options of a client session, including those that its INFO shows. */
+  options(webSocket: boolean): ClientOptions {
+    const { users, options, routes } = this.core;
+    const login = { authRequired: users.authRequired(webSocket), asksSignatures: users.asksSignatures };
+    return { ...options.client, ...login, webSocket, connectUrls: routes.gossip.clientUrls(webSocket) };
+  }
+
+  // ---- called by sessions ----
+
+  login(asked: Connect, from: ClientSession): LoginAnswer {
+    this.core.system.loggingIn(from, asked.user || asked.nkey);
+    return this.core.logins.login(asked, from);
+  }
+
+  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean {
+    this.core.subscriptions.add(subscription);
+    const { session, queue, id } = subscription;
+    const { account, id: owner } = session;
+    const holder = InterestKind.Client;
+    subscription.row = this.core.interest.add({
+      account,
+      buf,
+      from,
+      to,
+      queue,
+      holder,
+      owner,
+      tag: id,
+      weight: 1,
+    });
+    if (subscription.row === 0) this.core.subscriptions.remove(subscription);
+    else this.core.recentInterest(account, buf, from, to, now);
+    return subscription.row !== 0;
+  }
+
+  unsubscribed(subscription: Subscription, isSilent = false): void {
+    this.core.interest.remove(subscription.row, isSilent);
+    this.core.subscriptions.remove(subscription);
+  }
+
+  unsubscribeAll({ account, subscriptions }: ClientSession): void {
+    if (subscriptions.size === 0) return;
+    this.core.cleanup.removeSubscriptions(subscriptions.takeAll(), this.unsubscribed.bind(this));
+    if (!this.core.cleanup.isIdle) this.core.stale(account);
+  }
+
+  clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
+    this.all.delete(session);
+    this.core.logins.members.remove(session);
+    if (session.log.debugs) {
+      const account = this.core.accounts.text(session.account);
+      const said = account === "" ? "" : ` - Account: "${account}"`;
+      const fields = { ...session.fields, account, reason };
+      session.log.debug(`${session.name} - Client connection closed: ${reason}${said}`, fields);
+    }
+    this.core.ended(session, reason, now);
+  }
+}

@@ -1,0 +1,83 @@
+// Advertises the addresses of this cluster's servers. The other servers of the cluster need them to form a
+// full mesh of routes. Clients, leaf nodes and regions need them to fail over. Source: route.md §5.
+
+import { currentOf } from "../../access/accounts/passwords.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { NO_ADDRESSES, type RouteInfo, type ServerAddresses } from "../../protocol/route-documents.ts";
+import { routeGossipLine, routeInfoLine, routeUrl } from "../../protocol/route-writer.ts";
+import { parseRouteUrl } from "../route/options.ts";
+import type { RouteSession } from "../route/session.ts";
+import type { Routes } from "./routes.ts";
+import type { RoutesContext } from "./routes-context.ts";
+
+export class ClusterGossip {
+  #isLame = false;
+
+  constructor(
+    private readonly core: Pick<RoutesContext, "clients" | "leafs" | "gateways">,
+    private readonly routes: Routes,
+  ) {}
+
+  /** Advertises a new server to the others, so that they dial it. Source: nats-server 2.15,
+   *  forwardNewRouteInfoToKnownServers. */
+  introduce({ solicited, remote, serverId }: RouteSession, info: RouteInfo): void {
+    const isLearned = solicited !== null && !solicited.isExplicit;
+    if (info.gossipMode === 1 || (isLearned && solicited.gossipMode !== 2)) return;
+    const url = info.url === "" ? routeUrl(remote.ip, info.port) : info.url;
+    for (const other of this.routes.servers) {
+      const { isExplicit } = solicited ?? other.solicited ?? { isExplicit: false };
+      const mode = isExplicit ? 2 : solicited === null ? 1 : 0;
+      if (other.serverId === serverId) continue;
+      other.egress.text(routeGossipLine(info, url, mode));
+      if (other.share.size === 0) continue;
+      for (const account of this.routes.options!.dedicated)
+        other.egress.text(routeGossipLine(info, url, mode, account));
+    }
+  }
+
+  /** Dials a server that another one has introduced. */
+  learn({ serverId, url: text, authRequired, gossipMode }: RouteInfo, now: Millis): void {
+    const { identity, user, password } = this.routes.options!;
+    const url = parseRouteUrl(text);
+    if (url === null || serverId === identity.serverId || this.routes.isConnected(serverId)) return;
+    const login = authRequired ? { user, password: password && currentOf(password) } : {};
+    this.routes.remotes.learn({ ...url, ...login }, gossipMode, now);
+  }
+
+  /** Where clients find the servers of this cluster; empty if they are not announced. */
+  clientUrls(webSocket: boolean): readonly string[] {
+    if (this.routes.options === null || this.routes.options.noAdvertise) return [];
+    const own = this.#isLame ? [] : [this.routes.options.identity];
+    const all = [...own, ...this.routes.ready].flatMap(({ addresses: { clients, webSocket: others } }) =>
+      webSocket ? others : clients,
+    );
+    return [...new Set(all)];
+  }
+
+  /** A server with these addresses joined or left: regions, leaf nodes and clients get new lists. */
+  addressesChanged({ clients, webSocket, leafs, gateway }: ServerAddresses, now: Millis): void {
+    if (gateway !== "") this.core.gateways?.announceUrls();
+    if (leafs.length > 0) this.core.leafs?.announceUrls();
+    if (clients.length + webSocket.length > 0) this.core.clients.renew(now);
+  }
+
+  /** Tells the other servers that this one is about to stop, so that they no longer send clients here. */
+  announceLameDuck(now: Millis): void {
+    if (this.routes.options === null) return;
+    this.#isLame = true;
+    for (const { egress } of this.routes.servers)
+      egress.text(routeInfoLine(this.routes.options.identity, { isLameDuck: true }));
+    this.core.clients.renew(now);
+  }
+
+  /** Another server is about to stop: clients no longer get its address. */
+  lameDuckReceived(session: RouteSession, now: Millis): void {
+    // Only client URLs are removed: leaf nodes and gateways may still connect. A repeated INFO is harmless.
+    const { clients, webSocket } = session.addresses;
+    for (const each of this.routes.ready) {
+      if (each.serverId === session.serverId)
+        each.addresses = { ...each.addresses, clients: [], webSocket: [] };
+    }
+    this.addressesChanged({ ...NO_ADDRESSES, clients, webSocket }, now);
+  }
+}

@@ -1,0 +1,47 @@
+// The context that Clients, Gateways, Leafs and Routes share. Each extends it with what else it needs.
+
+import type { DialRequest } from "../../connection/gateway/dial-request.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import type { Connection, Session } from "../../connection/session/session.ts";
+import type { SessionTransport } from "../../connection/session/transport.ts";
+import type { Clock, Millis } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
+import type { Random } from "../../lib/random.ts";
+import type { LinkOptions } from "../../wan/queueing/options.ts";
+import type { Logins } from "../auth/logins.ts";
+import type { LeafDialRequest } from "../leaf/remotes.ts";
+import type { RouteRemote } from "../route/remotes.ts";
+import type { System } from "../system.ts";
+import type { InterestCleanup } from "./interest-cleanup.ts";
+
+export interface PeerContext extends SessionCore {
+  readonly world: PeerWorld;
+  /** All open connections by id. */
+  readonly sessions: Map<number, Session>;
+  readonly logins: Logins;
+  readonly system: System;
+  readonly cleanup: InterestCleanup;
+  /** Creates the id and output buffer of a new session. `link`: for a connection that sends messages to
+   *  another server. `namesAccounts`: each of these messages names its account. */
+  connection(socket: OpenSocket, pendingMax: number, link?: LinkOptions, namesAccounts?: boolean): Connection;
+  /** Removes a closed connection and counts it. */
+  ended(session: Session, reason: CloseReason, now: Millis): void;
+}
+
+export interface PeerWorld {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  dial(request: DialRequest): void;
+  dialLeaf(request: LeafDialRequest): void;
+  dialRoute(remote: RouteRemote): void;
+  /** Requests one extra call of `Core.tick` after this time. Absent: the driver ticks at each deadline
+   *  anyway. */
+  wakeIn?(millis: Millis): void;
+  /** Input that arrived before this time has been read. Absent: all input is read at once. */
+  readUntil?(): Millis;
+}
+
+/** What the network code knows of a new connection. */
+export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };

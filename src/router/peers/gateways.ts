@@ -1,0 +1,396 @@
+// The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
+
+import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../connection/gateway/admission.ts";
+import type { DialRequest } from "../../connection/gateway/dial-request.ts";
+import {
+  entryOf,
+  type GatewayOptions,
+  offersResumable,
+  optionsOf,
+  pendingMaxOf,
+  urlKey,
+} from "../../connection/gateway/options.ts";
+import { type BudgetUser, RegionBudgets } from "../../connection/gateway/region-budgets.ts";
+import { type SendingConnection, WireUsage } from "../../connection/gateway/wire-usage.ts";
+import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import { dateOf, type Millis } from "../../lib/clock.ts";
+import { isOwnRegion } from "../../lib/region-name.ts";
+import type { GatewayInfo } from "../../protocol/documents.ts";
+import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
+import { PLAIN_LINK, type ResumableOptions } from "../../wan/options.ts";
+import type { GatewayHost, OwnInfo } from "../gateway/host.ts";
+import { GatewayInbound } from "../gateway/inbound.ts";
+import { GatewayOutbound } from "../gateway/outbound.ts";
+import { RegionLimits } from "../gateway/region-limits.ts";
+import { GatewayRemotes } from "../gateway/remotes.ts";
+import { mayGossip } from "../gateway/trust.ts";
+import type { LeafRemotes } from "../leaf/remotes.ts";
+import type { LeafSession } from "../leaf/session.ts";
+import type { RouteSession } from "../route/session.ts";
+import type { Forwarder } from "../routing/forward.ts";
+import { AccountIdentities, type IdentitiesContext } from "../sidecar/account-identities.ts";
+import type { Pair } from "../sidecar/failover/failover.ts";
+import type { OpenSocket, PeerContext } from "./context.ts";
+import { ReachedRegions } from "./reached-regions.ts";
+import { RegionStateLog, regionStates } from "./region-states.ts";
+import { closeOlderInbounds } from "./returning-peers.ts";
+import { reviewGateways } from "./review-gateways.ts";
+import type { Routes } from "./routes.ts";
+
+/** The round trip time assumed for an unreachable gateway; longer than any real one. */
+const UNREACHABLE_DISTANCE: Millis = 1e9;
+
+/** An upper bound of the time from a leaf node's connection until interest is exchanged with it. */
+const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
+
+const OVER_LIMIT: GatewayRefusal = {
+  reason: "Maximum Connections Exceeded",
+  answer: "maximum connections exceeded, or gateway name refused; see the log of the dialed server",
+  why: "",
+};
+
+interface GatewaysContext extends PeerContext, IdentitiesContext {
+  readonly forwarder: Forwarder;
+  readonly routes: Pick<Routes, "ready" | "servers">;
+  readonly leafs: {
+    readonly remotes: LeafRemotes;
+    readonly all: ReadonlySet<LeafSession>;
+    accountsInUse(): number[];
+    gatewayJoined(cluster: string): void;
+  } | null;
+  regionsChanged(): void;
+  readonly pair: Pair | null;
+}
+
+export class Gateways implements GatewayHost {
+  readonly remotes: GatewayRemotes;
+  readonly inbounds = new Set<GatewayInbound>();
+  /** Outbound connections whose handshake is done, nearest first. */
+  readonly outbounds: GatewayOutbound[] = [];
+  readonly regions: ReachedRegions;
+  readonly identities: AccountIdentities;
+  readonly budgets: RegionBudgets;
+  readonly #stateLog: RegionStateLog;
+  readonly #limits: RegionLimits;
+  readonly startWriter: CommandWriter;
+  readonly completeWriter: CommandWriter;
+  /** Up to date after `countUsage`. */
+  readonly usage: WireUsage;
+  /** Cached INFO lines, with the options and routes they were built from. Both are replaced on a change. */
+  #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
+
+  constructor(
+    private readonly core: GatewaysContext,
+    public options: GatewayOptions,
+  ) {
+    this.startWriter = new CommandWriter(options.identity.gateway, 2);
+    this.completeWriter = new CommandWriter(options.identity.gateway, 3);
+    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
+    this.#limits = new RegionLimits(this, core.world.log);
+    this.budgets = new RegionBudgets(
+      () => this.options,
+      () => [...this.outbounds, ...this.inbounds].map(budgetUserOf),
+      core.refusals,
+    );
+    const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
+    this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
+    this.regions = new ReachedRegions(core, this);
+    this.identities = new AccountIdentities(core, this);
+    this.#stateLog = new RegionStateLog(core.world.log, () =>
+      regionStates({ gateways: this, routes: core.routes }),
+    );
+  }
+
+  // ---- called by the network driver, through the core ----
+
+  accept(socket: OpenSocket): GatewayInbound {
+    const { core, options } = this;
+    const session = new GatewayInbound(core.connection(socket, options.pendingMax), options, core, this);
+    this.inbounds.add(session);
+    return session;
+  }
+
+  /** The connection is open, TLS handshake included. */
+  dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
+    const { core, options, remotes } = this;
+    const link = optionsOf(options.links, name);
+    const connection = core.connection(socket, pendingMaxOf(options, name), link, true);
+    connection.egress.queue!.drops.gateway = name;
+    const session = new GatewayOutbound(connection, name, url, options, core, this);
+    const known = remotes.all.get(name);
+    if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);
+    else session.close("Duplicate Remote Gateway");
+    return session;
+  }
+
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
+    this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${failure.why}`);
+    const remote = this.remotes.all.get(request.remote);
+    if (remote !== undefined) this.remotes.dialFailed(remote, failure, now);
+  }
+
+  reconfigure(options: GatewayOptions, now: Millis): void {
+    const before = this.options;
+    this.options = options;
+    this.budgets.reconfigure();
+    this.core.forwarder.flushCounters();
+    reviewGateways(this.core, this, before, now);
+    this.identities.rulesChanged(before);
+    this.identities.reconfigure();
+    this.core.regionsChanged();
+    // The next heartbeat tells the peer the digest of the new rules, so send it soon.
+    this.core.pair?.stepSoon();
+  }
+
+  /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
+  countUsage(): void {
+    this.usage.countAll(
+      [...this.outbounds, ...this.inbounds].map(sendingConnectionOf),
+      dateOf(this.core.world.clock),
+    );
+  }
+
+  /** Call it at each tick of the core. */
+  tick(): void {
+    this.#stateLog.tick(this.core.now());
+    this.budgets.tick(this.core.now());
+    this.regions.doubtReplaced();
+    if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
+    this.core.forwarder.flushCounters();
+    this.countUsage();
+  }
+
+  /** Called for a new local account. Switches it to interest-only mode on each inbound connection, which
+   *  sends its interest snapshot and cancels an earlier "no interest". */
+  accountAdded(account: number): void {
+    this.identities.accountAdded(this.core.accounts.text(account));
+    for (const session of this.inbounds) session.switchAccount(account, "account-added");
+  }
+
+  // ---- called by routes ----
+
+  /** Advertises all known regions to another server of this cluster. Source: route.md §5. */
+  routeJoined(session: RouteSession): void {
+    for (const { serverId, name, urls } of this.gossip(null))
+      this.#advertiseToRoute(session, serverId, name, urls);
+    this.regions.advertise(session);
+  }
+
+  /** The `GW` prefix keeps the receiver from mistaking this INFO for gossip about a server of the cluster. */
+  #advertiseToRoute({ egress }: RouteSession, serverId: string, name: string, urls: readonly string[]): void {
+    egress.text(gossipLine(`GW${serverId}`, name, urls));
+  }
+
+  /** Another server of this cluster announced a region. A nats-server only relays the regions' gossip. */
+  advertisedByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
+    if (isIsthmus) this.remotes.learn(name, urls, now);
+    else this.remotes.learnFromRegion(name, urls, now);
+    this.remotes.tick(now);
+  }
+
+  /** Call it when the URLs of this cluster have changed: advertises the new ones to the regions. */
+  announceUrls(): void {
+    for (const session of this.inbounds) session.announceUrls();
+  }
+
+  // ---- called by sessions ----
+
+  get info(): OwnInfo {
+    const { options } = this;
+    const routes = this.core.routes.ready;
+    if (this.#info?.options !== options || this.#info.routes !== routes) {
+      const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
+      const urls = [...new Set(all)].filter((url) => url !== "");
+      const line = (offers: boolean, ids = false) => bytesOf(infoLine(options.identity, offers, urls, ids));
+      const greeting = line(offersResumable(options.resumable));
+      this.#info = { options, routes, greeting, plain: line(false), withIdentities: line(false, true) };
+    }
+    return this.#info;
+  }
+
+  accountsWithLeafs(): Iterable<number> {
+    return this.core.leafs?.accountsInUse() ?? [];
+  }
+
+  resumableOptions(cluster: string): ResumableOptions {
+    // The link to the other server of our region is never resumable: a disconnect must be noticed, and old
+    // heartbeats must not be resent.
+    if (isOwnRegion(this.options.identity.gateway, cluster)) return PLAIN_LINK;
+    return optionsOf(this.options.resumable, cluster);
+  }
+
+  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void {
+    this.core.pair?.onHeartbeat(session, heartbeat, now);
+  }
+
+  get systemAccount(): string {
+    return this.core.accounts.text(this.core.system.account);
+  }
+
+  takesResponses(account: number): boolean {
+    return this.core.pair?.isForwarding !== false || this.core.isSystem(account);
+  }
+
+  get mayBeReplaced(): boolean {
+    return this.core.pair?.mayBeReplaced ?? false;
+  }
+
+  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
+    const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkForGateway(from));
+    if (refusal !== null) return refusal;
+    const isAdmitted =
+      from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
+    return isAdmitted ? null : OVER_LIMIT;
+  }
+
+  inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void {
+    closeOlderInbounds(session, this.inbounds);
+    this.core.pair?.linked(session);
+    this.remotes.learn(info.gateway, info.urls, now, "region");
+    this.remotes.prompted(info.gateway, now);
+    this.regions.changed();
+    this.core.leafs?.gatewayJoined(session.gateway);
+  }
+
+  inboundResumed({ gateway }: GatewayInbound, now: Millis): void {
+    this.remotes.prompted(gateway, now);
+  }
+
+  /** Returns the gateways to announce to the gateway `to`; null stands for a server of this cluster. */
+  gossip(to: string | null): { serverId: string; name: string; urls: readonly string[] }[] {
+    const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
+    for (const remote of this.remotes.all.values()) {
+      if (to !== null && (remote.name === to || !mayGossip(this.options, to, remote.name))) continue;
+      const urls = remote.urls.all.map(urlKey);
+      if (urls.length === 0 || this.remotes.mayStandForServers(remote)) continue;
+      out.push({ serverId: this.options.identity.serverId, name: remote.name, urls });
+    }
+    return out;
+  }
+
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean {
+    const remote = this.remotes.all.get(session.gateway);
+    if (remote === undefined || remote.session !== session) return false;
+    this.outbounds.unshift(session); // Nearest until it is measured (gateway.md §5.6).
+    this.core.generations.moved();
+    this.remotes.announced(session, info.urls);
+    this.core.leafs?.gatewayJoined(session.gateway);
+    const urls = remote.urls.all.map(urlKey);
+    const { serverId } = this.options.identity;
+    for (const route of this.core.routes.servers)
+      this.#advertiseToRoute(route, serverId, session.gateway, urls);
+    return true;
+  }
+
+  outboundConfirmed(session: GatewayOutbound, now: Millis): void {
+    session.confirmed = true;
+    this.core.pair?.linked(session);
+    this.remotes.ready(session, now);
+    // Regions that logged in before this gateway answered have not been told about it.
+    if (entryOf(this.options, session.gateway) !== undefined)
+      for (const inbound of this.inbounds) inbound.announceGateways(session.gateway);
+    this.core.world.log.info(
+      `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
+      { ...session.fields, peer: session.gateway },
+    );
+  }
+
+  urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void {
+    if (gateway === session.gateway) this.remotes.announced(session, urls);
+    else this.remotes.learnFromRegion(gateway, urls, now);
+    this.remotes.tick(now);
+  }
+
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void {
+    this.remotes.paused(session, why, now);
+  }
+
+  outboundResumed(session: GatewayOutbound, now: Millis): void {
+    this.remotes.resumed(session, now);
+    // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
+    for (const leaf of this.core.leafs?.all ?? [])
+      if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.disconnectedAt) leaf.sendLoopSubjectsAgain();
+  }
+
+  reachabilityChanged(): void {
+    this.distanceMeasured();
+    this.core.generations.moved();
+  }
+
+  distanceMeasured(): void {
+    const before = this.outbounds.map(({ id }) => id).join();
+    this.outbounds.sort((a, b) => distanceOf(a) - distanceOf(b));
+    if (before !== this.outbounds.map(({ id }) => id).join()) this.core.generations.moved();
+  }
+
+  inboundPinged(session: GatewayInbound, now: Millis): void {
+    const { pair, world } = this.core;
+    const delay = pair?.pongDelayOf(session, now) ?? 0;
+    if (delay === 0) return session.egress.bytes(PONG_LINE);
+    session.keepalive.answerAt(now + delay);
+    world.wakeIn?.(delay);
+  }
+
+  inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void {
+    this.inbounds.delete(session);
+    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    if (session.ready) this.regions.changed();
+    this.#ended(session, reason, now);
+  }
+
+  outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void {
+    if (session.isReplaced) return void this.core.sessions.delete(session.id);
+    const at = this.outbounds.indexOf(session);
+    if (at >= 0) {
+      this.outbounds.splice(at, 1);
+      this.core.generations.moved();
+    }
+    this.core.forwarder.flushCounters();
+    const release = (account: number): void => this.core.accounts.release(account);
+    const removed = session.memory.interest.leave();
+    this.core.cleanup.removeGateway(session.id, session.accounts.keys(), release, removed);
+    this.remotes.ended(session, reason, now);
+    this.#ended(session, reason, now);
+  }
+
+  #ended(session: GatewayInbound | GatewayOutbound, reason: CloseReason, now: Millis): void {
+    const { gateway, name } = session;
+    const peer = gateway === "" ? (session.fields.peer ?? "") : gateway;
+    const fields = { ...session.fields, peer, reason };
+    const level = reason === OVER_LIMIT.reason ? "debug" : "info";
+    this.core.world.log[level](
+      `${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`,
+      fields,
+    );
+    this.core.pair?.unlinked(session);
+    this.usage.count(sendingConnectionOf(session));
+    this.core.ended(session, reason, now);
+    if (session.ready) this.core.regionsChanged();
+    // Free the accounts' state now, because cache entries keep the session in memory for a while.
+    session.accounts.clear();
+  }
+
+  /** Called when a leaf node joins the account. Sends the account's whole interest to all gateways, and asks
+   *  for their interest in it. Source: leafnode.md §18. */
+  leafJoined(account: number): void {
+    for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
+    for (const session of this.outbounds) session.askForInterest(account);
+  }
+}
+
+function sendingConnectionOf(session: GatewayInbound | GatewayOutbound): SendingConnection {
+  const senders = session instanceof GatewayOutbound ? session.accounts.kept : new Map();
+  return { gateway: session.gateway, session, senders };
+}
+
+function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
+  const { gateway, memory } = session;
+  return { session, gateway, budget: memory.budget, heldBytes: memory.heldBytes };
+}
+
+/** The distance by which queue groups choose a cluster. A cluster that does not answer counts as farthest, so
+ *  it is chosen only as a last resort. */
+function distanceOf({ keepalive, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
+}

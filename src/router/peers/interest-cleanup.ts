@@ -1,0 +1,172 @@
+// Removes the interest of closed connections in slices. Removing a million rows at once would block all
+// messages. Rows that wait for their removal attract no messages, because only open connections become
+// targets.
+
+import type { SharedInterest } from "../../connection/session/core.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
+import type { Cursor, InterestStore } from "../../interest/store.ts";
+import type { Log } from "../../lib/log.ts";
+import type { Subscription } from "../client/subscriptions.ts";
+
+/** Work units for each turn of the event loop; together they take one or two milliseconds. Visiting one entry
+ *  costs one unit. */
+const TURN_WORK = 6_000;
+/** A turn also has a time limit: a removal takes much longer if it is sent to hundreds of leaf nodes. */
+const TURN_MILLIS = 2;
+/** The work units for removing one row, and for visiting one entry. */
+const ROW_WORK = 20;
+const VISIT_WORK = 1;
+
+/** Removes one row, or visits one entry that may have a row. Returns the work units it took; 0 when it is
+ *  done. */
+type PendingRemoval = () => number;
+
+export class InterestCleanup {
+  readonly #pending: PendingRemoval[] = [];
+  /** Removals for gateway connections, which run after all others because they can have millions of rows.
+   *  They must not delay the removals for closed clients: until those are done, other regions keep sending us
+   *  messages for the clients' queue groups. */
+  readonly #ofRegions: PendingRemoval[] = [];
+  /** Work units left in this turn. */
+  #left = TURN_WORK;
+  #leftMillis = TURN_MILLIS;
+
+  constructor(
+    private readonly store: InterestStore,
+    private readonly interest: SharedInterest,
+    private readonly log: Log,
+  ) {}
+
+  get isIdle(): boolean {
+    return this.#pending.length === 0 && this.#ofRegions.length === 0;
+  }
+
+  /** Schedules the removal of all rows of this gateway in these accounts; `cleared` is called after each
+   *  account, and `done` after the last one. */
+  removeGateway(
+    owner: number,
+    accounts: Iterable<number>,
+    cleared: (account: number) => void,
+    done: () => void,
+  ): void {
+    const left = [...accounts];
+    let cursor: Cursor | null = null;
+    this.#ofRegions.push(() => {
+      const account = left.at(-1);
+      if (account === undefined) {
+        done();
+        return 0;
+      }
+      cursor ??= this.store.cursor(account);
+      if (!cursor.isDone) return this.#clear(cursor, owner);
+      cursor.close();
+      cursor = null;
+      left.pop();
+      cleared(account);
+      return VISIT_WORK;
+    });
+  }
+
+  /** Schedules the removal of all rows that `next` returns, until it returns 0; then calls `done`. */
+  removeRows(next: () => number, done: () => void): void {
+    this.#pending.push(() => {
+      const row = next();
+      if (row !== 0) this.interest.remove(row);
+      else done();
+      return row === 0 ? 0 : ROW_WORK;
+    });
+  }
+
+  /** Calls `change` repeatedly, in slices, until it returns false. Each call must change at most one row. The
+   *  first slice runs at once. */
+  inSlices(change: () => boolean): void {
+    this.#pending.push(() => (change() ? ROW_WORK : 0));
+    this.continueTurn();
+  }
+
+  /** Schedules the removal of all subscriptions that the iterator yields; it yields undefined for empty
+   *  slots. As many as this turn has time for are removed at once. The members of a queue group are removed
+   *  without notifying peers, except for the member that is removed last. So peers get only one line for each
+   *  group. */
+  removeSubscriptions(
+    subscriptions: Iterator<Subscription | undefined>,
+    remove: (subscription: Subscription, isSilent: boolean) => void,
+  ): void {
+    const last = new Map<number, Subscription>();
+    // An iterator of a map also yields the entries that are added later.
+    const members = last.values();
+    this.#pending.push(() => {
+      const { done, value } = subscriptions.next();
+      if (done === true) {
+        const member = members.next().value;
+        if (member !== undefined) remove(member, false);
+        return member === undefined ? 0 : ROW_WORK;
+      }
+      if (value === undefined) return VISIT_WORK;
+      const group = this.store.rowGroup(value.row);
+      const isSilent = last.has(group);
+      if (value.queue !== 0 && !isSilent && this.store.groupCount(group) > 1) last.set(group, value);
+      else remove(value, isSilent);
+      return ROW_WORK;
+    });
+    this.continueTurn();
+  }
+
+  /** Begins a new turn and does its share of the work. Returns whether there is more. */
+  step(): boolean {
+    this.#left = TURN_WORK;
+    this.#leftMillis = TURN_MILLIS;
+    this.continueTurn();
+    return !this.isIdle;
+  }
+
+  /** Does the work that this turn still has time for. All connections that close in one turn share that
+   *  time. */
+  continueTurn(): void {
+    if (this.isIdle) return;
+    const { clock } = this.log;
+    const until = clock.now() + this.#leftMillis;
+    while (this.#left > 0 && this.#leftMillis > 0 && !this.isIdle) {
+      const queue = this.#pending.length > 0 ? this.#pending : this.#ofRegions;
+      const work = this.#attempt(queue[0]!);
+      if (work === 0) queue.shift();
+      this.#left -= work;
+      if (work >= ROW_WORK) this.#leftMillis = until - clock.now();
+    }
+  }
+
+  /** A removal that throws is not tried again, so that it does not block the others. */
+  #attempt(removal: PendingRemoval): number {
+    try {
+      return removal();
+    } catch (error) {
+      this.log.unexpected("removing interest", error);
+      return 0;
+    }
+  }
+
+  /** Removes the rows of a gateway at the cursor's node. If they are too many for one turn, the cursor stays
+   *  there. */
+  #clear(cursor: Cursor, owner: number): number {
+    const { store } = this;
+    const node = cursor.upcoming;
+    let work = 0;
+    let rows = 0;
+    let group = store.nodeFirstGroup(node);
+    while (group !== 0) {
+      work += VISIT_WORK;
+      const next = store.nextGroup(group);
+      let row = store.groupClass(group) === InterestKind.Gateway ? store.groupFirstRow(group) : 0;
+      while (row !== 0 && store.rowOwner(row) !== owner) row = store.nextRow(row);
+      if (row !== 0) {
+        this.interest.remove(row);
+        work += ROW_WORK;
+        if (++rows * ROW_WORK >= TURN_WORK) return work;
+      }
+      group = next;
+    }
+    // Advance the cursor, unless the removal of its node has already done so.
+    if (cursor.upcoming === node) cursor.next();
+    return work;
+  }
+}

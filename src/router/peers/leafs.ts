@@ -1,0 +1,353 @@
+// The leaf node connections of the server, by account, and the calls that their sessions make.
+
+import { isDeepStrictEqual } from "node:util";
+import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { CLUSTER_PING_MILLIS_MAX } from "../../lib/limits.ts";
+import { base62 } from "../../lib/random.ts";
+import { gatewayOf } from "../../lib/region-name.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import { isPlain, type ResumableOptions } from "../../wan/options.ts";
+import type { AccountsOptions } from "../auth/options.ts";
+import { boundsOf } from "../auth/options.ts";
+import { LeafAccepted } from "../leaf/accepted.ts";
+import type { LeafHost } from "../leaf/host.ts";
+import type { HubSession } from "../leaf/hub-session.ts";
+import type { LeafLimits, LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../leaf/options.ts";
+import { RefusedSizes } from "../leaf/payload-bound.ts";
+import { type LeafDialRequest, LeafRemotes } from "../leaf/remotes.ts";
+import type { LeafSession } from "../leaf/session.ts";
+import { LeafSolicited } from "../leaf/solicited.ts";
+import type { RoutingHost } from "../routing/receivers/host.ts";
+import { wrongAccount } from "../sidecar/cluster-account.ts";
+import type { Failover, Pair } from "../sidecar/failover/failover.ts";
+import { InspectSession } from "../sidecar/inspector/inspect-session.ts";
+import type { Inspector } from "../sidecar/inspector/inspector.ts";
+import { AccountLeafs } from "./account-leafs.ts";
+import type { OpenSocket, PeerContext } from "./context.ts";
+import { DuplicateLinks } from "./duplicate-links.ts";
+import type { Gateways } from "./gateways.ts";
+import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
+import type { Routes } from "./routes.ts";
+
+/** Number of random characters after `$LDS.` in a loop detection subject. */
+const LOOP_CHARACTERS = 22;
+
+/** Above this number of leaf nodes, new connections are not offered a resumable link, because each one can
+ *  take 2 MB for its compression. */
+const RESUMABLE_LEAFS_MAX = 500;
+
+interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
+  readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
+  readonly routes: Pick<Routes, "ready">;
+  readonly gateways: Pick<Gateways, "regions" | "identities" | "outbounds" | "leafJoined"> | null;
+  readonly failover: Failover;
+  readonly inspector: Inspector;
+  readonly pair: Pick<Pair, "admit"> | null;
+  regionsChanged(): void;
+}
+
+export class Leafs implements LeafHost {
+  readonly all = new Set<LeafSession>();
+  readonly remotes: LeafRemotes;
+  readonly failover: Failover;
+  readonly inspector: Inspector;
+  readonly duplicates: DuplicateLinks;
+  /** Connections by id, until their last interest row is removed. */
+  readonly #byId = new Map<number, LeafSession>();
+  readonly #ready = new Map<number, AccountLeafs>();
+  readonly #none: ReadonlySet<LeafSession> = new Set();
+  readonly #refusedSizes = new RefusedSizes();
+  /** This server's loop detection subject in each account. Source: leafnode.md §6. */
+  readonly #loopSubjects = new Map<number, Uint8Array>();
+
+  constructor(
+    private readonly core: LeafsContext,
+    public options: LeafOptions,
+  ) {
+    this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null);
+    this.failover = core.failover;
+    this.inspector = core.inspector;
+    this.duplicates = new DuplicateLinks(core, this.remotes, core.options.client.serverId);
+  }
+
+  get resumableOptions(): ResumableOptions {
+    return this.options.resumable;
+  }
+
+  get offersResumable(): boolean {
+    if (isPlain(this.resumableOptions)) return false;
+    let count = 0;
+    for (const { all } of this.#ready.values()) count += all.size;
+    return count <= RESUMABLE_LEAFS_MAX;
+  }
+
+  // ---- called by the network driver, through the core ----
+
+  accept(socket: OpenSocket): LeafAccepted {
+    const { core } = this;
+    const { identity, limits } = this.options;
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    const session = this.#open(
+      new LeafAccepted(connection, { core, host: this, identity, limits }, this.#listen!),
+    );
+    core.pair?.admit(session);
+    return session;
+  }
+
+  dialed(request: LeafDialRequest, socket: OpenSocket): LeafSolicited {
+    const { core } = this;
+    const { remote: to, fence = null } = request;
+    const limits = this.#limitsOf(to.options);
+    const instead = fence === null ? {} : { serverName: fence.seat.name, loginCluster: fence.seat.cluster };
+    const identity = { ...this.options.identity, ...instead };
+    const connection = core.connection(socket, limits.pendingMax, limits.link);
+    const Session = to.options.inspect === true ? InspectSession : LeafSolicited;
+    const session = new Session(connection, { core, host: this, identity, limits }, request);
+    if (fence !== null) return this.#open(session);
+    if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
+    else session.close("Configuration Changed");
+    return this.#open(session);
+  }
+
+  /** Returns the limits for a connection to a hub. If the hub is our own cluster and this server is not one
+   *  of a pair, the PING interval is capped: such a server detects a frozen cluster only by PINGs, whereas a
+   *  pair has its own checks. If this server has gateways, every remote counts as our own cluster. Otherwise
+   *  only a remote with `hub: true` counts, because any other remote may be behind a slow link. */
+  #limitsOf({ hub }: LeafRemoteOptions): LeafLimits {
+    const { limits } = this.options;
+    const isCapped = this.core.pair === null && (this.core.hasGateways || hub);
+    return isCapped
+      ? { ...limits, pingMillis: Math.min(limits.pingMillis, CLUSTER_PING_MILLIS_MAX) }
+      : limits;
+  }
+
+  dialFailed(request: LeafDialRequest, failure: DialFailure, now: Millis): void {
+    this.remotes.logins?.end(request, true);
+    if (request.fence !== undefined) request.fence.attemptEnded(false, failure);
+    else this.remotes.dialFailed(request.remote, failure, now);
+  }
+
+  /** Closes the connections to all hubs. */
+  closeHubs(now: Millis): void {
+    this.reconfigure({ ...this.options, remotes: [] }, now);
+  }
+
+  /** Applies new options, and closes connections to hubs that are no longer configured. */
+  reconfigure(options: LeafOptions, now: Millis): void {
+    const listen = this.#listen;
+    this.options = options;
+    for (const { session, next } of this.remotes.reconfigure(options.remotes, isSameRemote, now)) {
+      for (const each of [session, next]) each?.close("Configuration Changed");
+    }
+    for (const session of this.all) {
+      const limits = session instanceof LeafSolicited ? this.#limitsOf(session.options) : options.limits;
+      const { pendingMax, pingMillis, pingMax, link } = limits;
+      session.setLimits(pendingMax, pingMillis, pingMax, now);
+      session.egress.queue?.configure(link);
+      this.limitPayload(session);
+      if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
+      else if (session.account !== 0 && !this.core.hasAccount(session.account))
+        session.close("Configuration Changed");
+    }
+  }
+
+  /** The options of the listener, with the URLs of the whole cluster. */
+  get #listen(): LeafListenOptions | null {
+    const { listen } = this.options;
+    const others = this.core.routes.ready.flatMap(({ addresses }) => addresses.leafs);
+    return listen === null || others.length === 0
+      ? listen
+      : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
+  }
+
+  /** Call it when the URLs of this cluster have changed: advertises the new ones to accepted leaf nodes. */
+  announceUrls(): void {
+    const listen = this.#listen;
+    if (listen === null) return;
+    for (const session of this.all) if (session instanceof LeafAccepted) session.announceUrls(listen);
+  }
+
+  /** Sends the leaf node the new URLs at which this cluster accepts leaf nodes, if they changed. */
+  #sendUrls(session: LeafAccepted, before: LeafListenOptions | null, after: LeafListenOptions | null): void {
+    const same = isDeepStrictEqual(
+      [before?.urls, before?.webSocketUrls],
+      [after?.urls, after?.webSocketUrls],
+    );
+    if (after !== null && !same) session.announceUrls(after);
+  }
+
+  #open<S extends LeafSession>(session: S): S {
+    this.all.add(session);
+    this.#byId.set(session.id, session);
+    return session;
+  }
+
+  // ---- called by forward ----
+
+  leafsOf(account: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.all ?? this.#none;
+  }
+
+  leafsFor(account: number, holder: number): ReadonlySet<LeafSession> {
+    return this.#ready.get(account)?.interestedIn(holder) ?? this.#none;
+  }
+
+  /** The number of an account's leaf nodes, without those that are disconnected. */
+  linkedCount(account: number): number {
+    const leafs = this.#ready.get(account);
+    return leafs === undefined ? 0 : leafs.all.size - leafs.disconnected.size;
+  }
+
+  accountsInUse(): number[] {
+    return [...this.#ready].filter(([, { all }]) => all.size > 0).map(([account]) => account);
+  }
+
+  leaf(id: number): LeafSession | undefined {
+    return this.#byId.get(id);
+  }
+
+  // ---- called by sessions ----
+
+  loopSubject(account: number): Uint8Array {
+    let subject = this.#loopSubjects.get(account);
+    if (subject === undefined) {
+      subject = bytesOf(`$LDS.${base62(this.core.random, LOOP_CHARACTERS)}`);
+      this.#loopSubjects.set(account, subject);
+    }
+    return subject;
+  }
+
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer {
+    return this.core.logins.login(asked, from);
+  }
+
+  replaceDuplicate(session: LeafAccepted): void {
+    const namesakes = this.#ready.get(session.account)?.named(session.remoteName) ?? [];
+    closeOlderLeafs(session, namesakes, this.core.world.log);
+  }
+
+  checkAccount({ options, remoteAccount }: HubSession): string | null {
+    const { gateways } = this.core;
+    const wrong = wrongAccount(options, remoteAccount, gateways !== null);
+    return wrong ?? gateways?.identities.loggedIn(options, remoteAccount) ?? null;
+  }
+
+  leafReady(session: LeafSession, now: Millis): void {
+    const { account } = session;
+    if (this.#closesLoop(session)) return session.closeForLoop();
+    this.#refusedSizes.apply(peerOf(session), session, now);
+    this.limitPayload(session);
+    if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
+    this.#ready.get(account)!.add(session);
+    this.remotes.ready(session, now);
+    const role = session.isHub ? "hub" : "spoke";
+    this.core.world.log.info(
+      `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
+        `"${this.core.accounts.text(account)}" with "${session.remoteName}", as ${role}`,
+      { ...session.fields, peer: session.remoteName, account: this.core.accounts.text(account) },
+    );
+    this.duplicates.joined(session);
+    this.core.gateways?.leafJoined(account);
+    this.core.system.loggingIn(session);
+  }
+
+  /** nats-server announces neither the max_payload of an account nor that of a user. So messages to a hub are
+   *  limited to the smallest max_payload of our own account, of our credentials, and of the account's JWT in
+   *  the cluster. */
+  limitPayload(session: LeafSession): void {
+    if (!(session instanceof LeafSolicited)) return;
+    const { core } = this;
+    const { payload } = boundsOf(core.options.accounts, core.accounts.text(session.account));
+    const ofUser = session.options.credentials?.payloadMax ?? -1;
+    const ofCluster = this.inspector.detailsOf(session)?.payloadMax ?? -1;
+    if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
+  }
+
+  /** Disconnects leaf nodes whose cluster is now also reached by a gateway. The leaf node connection and the
+   *  gateway form a loop. The usual loop detection misses it, because `$LDS` interest does not cross
+   *  gateways. */
+  gatewayJoined(cluster: string): void {
+    this.core.regionsChanged();
+    for (const link of this.all) {
+      const isRing =
+        link.ready &&
+        gatewayOf(link.cluster) === cluster &&
+        this.core.gateways?.regions.reaches(cluster, link.account);
+      if (isRing === true && link.closing === null) link.closeForLoop();
+    }
+  }
+
+  /** Whether this connection forms a loop that `$LDS` interest cannot detect. There are two such cases.
+   *  First, the hub's cluster is also a spoke of this server: interest is never sent back to the cluster that
+   *  it came from (source: leafnode.md §6). Second, a gateway also reaches the cluster: `$LDS` interest does
+   *  not cross gateways. */
+  #closesLoop({ solicited, cluster, account }: LeafSession): boolean {
+    if (cluster === "") return false;
+    if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
+    if (!solicited) return false;
+    return [...this.leafsOf(account)].some(
+      (link) => !link.solicited && link.isHub && link.cluster === cluster,
+    );
+  }
+
+  leafPaused(session: LeafSession, why: string, now: Millis): void {
+    this.#ready.get(session.account)?.disconnected.add(session);
+    this.duplicates.left(session);
+    this.remotes.paused(session, why, now);
+  }
+
+  leafResumed(session: LeafSession, now: Millis): void {
+    this.#ready.get(session.account)?.disconnected.delete(session);
+    this.duplicates.joined(session);
+    this.remotes.resumed(session, now);
+  }
+
+  payloadRefused(session: LeafSession): void {
+    this.#refusedSizes.add(peerOf(session), session.payload, this.core.now());
+  }
+
+  inSlices(change: () => boolean): void {
+    this.core.cleanup.inSlices(change);
+  }
+
+  leafWithdrawn(session: LeafSession): void {
+    this.#ready.get(session.account)?.remove(session);
+    this.core.stale(session.account);
+  }
+
+  scheduleRemoval(session: LeafSession): void {
+    this.leafWithdrawn(session);
+    this.core.cleanup.removeRows(
+      () => session.rows.pop(),
+      () => this.#byId.delete(session.id),
+    );
+  }
+
+  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
+    this.all.delete(session);
+    this.duplicates.left(session);
+    if (session instanceof LeafAccepted) this.core.logins.members.remove(session);
+    if (session instanceof LeafSolicited) this.remotes.logins?.end(session.request);
+    const isFence = session instanceof LeafSolicited && session.fence !== null;
+    if (session.isReplaced || isFence) return void this.core.sessions.delete(session.id);
+    if (session instanceof LeafSolicited) {
+      this.remotes.ended(session, reason, now);
+      this.remotes.tick(now);
+    }
+    const account = session.account === 0 ? "" : this.core.accounts.text(session.account);
+    const said = account === "" ? "" : ` - Account: "${account}"`;
+    const peer = session.remoteName === "" ? (session.fields.peer ?? "") : session.remoteName;
+    const fields = { ...session.fields, peer, account, reason };
+    this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
+    this.core.ended(session, reason, now);
+    this.core.cleanup.continueTurn();
+  }
+}
+
+/** Whether two remotes have the same options apart from their index, so that a connection can stay open. */
+export function isSameRemote(one: LeafRemoteOptions, other: LeafRemoteOptions): boolean {
+  return isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
+}

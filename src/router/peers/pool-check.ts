@@ -1,0 +1,76 @@
+// Warns if a nats-server has different `cluster.accounts` from this server. Only the server that dials opens
+// the dedicated routes of accounts, and the handshake does not show whether the dialed server expects more
+// dedicated routes. If it does, it sends no interest for the accounts whose route is missing. Source:
+// route.md §2.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { dedicatedAccounts } from "../../protocol/route-documents.ts";
+import type { RouteSession } from "../route/session.ts";
+import type { RoutesContext } from "./routes-context.ts";
+
+/** Time for the rest of a pool to follow its first connection. */
+const SETTLE_MILLIS: Millis = 5_000;
+
+export class PoolCheck {
+  /** The first connections of new pools, and when to check each; the earliest comes first. */
+  readonly #due = new Map<RouteSession, Millis>();
+  /** The first pool connection to each server whose ROUTEZ response is still outstanding. */
+  readonly #asked = new WeakSet<RouteSession>();
+  /** null until the first request. */
+  #inbox: string | null = null;
+
+  constructor(
+    private readonly core: Pick<RoutesContext, "options" | "system" | "accounts" | "ownAccounts" | "world">,
+    private readonly routes: { readonly ready: readonly RouteSession[] },
+  ) {}
+
+  routeReady(route: RouteSession, now: Millis): void {
+    if (route.share.size > 0 && route.share.slot === 0) this.#due.set(route, now + SETTLE_MILLIS);
+  }
+
+  /** When to call tick() next. */
+  get deadline(): Millis {
+    return this.#due.values().next().value ?? NEVER;
+  }
+
+  tick(now: Millis): void {
+    for (const [route, dueAt] of this.#due) {
+      if (now < dueAt) return;
+      this.#due.delete(route);
+      if (route.closing !== null) continue;
+      if (route.solicited === null) this.#compare(route, route.options.dedicated);
+      else this.#ask(route);
+    }
+  }
+
+  /** Asks the server for its ROUTEZ: its routes to the rest of the cluster show its dedicated accounts. */
+  #ask(route: RouteSession): void {
+    this.#inbox ??= this.#subscribe();
+    this.#asked.add(route);
+    this.core.system.publish(`$SYS.REQ.SERVER.${route.serverId}.ROUTEZ`, "", `${this.#inbox}.${route.id}`);
+  }
+
+  #subscribe(): string {
+    const { options, system } = this.core;
+    const inbox = `$SYS._INBOX.${options.client.serverId}.pool`;
+    system.subscribe(`${inbox}.*`, ({ subject, payload }) => {
+      const route = this.routes.ready.find(({ id }) => subject === `${inbox}.${id}`);
+      if (route !== undefined && this.#asked.delete(route))
+        this.#compare(route, new Set(dedicatedAccounts(payload)));
+    });
+    return inbox;
+  }
+
+  /** Logs each of the `expected` accounts that exists here and has no route of its own to that server. */
+  #compare({ serverId, serverName, fields }: RouteSession, expected: ReadonlySet<string>): void {
+    const { accounts, ownAccounts, world } = this.core;
+    const routes = this.routes.ready.filter((route) => route.serverId === serverId);
+    for (const id of ownAccounts) {
+      const account = accounts.text(id);
+      if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;
+      const text = `Messages of account "${account}" are lost, because its route to "${serverName}" is missing`;
+      const fix = "write the same cluster.accounts and system_account in both";
+      world.log.error(`${text}: ${fix}`, { ...fields, peer: serverName, account });
+    }
+  }
+}

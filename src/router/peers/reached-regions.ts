@@ -1,0 +1,116 @@
+// Which regions exchange messages with this cluster, and through which of their servers. A server of another
+// region opens one connection to this cluster, at any of its servers, so the servers of this cluster share
+// their lists of inbound gateways.
+
+import { rulesOf } from "../../access/border/rules.ts";
+import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import { hash6 } from "../../lib/digest.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
+import type { GatewayInbound } from "../gateway/inbound.ts";
+import type { GatewayOutbound } from "../gateway/outbound.ts";
+import type { GatewayRemotes } from "../gateway/remotes.ts";
+import type { RouteSession } from "../route/session.ts";
+import type { PeerContext } from "./context.ts";
+import type { Routes } from "./routes.ts";
+
+/** Maximum number of regions in a presence subscription, which must fit into a protocol line. */
+const HASHES_MAX = 128;
+
+/** The current gateway connections and options; `Gateways` implements it. */
+export interface GatewayState {
+  readonly options: GatewayOptions;
+  readonly remotes: GatewayRemotes;
+  readonly inbounds: ReadonlySet<GatewayInbound>;
+  readonly outbounds: readonly GatewayOutbound[];
+}
+
+interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "filters" | "system"> {
+  readonly routes: Pick<Routes, "servers">;
+}
+
+export class ReachedRegions {
+  /** The servers of other regions that wanted messages at the last tick. */
+  #forwarding: readonly GatewayOutbound[] = [];
+
+  constructor(
+    private readonly core: ReachContext,
+    private readonly gateways: GatewayState,
+  ) {}
+
+  /** Whether any message of the account can cross between this cluster and the other one, in either
+   *  direction. */
+  reaches(cluster: string, account: number): boolean {
+    const rules = rulesOf(this.gateways.options, cluster, this.core);
+    const isDialed = this.#dialed.includes(cluster);
+    if (isDialed && !rules.out(account).isClosed) return true;
+    return !rules.in(account).isClosed && this.connectsHere(cluster);
+  }
+
+  /** Whether a server of this region has a connection to one of ours. */
+  connectsHere(cluster: string): boolean {
+    return this.#accepted.includes(cluster);
+  }
+
+  /** Returns the region hashes for a presence subscription: that of our region, and those of the configured
+   *  or connected regions that may exchange messages of the account with us. Returns an empty list if there
+   *  is no such region and our gateway name does not have the form `region/server`. */
+  hashesOf(account: number): readonly string[] {
+    const { options } = this.gateways;
+    const own = options.identity.gateway;
+    const connected = [...this.#dialed, ...this.#accepted];
+    const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
+      const rules = rulesOf(options, name, this.core);
+      return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
+    });
+    if (open.length === 0 && !namesServer(own)) return [];
+    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, HASHES_MAX).map(hash6);
+  }
+
+  /** Call it at each tick. When a server of another region becomes active, the reason may be that the
+   *  previously active server of that region has failed. On an idle link we would not notice that failure. So
+   *  the previously active server must answer a PING before it is preferred for queue groups again. */
+  doubtReplaced(): void {
+    const before = this.#forwarding;
+    this.#forwarding = this.gateways.outbounds.filter(
+      (one) => namesServer(one.gateway) && this.wantsMessages(one),
+    );
+    const changed = this.#forwarding
+      .filter((one) => !before.includes(one))
+      .map((one) => regionOf(one.gateway));
+    for (const one of this.#forwarding)
+      if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
+  }
+
+  /** Whether the remote server has interest outside the system account. A standby has none. */
+  wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
+    const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.system.account) ?? {};
+    return interestCount > plainRows + queueRows;
+  }
+
+  /** The gateways that this cluster dials. This server's outbound connections suffice, because each server of
+   *  the cluster dials every region. */
+  get #dialed(): string[] {
+    return this.gateways.outbounds.map(({ gateway }) => gateway);
+  }
+
+  get #accepted(): string[] {
+    return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ regionServers }) => regionServers)];
+  }
+
+  /** The names of the gateways that are connected to this server. Names are used because the login verifies
+   *  them, whereas a server could claim the server id of another region's server. */
+  get #acceptedHere(): string[] {
+    const ready = [...this.gateways.inbounds].filter((session) => session.ready);
+    return [...new Set(ready.map(({ gateway }) => gateway))];
+  }
+
+  /** A server of a region connected here, or disconnected. */
+  changed(): void {
+    for (const route of this.core.routes.servers) this.advertise(route);
+  }
+
+  /** Tells another server of this cluster which gateways are connected here. */
+  advertise(route: RouteSession): void {
+    route.advertiseRegionServers(this.#acceptedHere);
+  }
+}

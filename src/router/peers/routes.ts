@@ -1,0 +1,275 @@
+// The routes to the other servers of the cluster, and the calls that their sessions make.
+
+import { isDeepStrictEqual } from "node:util";
+import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
+import type { AskPassword } from "../../connection/session/password-checks.ts";
+import { RoutedReplies } from "../../connection/session/routed-replies.ts";
+import type { Address } from "../../connection/session/session.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import type { LineReader } from "../../protocol/line-reader.ts";
+import type { RouteInfo } from "../../protocol/route-documents.ts";
+import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
+import { ONE_LANE } from "../../wan/queueing/options.ts";
+import type { RouteHost, RouteLogin } from "../route/host.ts";
+import type { RouteOptions } from "../route/options.ts";
+import type { InterestSource } from "../route/remote-interest.ts";
+import { type RouteRemote, RouteRemotes } from "../route/remotes.ts";
+import { RouteSession } from "../route/session.ts";
+import { addVolume, type RouteTable, type Volumes } from "../routing/receivers/targets.ts";
+import { ClusterGossip } from "./cluster-gossip.ts";
+import { PoolCheck } from "./pool-check.ts";
+import type { RoutesContext } from "./routes-context.ts";
+
+export class Routes implements RouteHost, RouteTable {
+  /** All route sessions, including closing ones, until they have ended. */
+  readonly all = new Set<RouteSession>();
+  /** The established routes: one to each other server, or several to a nats-server with a pool. */
+  ready: readonly RouteSession[] = [];
+  readonly remotes: RouteRemotes;
+  readonly prefixed = new RoutedReplies();
+  readonly gossip: ClusterGossip;
+  readonly #poolCheck: PoolCheck;
+  /** Duplicate connections to servers that already have a route. They wait here until the other end has
+   *  decided which of the two connections stays. */
+  readonly #waiting = new Set<RouteSession>();
+  /** Owners of interest rows, until their last row is removed. */
+  readonly #sources = new Map<number, InterestSource>();
+
+  constructor(
+    private readonly core: RoutesContext,
+    /** null: this server is alone in its cluster. */
+    public options: RouteOptions | null,
+  ) {
+    this.remotes = new RouteRemotes(core.world, options);
+    this.gossip = new ClusterGossip(core, this);
+    this.#poolCheck = new PoolCheck(core, this);
+  }
+
+  // ---- called by the network driver ----
+
+  /** A connection is open, TLS handshake included. `remote` is null if the other server opened it. Only
+   *  called when routes are configured. */
+  opened(remote: RouteRemote | null, address: Address, now: Millis): RouteSession {
+    const { core, options } = this;
+    const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_LANE);
+    const session = new RouteSession(connection, options!, core, this, remote);
+    core.opened(session);
+    this.all.add(session);
+    if (remote === null) return session;
+    if (this.remotes.all.get(remote.name) === remote) this.remotes.opened(remote, session);
+    else session.close("Configuration Changed");
+    return session;
+  }
+
+  dialFailed(remote: RouteRemote, failure: DialFailure, now: Millis): void {
+    this.remotes.dialFailed(remote, failure, now);
+  }
+
+  /** Applies new options. Closes the routes to servers that are no longer configured, or all routes if
+   *  `options` is null. */
+  reconfigure(options: RouteOptions | null, now: Millis): void {
+    const rules = (of: RouteOptions | null) => [
+      ...[of?.import, of?.export, of?.compression],
+      ...[of?.poolSize, of?.dedicated],
+    ];
+    // A change of these options needs a new route. Compression and the pool are negotiated only in the
+    // handshake, and the interest that `import` and `export` filter is sent in full only when a route begins.
+    const isOther = !isDeepStrictEqual(rules(this.options), rules(options));
+    const known = this.options?.password ?? null;
+    this.options = options;
+    for (const { session } of this.remotes.reconfigure(options)) session?.close("Configuration Changed");
+    for (const session of [...this.ready, ...this.#waiting]) {
+      if (options === null || isOther) session.close("Configuration Changed");
+      else {
+        session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
+        this.#askAgain(session, known);
+      }
+    }
+  }
+
+  /** Resumes each waiting duplicate connection once the route that it duplicates has closed. */
+  tick(now: Millis): void {
+    for (const session of this.#waiting) {
+      if (this.#inPlaceOf(session) === undefined) session.resume(now);
+    }
+    this.#poolCheck.tick(now);
+  }
+
+  get deadline(): Millis {
+    return Math.min(this.remotes.deadline, this.#poolCheck.deadline);
+  }
+
+  /** One connection to each other server, for protocol lines that concern no particular account. */
+  get servers(): readonly RouteSession[] {
+    return [...new Map(this.ready.map((session) => [session.serverId, session])).values()];
+  }
+
+  // ---- called by forward ----
+
+  source(owner: number): InterestSource | undefined {
+    return this.#sources.get(owner);
+  }
+
+  volumesOf(account: number): Volumes {
+    return this.core.past.volumes.of(account).routes;
+  }
+
+  // ---- called by sessions ----
+
+  accountMissing(account: number): void {
+    this.core.operator?.needed(this.core.accounts.text(account));
+  }
+
+  newSource(session: RouteSession, origin: string): InterestSource {
+    const source = { id: this.core.nextId(), session, origin, rows: 0 };
+    this.#sources.set(source.id, source);
+    return source;
+  }
+
+  sourceGone({ id }: InterestSource): void {
+    this.#sources.delete(id);
+  }
+
+  admits(login: RouteLogin, from: RouteSession): boolean | "waits" {
+    return this.#isRight(login, this.core.logins.passwords.checkFor(from));
+  }
+
+  #isRight({ user, pass }: RouteLogin, matches: AskPassword): boolean | "waits" {
+    const { user: wanted = null, password = null } = this.options ?? {};
+    if (wanted === null) return true;
+    const isRight = matches(pass, password ?? "");
+    return isRight === true ? user === wanted : isRight;
+  }
+
+  /** Closes the connection if the new options would refuse its login. `known`: the configured password that
+   *  the login matched before. */
+  #askAgain(session: RouteSession, known: string | null): void {
+    const { login } = session;
+    if (login === null) return;
+    this.core.logins.passwords.repeat(session, known, (check) => {
+      const isRight = this.#isRight(login, check);
+      const why = `Closed after the reload: server "${session.serverName}" is no longer accepted`;
+      if (isRight === false) session.refuse("Authentication Failure", why, "Authorization Violation");
+    });
+  }
+
+  hasRoute(serverId: string): boolean {
+    return this.ready.some((other) => other.serverId === serverId && other.isIsthmus && other.isMutual);
+  }
+
+  routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits" {
+    const { serverId, serverName, name, fields } = session;
+    const other = this.#inPlaceOf(session);
+    const stays = other === undefined ? session : this.#staying(other, session);
+    if (stays === other) return "duplicate";
+    if (stays === null) {
+      // Let only one duplicate wait: each may hold megabytes of input until the decision.
+      for (const each of this.#waiting) if (each !== session && isSame(each, session)) return "duplicate";
+      this.#waiting.add(session);
+      return "waits";
+    }
+    other?.close("Duplicate Route");
+    this.#waiting.delete(session);
+    const isFirst = !this.isConnected(serverId);
+    this.ready = [...this.ready, session];
+    this.remotes.ready(session, now);
+    this.#poolCheck.routeReady(session, now);
+    const { slot } = session.share;
+    const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
+    const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
+    this.core.world.log.info(line, { ...fields, peer: serverName });
+    if (!isFirst) return "ready";
+    this.gossip.introduce(session, info);
+    if (session.isIsthmus && this.core.hasGateways)
+      session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
+    this.core.gateways?.routeJoined(session);
+    this.gossip.addressesChanged(session.addresses, now);
+    return "ready";
+  }
+
+  isConnected(serverId: string): boolean {
+    return this.ready.some((other) => other.serverId === serverId);
+  }
+
+  /** Returns the ready connection that carries the same accounts to the same server. */
+  #inPlaceOf(session: RouteSession): RouteSession | undefined {
+    return this.ready.find((other) => isSame(other, session));
+  }
+
+  /** Returns which of two connections to the same server stays; null if the other end decides. If two servers
+   *  dial each other, both must keep the same connection. A nats-server keeps the one whose INFO it reads
+   *  first, which we cannot know, so we leave the decision to it. */
+  #staying(one: RouteSession, other: RouteSession): RouteSession | null {
+    if (!other.isIsthmus) return null;
+    const isOurs = one.solicited !== null;
+    if (isOurs === (other.solicited !== null)) return isOurs ? one : null;
+    const isOursFirst = this.options!.identity.serverId < other.serverId;
+    return isOurs === isOursFirst ? one : other;
+  }
+
+  infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void {
+    if (info.moveId !== "") this.#accountMoves(session, info);
+    else if (info.gateway !== "")
+      this.core.gateways?.advertisedByRoute(session, info.gateway, info.gatewayUrls, now);
+    else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
+    else if (info.regionServers !== null) session.regionServers = info.regionServers;
+    else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
+    else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
+  }
+
+  /** Another server has moved an account to a dedicated route. It does not withdraw the account's interest on
+   *  the old route, so we reconnect and get all interest again. */
+  #accountMoves({ serverId, egress }: RouteSession, { moveId }: RouteInfo): void {
+    egress.text(routeMovedLine(moveId));
+    for (const each of this.ready) if (each.serverId === serverId) each.close("Configuration Changed");
+  }
+
+  routeMessage(session: RouteSession, now: Millis): void {
+    const { account, size } = this.core.frame;
+    if (this.core.hasAccount(account)) addVolume(this.volumesOf(account).received, 1, size);
+    this.core.forwarder.fromRoute(session, now);
+  }
+
+  routeMessages(session: RouteSession, input: LineReader, now: Millis): number {
+    const { account } = input;
+    const { counters } = session;
+    const before = counters[Count.InBytes]!;
+    const taken = this.core.forwarder.fastPath?.fromRoute(session, account, input, now) ?? 0;
+    if (taken > 0) addVolume(this.volumesOf(account).received, taken, counters[Count.InBytes]! - before);
+    return taken;
+  }
+
+  scheduleRemoval(session: RouteSession): void {
+    // A new list, because the old one may be iterated at this moment.
+    this.ready = this.ready.filter((other) => other !== session);
+    const { interest } = session;
+    for (const account of interest.accounts) this.core.stale(account);
+    this.core.cleanup.removeRows(
+      () => interest.pop(),
+      () => interest.release(),
+    );
+  }
+
+  routeEnded(session: RouteSession, reason: CloseReason, now: Millis): void {
+    const { name, serverId, serverName, fields, ready } = session;
+    const { log } = this.core.world;
+    this.#waiting.delete(session);
+    const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
+    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.addresses, now);
+    this.remotes.ended(session, reason, isServed, now);
+    this.remotes.tick(now);
+    const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;
+    const line = `${name} - Route connection closed: ${reason}${said}`;
+    // A duplicate is normal: it is closed when two servers dial each other, or a server dials itself.
+    const isUsual = reason === "Duplicate Route" || !ready;
+    log[isUsual ? "debug" : "info"](line, { ...fields, reason });
+    this.all.delete(session);
+    this.core.ended(session, reason, now);
+    this.core.cleanup.continueTurn();
+  }
+}
+
+function isSame(one: RouteSession, other: RouteSession): boolean {
+  return one.serverId === other.serverId && one.share.slot === other.share.slot;
+}

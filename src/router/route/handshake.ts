@@ -1,0 +1,199 @@
+// The handshake of a route. The end that dials sends CONNECT, gets the other end's INFO and answers with its
+// own. With compression both send INFO twice. Source: route.md §1, §2, §6.
+
+import { loginFor } from "../../access/accounts/passwords.ts";
+import {
+  type ActionOf,
+  BEFORE_LOGIN,
+  Handshake,
+  type HandshakeTable,
+} from "../../connection/session/handshake.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { hash6 } from "../../lib/digest.ts";
+import { ROUTE_WAITING_BYTES_MAX } from "../../lib/limits.ts";
+import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
+import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
+import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
+import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
+import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
+import type { RouteSession } from "./session.ts";
+
+/** A route that we dialed begins with the step AwaitingInfo. If there is a second route to the same server,
+ *  the handshake may wait in the step Registering until the other end has decided which route stays. */
+type RouteStep = "AwaitingConnect" | "AwaitingInfo" | "AwaitingCompressedInfo" | "Registering" | "Done";
+type RouteResult = "Admitted" | "Plain" | "Compressed" | "Registered";
+
+const BEFORE_INFO = { Interest: ["Closed", "unexpected"], Late: ["Closed", "timeOut"] } as const;
+
+const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = {
+  AwaitingConnect: {
+    ...BEFORE_LOGIN,
+    CONNECT: ["AwaitingConnect", "checkLogin"],
+    Admitted: ["AwaitingInfo", "admit"],
+  },
+  AwaitingInfo: {
+    ...BEFORE_INFO,
+    INFO: ["AwaitingInfo", "negotiate"],
+    Plain: ["Registering", "identify"],
+    Compressed: ["AwaitingCompressedInfo", "none"],
+  },
+  AwaitingCompressedInfo: { ...BEFORE_INFO, INFO: ["Registering", "identify"] },
+  Registering: { Registered: ["Done", "begin"], Late: ["Closed", "closeDuplicate"] },
+  Done: {},
+};
+
+export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResult> {
+  /** Sends the first line. */
+  constructor(session: RouteSession) {
+    const { options, solicited, egress, startedAt } = session;
+    super(
+      session,
+      STEPS,
+      solicited === null ? "AwaitingConnect" : "AwaitingInfo",
+      startedAt + options.authTimeoutMillis,
+    );
+    if (solicited === null) this.#sendInfo(options.compression.mode);
+    else egress.text(routeConnectLine(options.identity, ...loginFor(solicited.url, options)));
+  }
+
+  /** Source: nats-server 2.15, processRouteConnect. */
+  checkLogin(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument(readConnect);
+    if (fields === null) return;
+    const asked = connect(fields, true);
+    const refusal = connectRefusal(asked);
+    if (refusal !== null) return session.refuse(...refusal);
+    this.#authorize(asked, now);
+  }
+
+  #authorize(asked: Connect, now: Millis): void {
+    const { session } = this;
+    const isAdmitted = session.host.admits(asked, session);
+    if (isAdmitted === "waits") return session.postpone((later) => this.#authorize(asked, later));
+    if (!isAdmitted) {
+      const why = `a server presents another login than cluster.authorization: user "${asked.user}"`;
+      return session.refuse("Authentication Failure", why, "Authorization Violation");
+    }
+    const refusal = clusterRefusal(asked.cluster, session.options.identity.cluster);
+    if (refusal !== null) return session.refuse(...refusal);
+    session.login = asked;
+    this.on("Admitted", now);
+  }
+
+  admit(now: Millis): void {
+    this.session.startPings(now);
+  }
+
+  /** Agrees on compression. The end that dialed sends its INFO uncompressed, and the other end answers with a
+   *  compressed one. */
+  negotiate(now: Millis): void {
+    const { session } = this;
+    const info = this.#checkedInfo();
+    if (info === null) return;
+    const { compression } = session.options;
+    const agreed = session.agreeOn(compression.mode, info.compression);
+    if (agreed === null) return;
+    if (agreed === "off") return this.on("Plain", now);
+    if (session.solicited !== null) this.#sendInfo(agreed);
+    session.compress(compression, agreed, now);
+    // The other server may send all its interest in one block with its next INFO.
+    session.allowLargeBlocks();
+    if (session.solicited === null) this.#sendInfo(agreed);
+    this.on("Compressed", now);
+  }
+
+  identify(now: Millis): void {
+    const { session } = this;
+    const info = this.#checkedInfo();
+    if (info === null || !this.#joinPool(info)) return;
+    if (session.solicited !== null) this.#sendInfo(session.compression);
+    session.serverId = info.serverId;
+    session.serverName = info.serverName;
+    session.version = info.version;
+    session.proto = info.proto;
+    session.headers = info.headers;
+    session.origins = info.origins;
+    session.isIsthmus = info.isIsthmus;
+    session.addresses = info.addresses;
+    session.hash = bytesOf(hash6(info.serverId));
+    if (!info.origins.removes) session.reader.verbs = OLD_ROUTE;
+    this.#register(info, now);
+  }
+
+  /** Returns the INFO in the frame; null if it made us close the connection. */
+  #checkedInfo(): RouteInfo | null {
+    const { session } = this;
+    const { options, solicited, host } = session;
+    const fields = session.readDocument();
+    if (fields === null) return null;
+    const info = routeInfo(fields);
+    const refusal = serverRefusal(info, fields.has("client_id"), options, solicited?.url ?? null);
+    if (refusal !== null) session.refuse(...refusal);
+    else if (info.serverId === options.identity.serverId) this.closeDuplicate();
+    else if (solicited !== null && host.hasRoute(info.serverId)) {
+      // Close before sending our INFO: on receiving it, the other server might close the route that is in
+      // use.
+      session.serverId = info.serverId;
+      this.closeDuplicate();
+    }
+    return session.closing === null ? info : null;
+  }
+
+  /** Determines which accounts this connection carries. Returns false, and closes the connection, if the two
+   *  servers disagree about that. */
+  #joinPool(info: RouteInfo): boolean {
+    const { session } = this;
+    const { options, solicited, share } = session;
+    // Two Isthmus servers need no pool: one connection is enough to route responses between them, and each
+    // server runs on one CPU core.
+    share.size = options.poolSize === 0 || info.isIsthmus ? 0 : info.poolSize;
+    const { slot } = solicited ?? info;
+    if (share.size === 0) {
+      if (typeof slot === "number") return true;
+      // A nats-server may open a dedicated route although we use none. Our INFO says that we use none, but
+      // the nats-server reads that part of it only after compression is negotiated.
+      const text = `Not possible to have a dedicated route for account "${slot}" between those servers`;
+      session.close("Protocol Violation", text);
+      return false;
+    }
+    const refusal = slotRefusal(info, options);
+    if (refusal !== null) session.refuse(...refusal);
+    share.slot = slot;
+    if (typeof slot === "string") {
+      session.reader.verbs = DEDICATED_ROUTE;
+      session.reader.bind(session.interest.bind(slot));
+    }
+    return refusal === null;
+  }
+
+  #register(info: RouteInfo, now: Millis): void {
+    const { session } = this;
+    const answer = session.host.routeReady(session, info, now);
+    if (answer === "ready") this.on("Registered", now);
+    else if (answer === "duplicate") this.closeDuplicate();
+    else session.postpone((later) => this.#register(info, later), ROUTE_WAITING_BYTES_MAX);
+  }
+
+  begin(now: Millis): void {
+    const { session } = this;
+    session.ready = true;
+    session.reader.messageFault = null;
+    session.useServerLimits();
+    if (session.solicited !== null) session.keepalive.start(now, 0);
+    session.interestSender.snapshot(session.core.ownAccounts);
+  }
+
+  closeDuplicate(): void {
+    this.session.close("Duplicate Route");
+  }
+
+  #sendInfo(compression: string): void {
+    const { session } = this;
+    const gossipMode = session.solicited?.gossipMode;
+    const { identity } = session.options;
+    const { size: poolSize, slot } = session.share;
+    session.egress.text(routeInfoLine(identity, { compression, gossipMode, poolSize, slot }));
+  }
+}

@@ -1,0 +1,61 @@
+// The interest that another server of the cluster gets: RS+ and RS- for our clients, LS+ and LS- for each
+// cluster of leaf nodes. Source: route.md §3.
+
+import type { SessionCore } from "../../connection/session/core.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { InterestLine } from "../../protocol/interest-writer.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
+import { RECEIVERS } from "../inter-server/receivers.ts";
+import type { RouteSession } from "./session.ts";
+
+interface RouteSnapshot {
+  readonly account: number;
+}
+
+export class RouteInterestSender extends InterestSender<RouteSnapshot> {
+  constructor(
+    core: SessionCore,
+    private readonly session: RouteSession,
+  ) {
+    super(core, session.egress);
+  }
+
+  /** Sends all interest of the given accounts, skipping accounts that this connection does not carry. */
+  snapshot(accounts: Iterable<number>): void {
+    for (const account of accounts) if (this.session.share.has(account)) this.enqueue({ account });
+    this.pump();
+  }
+
+  protected writeSubject({ account }: RouteSnapshot, node: number): void {
+    for (const queue of this.queuesAt(node, RECEIVERS.route.interest)) {
+      const length = this.copySubject(node);
+      const advertise = (origin: string | null, weight: number): void =>
+        this.write(account, this.subject, length, queue, origin, weight);
+      this.core.interest.advertiseToRoute(this.session, node, queue, advertise);
+    }
+  }
+
+  /** Writes one line about subject[0, length); a weight of 0 removes the interest. `origin`: the cluster of
+   *  leaf nodes, or null for clients. Writes nothing if another connection carries the account, or if
+   *  permissions keep the subject out. */
+  write(
+    account: number,
+    subject: Uint8Array,
+    length: number,
+    queue: number,
+    origin: string | null,
+    weight: number,
+  ): void {
+    const { share, origins, in: allowed } = this.session;
+    if (!share.has(account) || !allowed.allowsInterest(subject, 0, length)) return;
+    if (queue === 0 && this.isRepeated(`${account} ${origin ?? ""}`, subject, 0, length, weight)) return;
+    const line: InterestLine = {
+      verb: origin === null ? "RS" : "LS",
+      origin: origin !== null && (weight > 0 || origins.removes) ? bytesOf(origin) : null,
+      account: share.nameOf(account),
+      queue: this.queueName(queue),
+      weight,
+    };
+    this.line(line, subject, 0, length);
+  }
+}

@@ -1,0 +1,179 @@
+// The other servers of this cluster, configured or learned, and when to dial each of them. There is one route
+// to each server, or one pool of routes, whichever end opened it. Source: route.md §5, §7.
+
+import { Remote, Remotes, type RemotesContext } from "../../connection/dialing/remotes.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { isAddress, tlsNameOf } from "../../connection/dialing/tls-name.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { IMPLICIT_ROUTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
+import { authority } from "../../lib/system-error.ts";
+import type { GossipMode, PoolSlot } from "../../protocol/route-documents.ts";
+import type { RouteOptions } from "./options.ts";
+import type { RouteSession, Solicited } from "./session.ts";
+
+/** A connection to dial; with a pool there are several to one server. In state "joined", another route to
+ *  that server already exists. In state "itself", the URL leads to this server. */
+export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> implements Solicited {
+  url: ServerUrl;
+  isExplicit: boolean;
+  readonly gossipMode: GossipMode;
+  readonly slot: PoolSlot;
+  /** `host:port`. */
+  readonly server: string;
+  /** Like `server`, with `/slot` appended for the additional connections of a pool. */
+  readonly name: string;
+  /** The host name for verifying the server's certificate. */
+  tlsName = "";
+  /** The id of the server that answered last; "" before. */
+  serverId = "";
+  /** The IP addresses of the URL's host name that lead to our own server. Its other addresses may lead to the
+   *  rest of the cluster. */
+  readonly ownAddresses = new Set<string>();
+
+  constructor({ url, isExplicit, gossipMode, slot }: Solicited) {
+    super();
+    this.url = url;
+    this.isExplicit = isExplicit;
+    this.gossipMode = gossipMode;
+    this.slot = slot;
+    this.server = authority(url.host, url.port);
+    this.name = slot === 0 ? this.server : `${this.server}/${slot}`;
+  }
+}
+
+type DialOptions = Pick<RouteOptions, "urls" | "dedicated" | "connectRetries" | "connectBackoff">;
+
+const ALONE: DialOptions = { urls: [], dedicated: new Set(), connectRetries: 0, connectBackoff: false };
+
+export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
+  /** By name. */
+  readonly all = new Map<string, RouteRemote>();
+  #options = ALONE;
+
+  /** `options` is null if this server is alone in its cluster. */
+  constructor(
+    private readonly world: RemotesContext & { dialRoute(remote: RouteRemote): void },
+    options: RouteOptions | null,
+  ) {
+    super(world);
+    this.reconfigure(options);
+  }
+
+  /** Applies new options. Returns the removed remotes. */
+  reconfigure(options: RouteOptions | null): RouteRemote[] {
+    this.#options = options ?? ALONE;
+    const { urls } = this.#options;
+    const gone: RouteRemote[] = [];
+    for (const remote of this.all.values()) {
+      const url = urls.find(({ host, port }) => authority(host, port) === remote.server);
+      if (url !== undefined) Object.assign(remote, { url, isExplicit: true });
+      else if (remote.isExplicit) gone.push(remote);
+    }
+    for (const { name } of gone) this.all.delete(name);
+    for (const url of urls) this.#add({ url, isExplicit: true, gossipMode: 0, slot: 0 });
+    return gone;
+  }
+
+  /** Dials a server that a member of the cluster has announced. */
+  learn(url: ServerUrl, gossipMode: GossipMode, now: Millis): void {
+    const learned = [...this.all.values()].filter(({ isExplicit, slot }) => !isExplicit && slot === 0);
+    if (learned.length < IMPLICIT_ROUTE_MAX) this.#add({ url, isExplicit: false, gossipMode, slot: 0 });
+    this.tick(now);
+  }
+
+  /** The handshake of a route is done, whichever end opened it. */
+  ready(session: RouteSession, now: Millis): void {
+    const remote = this.#remoteOf(session);
+    if (remote === undefined) return;
+    remote.serverId = session.serverId;
+    remote.connected(this.log, `route "${remote.name}"`, now);
+    this.#addPool(remote, session.share.size);
+  }
+
+  /** A route has ended, whichever end opened it. `isServed`: another route to the same server replaces it. */
+  ended(session: RouteSession, reason: CloseReason, isServed: boolean, now: Millis): void {
+    const { serverId, share, ready, lastError } = session;
+    const remote = this.#remoteOf(session);
+    if (ready && !isServed) this.#dialJoined(serverId, share.slot, now);
+    if (remote === undefined) return;
+    this.closed(remote, session, reason, now);
+    if (serverId !== "") remote.serverId = serverId;
+    if (reason === "Duplicate Route" || isServed) {
+      remote.outage.end(now);
+      if (serverId === "") return this.#foundItself(remote, session.remote.ip, now);
+      remote.enter("joined");
+      return this.#addPool(remote, share.size);
+    }
+    if (ready) return this.#waitAfterLoss(remote, now);
+    remote.lastError = lastError || reason;
+    this.tryNext(remote, now);
+  }
+
+  protected dialNext(remote: RouteRemote, now: Millis): void {
+    remote.tlsName = tlsNameOf(remote.url.host, this.#options.urls);
+    this.attempt(remote, now);
+  }
+
+  protected dial(remote: RouteRemote): void {
+    this.world.dialRoute(remote);
+  }
+
+  protected tryNext(remote: RouteRemote, now: Millis): void {
+    const { name, outage, isExplicit } = remote;
+    const { connectRetries, connectBackoff } = this.#options;
+    remote.failed(this.log, `Error trying to connect to route "${name}"`, { kind: "route", peer: name }, now);
+    if (!isExplicit && outage.attempts > connectRetries) this.all.delete(name);
+    else this.wait(remote, now + this.pauseAfter(remote, connectBackoff));
+  }
+
+  /** The rest of a pool is dialed only while its first connection is up. */
+  protected override wait(remote: RouteRemote, earliest: Millis): void {
+    super.wait(remote, earliest);
+    if (remote.slot !== 0) return;
+    for (const { name, server, slot } of this.all.values()) {
+      if (slot !== 0 && server === remote.server) this.all.delete(name);
+    }
+  }
+
+  /** Schedules the next dial after a route is lost. wait() adds a random delay. Without it, two servers could
+   *  keep dialing each other at the same moment, and close both connections as duplicates each time. */
+  #waitAfterLoss(remote: RouteRemote, now: Millis): void {
+    this.wait(remote, now + (remote.isExplicit ? REDIAL_MILLIS : 0));
+  }
+
+  /** Schedules a dial for the remotes in state "joined" whose server has just lost its route. */
+  #dialJoined(serverId: string, slot: PoolSlot, now: Millis): void {
+    for (const remote of this.all.values()) {
+      const isSame = remote.serverId === serverId && remote.slot === slot;
+      if (remote.state === "joined" && isSame) this.#waitAfterLoss(remote, now);
+    }
+  }
+
+  /** Handles a URL that led to our own server. A host name is dialed again, because it may also resolve to
+   *  other servers of the cluster, including ones that start later. */
+  #foundItself(remote: RouteRemote, address: string, now: Millis): void {
+    const { url, ownAddresses } = remote;
+    const nextAt = ownAddresses.has(address) ? now + REDIAL_MILLIS_MAX : now;
+    ownAddresses.add(address);
+    remote.enter("itself", isAddress(url.host) ? NEVER : nextAt);
+  }
+
+  /** Adds remotes for the rest of the pool once its first connection is up. If one of these connections
+   *  already exists, the other server closes ours as a duplicate. */
+  #addPool(first: Solicited, poolSize: number): void {
+    if (poolSize === 0 || first.slot !== 0) return;
+    const indexes = Array.from({ length: poolSize - 1 }, (_, index) => index + 1);
+    for (const slot of [...indexes, ...this.#options.dedicated]) this.#add({ ...first, slot });
+  }
+
+  #add(solicited: Solicited): void {
+    const remote = new RouteRemote(solicited);
+    if (!this.all.has(remote.name)) this.all.set(remote.name, remote);
+  }
+
+  /** Returns undefined if the other end opened the connection, or if we no longer need it. */
+  #remoteOf(session: RouteSession): RouteRemote | undefined {
+    return [...this.all.values()].find((remote) => remote.session === session);
+  }
+}

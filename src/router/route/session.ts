@@ -1,0 +1,291 @@
+// A route: the connection to another server of this cluster, opened by either end. It carries interest and
+// messages in both directions: for all accounts, or for some of them if it is part of a pool (pool.ts).
+// Source: route.md.
+
+import { allowsNamedSubjects } from "../../access/permissions/named-subjects.ts";
+import { SubjectFilter } from "../../access/permissions/permission.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
+import { Kind } from "../../connection/session/kind.ts";
+import type { RoutedReplies, WayBack } from "../../connection/session/routed-replies.ts";
+import type { Connection } from "../../connection/session/session.ts";
+import { rangeEquals, textOf } from "../../lib/bytes.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { readConnect } from "../../protocol/connect.ts";
+import { Op } from "../../protocol/op.ts";
+import {
+  type GossipMode,
+  NO_ADDRESSES,
+  type OriginSupport,
+  type PoolSlot,
+  routeInfo,
+  type ServerAddresses,
+} from "../../protocol/route-documents.ts";
+import { routeRegionsLine } from "../../protocol/route-writer.ts";
+import { behindPrefixes } from "../../protocol/subject/reserved.ts";
+import { isSubscribable } from "../../protocol/subject/subject.ts";
+import { ROUTE } from "../../protocol/verbs.ts";
+import { CompressibleSession } from "../inter-server/compressible-session.ts";
+import { ReplyInterest } from "../inter-server/reply-interest.ts";
+import { refusalText } from "./admission.ts";
+import { RouteHandshake } from "./handshake.ts";
+import type { RouteHost, RouteLogin } from "./host.ts";
+import { RouteInterestSender } from "./interest-sender.ts";
+import type { RouteOptions } from "./options.ts";
+import { PoolShare } from "./pool.ts";
+import { RouteInterest, UNNAMED } from "./remote-interest.ts";
+
+/** Describes a route that this server dials. */
+export interface Solicited {
+  readonly url: ServerUrl;
+  /** The URL is configured, and not learned from another server. */
+  readonly isExplicit: boolean;
+  readonly gossipMode: GossipMode;
+  readonly slot: PoolSlot;
+}
+
+const NO_ORIGINS: OriginSupport = { names: false, removes: false, unnamed: false };
+const NOTHING = new Uint8Array(0);
+
+export class RouteSession extends CompressibleSession {
+  readonly kind = Kind.Route;
+  override readonly prefixed: RoutedReplies;
+  readonly label = "rid";
+  serverId = "";
+  serverName = "";
+  version = "";
+  /** The other server supports headers (HMSG). */
+  headers = false;
+  isIsthmus = false;
+  /** Where the other server's clients, leaf nodes and gateways connect. */
+  addresses: ServerAddresses = NO_ADDRESSES;
+  /** The servers of regions that are connected to the other server, with the names of their clusters. */
+  regionServers: readonly string[] = [];
+  /** The hash of the other server's id, which identifies it in routed replies. */
+  hash: Uint8Array = NOTHING;
+  origins = NO_ORIGINS;
+  readonly share: PoolShare;
+  /** The login that the other server presented; null if this server opened the connection. */
+  login: RouteLogin | null = null;
+  /** The other server is known, and no other connection to it carries the same accounts. */
+  ready = false;
+  /** The other server has sent a line since the route became ready, so it uses this connection too. */
+  isMutual = false;
+  /** Subjects that the other server may send, and that it may get. */
+  readonly in: SubjectFilter;
+  readonly out: SubjectFilter;
+  readonly interest: RouteInterest;
+  readonly interestSender: RouteInterestSender;
+  readonly #replyInterest: ReplyInterest;
+  /** Kinds of names that exceeded a limit and are already in the log. */
+  readonly #warned = new Set<string>();
+  readonly #handshake: RouteHandshake;
+  /** The origin cluster of the last message from a leaf node. It is cached because the next message probably
+   *  has the same origin. */
+  #origin = NOTHING;
+  #originText = "";
+
+  constructor(
+    connection: Connection,
+    readonly options: RouteOptions,
+    core: SessionCore,
+    readonly host: RouteHost,
+    /** How this server dialed the route; null if the other server opened the connection. */
+    readonly solicited: Solicited | null,
+  ) {
+    super(connection, options, core, ROUTE);
+    this.share = new PoolShare(core.accounts, options.dedicated, options.poolSize, solicited?.slot ?? 0);
+    this.reader.lineMax = UNKNOWN_LINE_BYTES;
+    this.source.isShared = true;
+    this.in = new SubjectFilter(options.import);
+    this.out = new SubjectFilter(options.export);
+    this.interest = new RouteInterest(core, host, this);
+    this.interestSender = new RouteInterestSender(core, this);
+    this.prefixed = host.prefixed;
+    this.#replyInterest = new ReplyInterest(
+      core,
+      (node) => this.#weightAt(node),
+      (account, reply, weight) => {
+        if (!this.ready || this.closing !== null || this.#replyInterest.isSubscribed(account, reply)) return;
+        this.interestSender.write(account, reply, reply.length, 0, null, weight);
+        this.enforcePendingMax();
+      },
+    );
+    this.#handshake = new RouteHandshake(this);
+  }
+
+  override get deadline(): Millis {
+    if (this.closing !== null) return NEVER;
+    return this.ready ? Math.min(super.deadline, this.#replyInterest.deadline) : this.#handshake.deadline;
+  }
+
+  protected override fastPath(now: Millis): number {
+    if (!this.in.isOpen) return 0;
+    return this.host.routeMessages(this, this.reader, now);
+  }
+
+  /** @hot */
+  protected onMessage(now: Millis): void {
+    const { counters } = this;
+    const { frame } = this.core;
+    const { buf, originFrom, originTo, subjectFrom, subjectTo, size } = frame;
+    counters[Count.InMessages]!++;
+    counters[Count.InBytes]! += size;
+    const isAllowed =
+      this.in.isOpen ||
+      (this.in.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo) &&
+        allowsNamedSubjects(this.in, frame));
+    if (!isAllowed) {
+      counters[Count.Refused]!++;
+      return;
+    }
+    if (originTo === originFrom) this.originKey = "";
+    else {
+      const known = this.#origin;
+      if (known.length !== originTo - originFrom || !rangeEquals(buf, originFrom, originTo, known)) {
+        // Allocates only when the origin changes.
+        this.#origin = buf.slice(originFrom, originTo);
+        // Allocates only when the origin changes.
+        this.#originText = textOf(buf, originFrom, originTo);
+      }
+      this.originKey = this.#originText;
+    }
+    this.host.routeMessage(this, now);
+  }
+
+  tick(now: Millis): void {
+    if (this.closing !== null) return;
+    if (!this.ready && now >= this.#handshake.deadline) this.#handshake.on("Late", now);
+    else if (this.ready) {
+      this.#replyInterest.expire(now);
+      this.checkHeartbeat(now);
+    }
+  }
+
+  override get isSnapshotSent(): boolean {
+    return this.interestSender.isIdle;
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.closing === null && !this.interestSender.isIdle) this.interestSender.pump();
+  }
+
+  // ---- called by the server ----
+
+  /** Sends the names of the gateways that are connected to this server. Only an Isthmus server gets them: a
+   *  nats-server would misread this INFO as a change of permissions. */
+  advertiseRegionServers(gateways: readonly string[]): void {
+    if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
+  }
+
+  /** Call it before sending the other server a request from one of our leaf nodes. That server gets the reply
+   *  subject without its routing prefix. This method remembers the prefix, and advertises interest in the
+   *  reply subject so that responses come here. */
+  expectResponse(wayBack: WayBack): void {
+    this.prefixed.remember(wayBack);
+    this.#replyInterest.add(wayBack);
+  }
+
+  #weightAt(node: number): number {
+    let sum = 0;
+    this.core.interest.advertiseToRoute(this, node, 0, (origin, weight) => {
+      if (origin === null) sum += weight;
+    });
+    return sum;
+  }
+
+  /** Returns the origin cluster to write in the LS+ and LS- lines for a leaf node's interest. Returns null if
+   *  the other server cannot distinguish that interest from the interest of clients. `originKey` identifies
+   *  the leaf node's origin. */
+  originFor(originKey: string): string | null {
+    if (!this.origins.names) return null;
+    if (!originKey.startsWith("#")) return originKey;
+    return this.origins.unnamed ? UNNAMED : null;
+  }
+
+  /** Returns the origin cluster to write in a message line. It is null for a message from a client, and if
+   *  the other server cannot distinguish this leaf node from a client. */
+  senderFor(originKey: string): string | null {
+    return originKey === "" ? null : this.originFor(originKey);
+  }
+
+  /** The weight of this server's interest in subject[0, length) changed; 0: there is none any more. */
+  interestChanged(
+    account: number,
+    subject: Uint8Array,
+    length: number,
+    queue: number,
+    origin: string | null,
+    weight: number,
+  ): void {
+    if (!this.ready || this.closing !== null) return;
+    const isPlain = queue === 0 && origin === null;
+    if (isPlain && !this.#replyInterest.isNews(account, subject, 0, length, weight > 0)) return;
+    this.interestSender.write(account, subject, length, queue, origin, weight);
+    this.enforcePendingMax();
+  }
+
+  // ---- control lines ----
+
+  protected onLine(op: Op, now: Millis): void {
+    this.isMutual ||= this.ready;
+    if (this.#handshake.takes(op, now)) return;
+    switch (op) {
+      case Op.Broken:
+        return this.closeForFault(this.reader.fault);
+      case Op.Connect:
+        // A CONNECT after the handshake is ignored, but must be valid JSON.
+        return void this.readDocument(readConnect);
+      case Op.Err:
+        return this.#refusedByPeer();
+      case Op.Info:
+        return this.#info(now);
+      case Op.Ping:
+        return this.egress.text("PONG\r\n");
+      case Op.Pong:
+        return this.pong(now);
+      case Op.Ok:
+        return;
+    }
+    const { buf, subjectFrom, subjectTo } = this.core.frame;
+    if (op === Op.Unsubscribe) return this.interest.remove();
+    if (!isSubscribable(buf, subjectFrom, subjectTo)) return this.dropInvalid(false);
+    if (!this.out.allowsInterest(buf, subjectFrom, subjectTo)) return;
+    const tooMany = this.interest.add();
+    if (tooMany !== null) this.#warnOfLimit(tooMany);
+  }
+
+  #warnOfLimit(what: string): void {
+    if (this.#warned.has(what)) return;
+    this.#warned.add(what);
+    const why = "interest in further ones is ignored until it reconnects";
+    this.log.warn(`${this.name} - Too many ${what} from server "${this.serverName}": ${why}`, this.fields);
+  }
+
+  #info(now: Millis): void {
+    const fields = this.readDocument();
+    if (fields !== null) this.host.infoReceived(this, routeInfo(fields), now);
+  }
+
+  #refusedByPeer(): void {
+    this.lastError = this.errorText;
+    // Do not log a refused dedicated route as an error. A server that is configured with dedicated routes
+    // tries to open them, and does without them if the other end has none.
+    if (/dedicated route/.test(this.lastError)) return this.close("Protocol Violation");
+    this.refuse(reasonOfError(this.lastError) ?? "Client Closed", refusalText(this.lastError), null);
+  }
+
+  protected override onClosing(): void {
+    super.onClosing();
+    this.interestSender.close();
+    this.host.scheduleRemoval(this);
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    this.host.routeEnded(this, reason, now);
+  }
+}

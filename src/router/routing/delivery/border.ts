@@ -1,0 +1,122 @@
+// Rewrites the subject and reply of messages that cross the border to a region. Under an allow list, the
+// reply of a request gets a tag, which lets the response pass the allow list. The tag is removed from the
+// response's subject when it crosses back (src/access/border/reply-tag.ts). A routing prefix in a reply is
+// removed unless it names the sending region. The reasons are in
+// docs/develop/decisions/0035-allow-is-a-boundary.md.
+
+import type { SubjectRules } from "../../../access/border/rules.ts";
+import { enteringHeaders } from "../../../access/border/stream-headers.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { Frame } from "../../../protocol/frame.ts";
+import {
+  ackSubjectAt,
+  behindPrefixes,
+  hasFurtherAt,
+  isJetStreamAck,
+  readsLastAt,
+} from "../../../protocol/subject/reserved.ts";
+import type { GatewayInbound } from "../../gateway/inbound.ts";
+import type { RoutingHost } from "../receivers/host.ts";
+import type { ReplyRouter } from "../receivers/reply-router.ts";
+import type { MessageView } from "./message-view.ts";
+import { rewrite } from "./rewrite.ts";
+
+const NO_TOKENS = new Int32Array(0);
+
+export class Border {
+  readonly #frame = new Frame(NO_TOKENS);
+
+  constructor(
+    private readonly router: ReplyRouter,
+    private readonly host: Pick<RoutingHost, "seed" | "leafsOf" | "routes">,
+  ) {}
+
+  /** @hot Returns a region's message as local receivers must see it, valid until the next call. Returns null,
+   *  and counts the message, if its reply is denied. The caller has already checked the subject against the
+   *  rules. */
+  enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
+    const { buf, account, replyFrom, replyTo } = frame;
+    const rules = from.accounts.state(account).in;
+    if (rules.hasAllowList && this.#isMisread(frame)) {
+      from.dropInvalid(true, "nats-server before 2.10.28 and 2.11.2 misreads its @, so upgrade that server");
+      return null;
+    }
+    const own = behindPrefixes(buf, replyFrom, replyTo);
+    // If the reply loses its routing prefix here, the response is routed by interest instead.
+    const keepsPrefix =
+      this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
+    const start = keepsPrefix ? replyFrom : own;
+    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
+  }
+
+  /** Reports whether the reply is an acknowledgement with an ambiguous `@`, and a connected leaf node or
+   *  route runs an old nats-server. That server would deliver to another subject than the one that the rules
+   *  checked. */
+  #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
+    if (!hasFurtherAt(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
+    const leafs = this.host.leafsOf(account).values();
+    return (
+      leafs.some(({ remoteVersion }) => readsLastAt(remoteVersion)) ||
+      this.host.routes.ready.some(({ version }) => readsLastAt(version))
+    );
+  }
+
+  /** Returns the frame with its tags, routing prefixes and headers adjusted for entry; null if its reply is
+   *  denied. The reply is kept from `replyFrom` on. */
+  #change(frame: Frame, from: GatewayInbound, rules: SubjectRules, replyFrom: number): Frame | null {
+    const { buf, account, subjectFrom, subjectTo, replyTo } = frame;
+    const inbox = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;
+    const reply = rules.tagEntering(buf, replyFrom, replyTo);
+    if (reply === null && rules.tag !== null && !mayStay(frame, rules, inbox !== null)) {
+      from.countDenied(account, buf, frame.replyFrom, replyTo);
+      return null;
+    }
+    const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
+    // A message that kept our routing prefix would be passed on to other regions, which trust it as if it
+    // came from us. This also applies to a message with a valid tag, because a tag can be replayed.
+    const start = rules.hasAllowList ? behindPrefixes(subject, 0, subject.length) : 0;
+    const header = rules.hasAllowList ? enteringHeaders(frame) : null;
+    const keepsReply = reply === null && replyFrom === frame.replyFrom;
+    if (inbox === null && start === 0 && keepsReply && header === null) return frame;
+    const changed = {
+      account,
+      subject: subject.subarray(start),
+      reply: reply ?? buf.subarray(replyFrom, replyTo),
+      header,
+    };
+    return rewrite(this.#frame, frame, changed, this.host.seed);
+  }
+}
+
+/** Reports whether an untagged reply may enter unchanged. A responder in our cluster will publish to the
+ *  reply, so the reply must be a subject that the region itself may publish to. The exception is the
+ *  `$JS.ACK.` reply of a stored message that one of our clients requested, because clients read the message's
+ *  metadata from that reply. Clients also send the acknowledgement to it, so the rules must allow that
+ *  subject towards the region. */
+function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
+  if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
+  const from = behindPrefixes(buf, replyFrom, replyTo);
+  if (!isResponse || !isJetStreamAck(buf, from, replyTo)) return false;
+  const at = ackSubjectAt(buf, from, replyTo);
+  return rules.opposite.passes(buf, from, at < 0 ? replyTo : at);
+}
+
+/** Prepares a message for a region with an allow list: removes a tag from its subject, and tags its reply if
+ *  needed. Returns the new view, and the bytes to write before the view's reply. */
+export function leaving(
+  { buf }: Frame,
+  view: MessageView,
+  prefix: Uint8Array,
+  rules: SubjectRules,
+): [view: MessageView, prefix: Uint8Array] {
+  const changed = { ...view };
+  const subject = rules.tag!.remove(view.subjectBuf, view.subjectFrom, view.subjectTo);
+  if (subject !== null)
+    Object.assign(changed, { subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length });
+  const reply = rules.tagLeaving(buf, view.replyFrom, view.replyTo);
+  if (reply === null) return [changed, prefix];
+  // A view's reply must lie in the frame's buffer. So the tagged reply is returned as part of the prefix,
+  // except for its last byte, which the view keeps.
+  changed.replyFrom = view.replyTo - 1;
+  return [changed, Buffer.concat([prefix, reply.subarray(0, -1)])];
+}

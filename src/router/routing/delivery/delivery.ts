@@ -1,0 +1,305 @@
+// Delivers a message to a set of receivers: skips its origin, chooses the members of queue groups, and
+// remembers the routing prefix of a request's reply. The fast path does the same in
+// src/router/routing/fast-path/deliver.as.
+
+import { Crossing, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
+import { allowsNamedSubjects } from "../../../access/permissions/named-subjects.ts";
+import { Kind } from "../../../connection/session/kind.ts";
+import type { WayBack } from "../../../connection/session/routed-replies.ts";
+import { SP } from "../../../lib/ascii.ts";
+import { copyBytes, rangeEquals } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { Count } from "../../../lib/counters.ts";
+import { grown } from "../../../lib/grown.ts";
+import { below, type Random } from "../../../lib/random.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+import type { RouteSession } from "../../route/session.ts";
+import type { Clashes } from "../receivers/clashes.ts";
+import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
+import { isListed, longListOf } from "../receivers/queue-list.ts";
+import type { ReplyPrefixes } from "../receivers/reply-router.ts";
+import type {
+  GatewayTarget,
+  ImportedSubscription,
+  LeafTarget,
+  QueueTarget,
+  RouteTarget,
+  ServerMember,
+  TargetSet,
+} from "../receivers/targets.ts";
+import { type MessageView, type MessageViews, viewAs } from "./message-view.ts";
+import type { MessageWriter } from "./message-writer.ts";
+
+/** A sender that is not a gateway. */
+export type LocalSender = ClientSession | LeafSession | RouteSession;
+
+/** Initial size in bytes of a buffer for the queue group names of one line; most lines have few. */
+const NAMES_BYTES = 128;
+const NOTHING = new Uint8Array(0);
+
+export class Deliverer {
+  /** The client that #toQueueGroup() chose last; null if it chose another server or a client of another
+   *  account. */
+  #chosen: ClientSession | null = null;
+  #listed = new Uint8Array(NAMES_BYTES);
+
+  constructor(
+    private readonly random: Random,
+    readonly writer: MessageWriter,
+    private readonly clashes: Clashes,
+  ) {}
+
+  /** @hot Delivers to all clients, leaf nodes and other servers of the cluster with interest, and to one
+   *  member of each queue group. Returns how many receivers there were. `from` sent the message; null for a
+   *  gateway. With `listed`, only the queue groups that the frame names get the message. */
+  fanOut(
+    frame: Frame,
+    { plain, queues, leafs, routes, imports }: TargetSet,
+    { forServers, forClients, wayBack }: MessageViews,
+    from: Origin | null,
+    listed: boolean,
+    now: Millis,
+  ): number {
+    const except = from?.kind === Kind.Client && (from as ClientSession).echo ? null : from;
+    let reached = 0;
+    for (let i = 0; i < plain.length; i++) {
+      const subscription = plain[i]!;
+      if (subscription.session === except) continue;
+      if (wayBack !== null) subscription.session.prefixed.remember(wayBack);
+      this.writer.toClient(frame, forClients, subscription);
+      reached++;
+    }
+    if (!listed || frame.queuesTo > frame.queuesFrom) {
+      const long = listed ? longListOf(frame) : null;
+      for (let i = 0; i < queues.length; i++) {
+        const queue = queues[i]!;
+        if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
+        const imported = imports === null ? undefined : imports.groups.get(queue);
+        if (this.#toQueueGroup(frame, forClients, queue, except, imported)) reached++;
+        if (wayBack !== null) this.#chosen?.prefixed.remember(wayBack);
+      }
+    }
+    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, wayBack);
+    return leafs.length === 0
+      ? reached
+      : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
+  }
+
+  /** Delivers to one member of the queue group: a client if there is one, else a leaf node. A chosen route or
+   *  leaf node is only marked here; toRoutes() and toLeafs() write its line. Clients of this server, of
+   *  importing accounts and of other servers all have the same chance. Skips `except`, and all members in the
+   *  leaf node cluster that it belongs to. */
+  #toQueueGroup(
+    frame: Frame,
+    forClients: MessageView,
+    queue: QueueTarget,
+    except: Origin | null,
+    imported: readonly ImportedSubscription[] | undefined,
+  ): boolean {
+    const { members, routes } = queue;
+    this.#chosen = null;
+    const count = members.length + (imported?.length ?? 0);
+    const elsewhere = routes.length === 0 ? 0 : weightOf(routes, except);
+    const start = count + elsewhere <= 1 ? 0 : below(this.random, count + elsewhere);
+    if (start >= count && elsewhere > 0) return this.#chooseServer(queue.name, routes, except);
+    for (let i = 0; i < count; i++) {
+      const at = (start + i) % count;
+      const other = at < members.length ? null : imported![at - members.length]!;
+      const member = other === null ? members[at]! : other.subscription;
+      if (member.session === except || member.session.egress.full) continue;
+      if (other === null) this.#chosen = member.session;
+      this.writer.toClient(frame, other === null ? forClients : viewAs(forClients, other.subject), member);
+      return true;
+    }
+    const { name, leafs } = queue;
+    if (this.#chooseServer(name, routes, except) || this.#chooseServer(name, leafs, except)) return true;
+    // Every candidate's output is full. Choose one anyway: backpressure will pause the sender, or count the
+    // message as dropped.
+    return this.#chooseServer(name, routes, except, true) || this.#chooseServer(name, leafs, except, true);
+  }
+
+  /** Chooses a route or leaf node at random, by weight. Returns false if none can take the message. */
+  #chooseServer(
+    name: Uint8Array,
+    members: readonly ServerMember[],
+    from: Origin | null,
+    mayBeFull = false,
+  ): boolean {
+    const sum = weightOf(members, from, mayBeFull);
+    if (sum === 0) return false;
+    let left = -1;
+    for (const member of members) {
+      if (!takes(member, from, mayBeFull)) continue;
+      // Draw no random number if only one member can take the message. The fast path shares the random
+      // generator and draws none in this case, so both paths make the same choices.
+      if (left < 0) left = member.weight === sum ? 0 : below(this.random, sum);
+      left -= member.weight;
+      if (left >= 0) continue;
+      mark(member.target, name);
+      return true;
+    }
+    return false;
+  }
+
+  /** @hot Delivers to the routes that have plain interest, or that a queue group chose. Returns their
+   *  number. */
+  toRoutes(
+    frame: Frame,
+    view: MessageView,
+    routes: readonly RouteTarget[],
+    from: Origin | null,
+    wayBack: WayBack | null = null,
+  ): number {
+    const origin = from === null ? "" : from.originKey;
+    let count = 0;
+    for (let i = 0; i < routes.length; i++) {
+      const target = routes[i]!;
+      const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
+      if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
+        // The other server cannot use a routing prefix to reach one of our leaf nodes. So if the request came
+        // from a leaf node, the route gets the reply without the prefix.
+        const isUnprefixed = wayBack !== null && wayBack.leaf !== 0;
+        this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target, origin);
+        count++;
+      }
+      target.chosenBytes = 0;
+    }
+    return count;
+  }
+
+  /** @hot Delivers to the leaf nodes that have plain interest, or that a queue group chose. Returns their
+   *  number. */
+  toLeafs(
+    frame: Frame,
+    view: MessageView,
+    leafs: readonly LeafTarget[],
+    from: Origin | null,
+    now: Millis,
+    wayBack: WayBack | null = null,
+  ): number {
+    // Only a region's message can be an echo (see isEcho), and it may also arrive over a route.
+    const mayBeEcho = from === null || from.kind === Kind.Route;
+    let count = 0;
+    for (let i = 0; i < leafs.length; i++) {
+      const target = leafs[i]!;
+      if (!target.plain && target.chosenBytes === 0) continue;
+      const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
+      if (!isOmitted && !isRefused(target.session, frame)) {
+        // A hub gets the reply without its routing prefix, because servers without gateways would drop the
+        // prefix.
+        const isUnprefixed = wayBack !== null && !target.session.isHub;
+        this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target);
+        count++;
+      }
+      target.chosenBytes = 0;
+    }
+    return count;
+  }
+
+  /** @hot Delivers to remote clusters. Returns how many there were. One of `prefixes` is put before the
+   *  reply; with null, the reply is unchanged. With `listed`, only groups that the frame names get the
+   *  message. Source: gateway.md §7.2. */
+  toGateways(
+    frame: Frame,
+    forServers: MessageView,
+    gateways: readonly GatewayTarget[],
+    prefixes: ReplyPrefixes | null,
+    listed: boolean,
+  ): number {
+    let count = 0;
+    let long: ReadonlySet<string> | null = null;
+    for (let i = 0; i < gateways.length; i++) {
+      const target = gateways[i]!;
+      if (isDenied(target, frame, this.writer.host.meter)) continue;
+      if (this.clashes.stopsReply(frame, target.session.gateway)) continue;
+      count++;
+      const prefix =
+        prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;
+      const queues = target.queues ?? NOTHING;
+      if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
+        this.writer.toGateway(frame, forServers, target, prefix, queues, queues.length);
+        continue;
+      }
+      long ??= longListOf(frame);
+      const listedBytes = this.#list(frame, queues, long);
+      if (listedBytes > 0 || target.plain)
+        this.writer.toGateway(frame, forServers, target, prefix, this.#listed, listedBytes);
+    }
+    return count;
+  }
+
+  /** @hot Filters the space-separated queue group names into #listed: it keeps the groups that the frame also
+   *  names. Returns the length of the result in bytes. */
+  #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
+    // Allocates only if no list was this long before.
+    if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
+    const listed = this.#listed;
+    let to = 0;
+    for (let from = 0; from < names.length; ) {
+      let end = from;
+      while (end < names.length && names[end] !== SP) end++;
+      if (isListed(frame, names, from, end, long)) {
+        if (to > 0) listed[to++] = SP;
+        to = copyBytes(names, from, end, listed, to);
+      }
+      from = end + 1;
+    }
+    return to;
+  }
+}
+
+/** @hot Returns true, and counts the message as refused, if its reply or headers name a subject that the leaf
+ *  node or route is not permitted to receive. */
+function isRefused(session: LeafSession | RouteSession, frame: Frame): boolean {
+  const { out } = session.kind === Kind.Leaf ? session.permitted : session;
+  if (allowsNamedSubjects(out, frame)) return false;
+  session.counters[Count.Refused]!++;
+  return true;
+}
+
+/** @hot Returns true, and counts a hit of the rule, if the message's reply or headers name a subject that a
+ *  rule denies to the region. */
+function isDenied({ session, state }: GatewayTarget, frame: Frame, meter: TrafficMeter | null): boolean {
+  const rule = state.out.ruleAgainstNamed(frame);
+  if (rule < 0) return false;
+  state.ruleHits = state.ruleHits.with(rule, 1);
+  meter?.count(Crossing.DeniedOutbound, session.gateway, state.account, frame, 1);
+  return true;
+}
+
+/** Subscribes to the reply at the leaf node or route, so that the response comes back here. Returns a view
+ *  whose reply has no routing prefix. */
+function unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, wayBack: WayBack): MessageView {
+  session.expectResponse(wayBack);
+  return { ...view, replyFrom: view.replyFrom + wayBack.prefixBytes };
+}
+
+/** True if the message is an echo: a response that came from this hub, and that the requester's cluster has
+ *  now sent back. The hub has already delivered it to its own subscribers. */
+function isEcho(frame: Frame, view: MessageView, session: LeafSession, now: Millis): boolean {
+  const { prefixed } = session;
+  if (prefixed.count === 0 || session.isHub) return false;
+  return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now, view.gateway);
+}
+
+/** The sum of the weights of the members that can take the message. */
+function weightOf(members: readonly ServerMember[], from: Origin | null, mayBeFull = false): number {
+  let sum = 0;
+  for (const member of members) if (takes(member, from, mayBeFull)) sum += member.weight;
+  return sum;
+}
+
+function takes(member: ServerMember, from: Origin | null, mayBeFull: boolean): boolean {
+  return (mayBeFull || !member.target.session.egress.full) && !isMemberSkipped(member, from);
+}
+
+/** Records that the queue group chose this leaf node or route, so that the message's line will name the
+ *  group. */
+function mark(target: LeafTarget | RouteTarget, name: Uint8Array): void {
+  const end = target.chosenBytes + name.length + 1;
+  if (target.chosenBy.length < end) target.chosenBy = grown(target.chosenBy, Math.max(NAMES_BYTES, end));
+  target.chosenBytes = copyBytes(name, 0, name.length, target.chosenBy, target.chosenBytes);
+  target.chosenBy[target.chosenBytes++] = SP;
+}

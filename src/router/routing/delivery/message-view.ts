@@ -1,0 +1,93 @@
+// The subject and reply as a receiver gets them: the frame's own, or replacements.
+
+import type { SessionCore } from "../../../connection/session/core.ts";
+import type { WayBack } from "../../../connection/session/routed-replies.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { hashBytes, hashStart } from "../../../lib/hash.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import { ackSubjectAt, routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
+
+/** The subject (a range of `subjectBuf`) and the reply (a range of the frame's buffer) for a receiver. */
+export interface MessageView {
+  /** The frame's buffer, or another one when only the subject is replaced. */
+  subjectBuf: Uint8Array;
+  subjectFrom: number;
+  subjectTo: number;
+  replyFrom: number;
+  replyTo: number;
+  /** The gateway from which the message came; "" for other senders. */
+  gateway: string;
+}
+
+/** A message as its receivers get it. */
+export interface MessageViews {
+  /** The view for regions, routes and leaf nodes. */
+  readonly forServers: MessageView;
+  /** The view for clients. */
+  readonly forClients: MessageView;
+  /** The routing prefix that receivers must remember for the response; null if the reply has none. */
+  wayBack: WayBack | null;
+}
+
+const NOTHING = new Uint8Array(0);
+
+export const newView = (): MessageView => ({
+  subjectBuf: NOTHING,
+  subjectFrom: 0,
+  subjectTo: 0,
+  replyFrom: 0,
+  replyTo: 0,
+  gateway: "",
+});
+
+/** @hot Points the view at the frame's own reply, and at the frame's subject from `subjectFrom` on. */
+export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): MessageView {
+  view.subjectBuf = frame.buf;
+  view.subjectFrom = subjectFrom;
+  view.subjectTo = frame.subjectTo;
+  view.replyFrom = frame.replyFrom;
+  view.replyTo = frame.replyTo;
+  view.gateway = "";
+  return view;
+}
+
+/** @hot Points both views at the frame's own reply, and at the frame's subject from `subjectFrom` on. */
+export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number): MessageViews {
+  viewOf(views.forServers, frame, subjectFrom);
+  viewOf(views.forClients, frame, subjectFrom);
+  views.wayBack = null;
+  return views;
+}
+
+/** Removes from the clients' view what servers add to a reply. The routing prefix moves to `wayBack`, and the
+ *  subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id of
+ *  the leaf node that sent the message, or 0. Call it right before the delivery. If the reply has a routing
+ *  prefix, this function also invalidates the fast path's cache entry for the reply subject, because only the
+ *  slow path can restore the prefix on the response. */
+export function stripReply(
+  views: MessageViews,
+  frame: Frame,
+  leaf: number,
+  core: SessionCore,
+  now: Millis,
+): void {
+  const { buf, account, replyFrom, replyTo } = frame;
+  const view = views.forClients;
+  const prefixBytes = routingPrefixBytes(buf, replyFrom, replyTo);
+  view.replyFrom += prefixBytes;
+  const at = ackSubjectAt(buf, view.replyFrom, replyTo);
+  if (at > 0) {
+    view.subjectFrom = at + 1;
+    view.subjectTo = replyTo;
+    view.replyTo = at;
+  }
+  if (prefixBytes === 0) return;
+  const hash = hashBytes(hashStart(core.seed, account), buf, view.replyFrom, view.replyTo);
+  core.generations.bumpSubject(core.generations.counterOf(account, hash, buf, view.replyFrom, view.replyTo));
+  views.wayBack = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
+}
+
+/** Returns a copy of the view with another subject. */
+export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
+  return { ...view, subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length };
+}

@@ -1,0 +1,375 @@
+// The fast path: WebAssembly (fast-path.as) forwards batches of messages whose receivers are cached. This
+// file decides which messages it may take, and adds its counts to sessions and accounts.
+
+import { Kind, Source } from "../../../connection/session/kind.ts";
+import type { Session } from "../../../connection/session/session.ts";
+import type { Generations } from "../../../interest/generation.ts";
+import { bytesOf } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { Count } from "../../../lib/counters.ts";
+import { hashBytes, hashStart } from "../../../lib/hash.ts";
+import { UNTRUSTED_HEADER_BYTES_MAX } from "../../../lib/limits.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import type { LineReader } from "../../../protocol/line-reader.ts";
+import { isJetStreamApi, isPrefixedSpace, mayBeServers } from "../../../protocol/subject/reserved.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
+import type { GatewayInbound } from "../../gateway/inbound.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+import type { RouteSession } from "../../route/session.ts";
+import type { RoutingHost } from "../receivers/host.ts";
+import type { Resolver } from "../receivers/resolve.ts";
+import { isUnreachable, type Sender, type TargetSet } from "../receivers/targets.ts";
+import { BAR, CacheTable } from "./cache-table.ts";
+import type { FastPathMemory } from "./memory.ts";
+import { Metering } from "./metering.ts";
+import { OutputBuffers } from "./output-buffers.ts";
+import { LINE_BYTES_MAX } from "./plan.ts";
+
+/** A source scope is the part of the cache key that identifies the sender. Senders whose messages are routed
+ *  alike share one scope. This record is for a sender that needs a scope of its own, which is valid while the
+ *  sender's filter and account stay the same. */
+interface SourceScope {
+  readonly filter: object;
+  readonly account: number;
+  readonly scope: number;
+}
+
+/** Lowest number of a scope that belongs to one sender. Lower numbers are scopes that an account's senders
+ *  share. */
+const SENDER_SCOPE_MIN = 0x4000_0000;
+const SOURCE_BITS = 2;
+/** Special values of `#prefixOf`. Any other value is the id of the account that the lines of a gateway or
+ *  route name. */
+const LEAFS = 0;
+const NOBODY = -1;
+const DEDICATED_ROUTES = -2;
+/** If an account has more leaf nodes than this, messages that a route forwards from a leaf node take the slow
+ *  path. */
+const LEAFS_MAX = 64;
+/** Which lines of a source have headers; see fast-path.as. */
+const NO_HEADERS = 0;
+const SOME_HEADERS = 1;
+const ALL_SIZES = 2;
+/** When a run forces a flush, only peers with at least this many pending bytes are flushed. */
+const FLUSH_BYTES = 8 * 1024;
+/** The clock is read each time the match cost adds up to this value, which takes under half a millisecond.
+ *  Reading the clock for every match would make matching a fifth slower. */
+const UNTIMED_COST_MAX = 1_024;
+/** The line prefix is read eight bytes at a time. */
+const PREFIX_SLACK_BYTES = 16;
+
+export class FastPath {
+  readonly #outputs: OutputBuffers;
+  readonly #table: CacheTable;
+  readonly #metering: Metering;
+  readonly #sharedScopes = new WeakMap<object, SourceScope>();
+  #nextScope = SENDER_SCOPE_MIN;
+  /** The account for which the line prefix in memory was written, or LEAFS, NOBODY or DEDICATED_ROUTES. */
+  #prefixOf = NOBODY;
+  /** The cluster of leaf nodes that the prefix names; "" if it names none. */
+  #prefixOrigin = "";
+  #prefixBytes = 0;
+  /** The source of the current messages, their account, scope and time. */
+  #from: Sender | null = null;
+  #account = 0;
+  #scope = 0;
+  #now: Millis = 0;
+  /** Total match cost of new subjects since the clock was last read. */
+  #untimedCost = 0;
+  /** Number of messages that the fast path forwarded. */
+  messages = 0;
+
+  constructor(
+    private readonly memory: FastPathMemory,
+    private readonly host: RoutingHost,
+    private readonly generations: Generations,
+    private readonly resolver: Resolver,
+  ) {
+    memory.share = (subject, length, key, keyBytes, slot) =>
+      this.#share(subject, length, key, keyBytes, slot);
+    memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
+    memory.words[memory.layout.SEED >> 2] = host.seed;
+    this.#outputs = new OutputBuffers(memory);
+    this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
+    this.#metering = new Metering(memory, this.#table);
+  }
+
+  /** @hot Forwards messages from the front of a client's input. Returns how many. */
+  fromClient(from: ClientSession, window: LineReader, now: Millis): number {
+    const self = from.echo ? 0 : this.#outputs.addressOf(from);
+    return this.#run(from, from.account, window, now, 0, self, from.headers ? SOME_HEADERS : NO_HEADERS);
+  }
+
+  /** @hot Forwards a gateway's messages, up to the first one of another account. Returns how many. */
+  fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
+    if (!this.host.hasAccount(account)) return 0;
+    const state = from.accounts.state(account);
+    this.#writeServer(account);
+    const start = window.from;
+    // Under an allow list, larger messages take the slow path, which checks the size of their headers.
+    const payloadMax = state.in.hasAllowList ? UNTRUSTED_HEADER_BYTES_MAX : window.payloadMax;
+    const taken = this.#run(from, account, window, now, this.#prefixBytes, 0, SOME_HEADERS, payloadMax);
+    state.messages += taken;
+    state.bytes += this.#table.runPayloadBytes;
+    state.wireBytes += window.from - start;
+    return taken;
+  }
+
+  /** @hot Forwards a route's messages, up to the first with another account or origin. Returns how many. */
+  fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
+    if (!this.host.hasAccount(account)) return 0;
+    const { originKey, share } = from;
+    if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
+    this.#writeServer(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
+    const headers = originKey === "" ? SOME_HEADERS : ALL_SIZES;
+    return this.#run(from, account, window, now, this.#prefixBytes, 0, headers);
+  }
+
+  /** True if one of our leaf nodes may have to be skipped for messages of this origin. The fast path cannot
+   *  skip it, because the origin is not part of the cache key. */
+  #maySkipLeaf(account: number, originKey: string): boolean {
+    const leafs = this.host.leafsOf(account);
+    return (
+      leafs.size > LEAFS_MAX || leafs.values().some((leaf) => leaf.isolated || leaf.originKey === originKey)
+    );
+  }
+
+  /** @hot Forwards messages from the front of a leaf node's input. Returns how many. */
+  fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
+    if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
+    return this.#run(from, from.account, window, now, this.#prefixBytes);
+  }
+
+  /** Offers a slow-path message and its receivers to the cache, which stores a subject at its second message.
+   *  `frame` is `received`, or its copy after a fixed mapping. Returns true if the subject is new, or has now
+   *  been stored. Returns false if the fast path has seen the subject before but cannot serve this message;
+   *  the slow path should then put the subject into its own cache. */
+  offer(from: Sender, received: Frame, frame: Frame, set: TargetSet): boolean {
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    const table = this.#table;
+    const { KEY, UNSEEN, CACHED } = this.memory.layout;
+    const keyBytes = table.writeKey(received);
+    if (keyBytes === 0) return false;
+    table.clearIfDue();
+    const scope = this.#scopeFor(from, account);
+    const slot = this.memory.code.sight(scope, KEY, keyBytes);
+    if (slot === UNSEEN) return true;
+    if (slot === CACHED || !table.admits(slot)) return false;
+    // Messages outside the arena never take the fast path.
+    const isUsual = received.tailCanonical || received.originTo > received.originFrom;
+    if (!isUsual || received.buf !== this.host.arena.bytes) return false;
+    if (!maySend(from, account, buf, subjectFrom, subjectTo)) return false;
+    if (!maySend(from, account, received.buf, received.subjectFrom, received.subjectTo)) return false;
+    if (!mayTake(set, from, hash, buf, subjectFrom, subjectTo, this.host.now())) return false;
+    const mapped = frame === received ? null : buf.subarray(subjectFrom, subjectTo);
+    const plan = table.planFor(scope, set, { from, account, list: received, mapped });
+    const counter = this.generations.counterOf(account, hash, buf, subjectFrom, subjectTo);
+    return plan !== 0 && table.insert(slot, scope, account, counter, KEY, keyBytes, plan);
+  }
+
+  /** The number of plans that are kept. */
+  get size(): number {
+    return this.#table.size;
+  }
+
+  /** Adds the fast path's counts to accounts and other servers. */
+  flushCounters(): void {
+    this.#table.flushCounters();
+  }
+
+  /** Like flushCounters(), but also updates subscriptions. Yields where other work may run. */
+  flushDeliveries(): Generator<void, void> {
+    return this.#table.flushDeliveries();
+  }
+
+  /** Call it before a subscription gets a message limit. It updates the subscription's delivery count, and
+   *  moves the subscription to the slow path, which enforces the limit. */
+  onMaxMessages(subscription: Subscription): void {
+    if (!subscription.onFastPath) return;
+    const { account } = subscription.session;
+    this.generations.bump(account);
+    this.#table.releaseOutdated(account);
+    subscription.onFastPath = false;
+  }
+
+  /** Stops all writes to a session that has closed. */
+  sessionEnded(session: Session): void {
+    this.#outputs.close(session);
+    if (this.#outputs.isWorn) this.#table.clear();
+  }
+
+  /** Drops references to closed sessions. Yields where other work may run. */
+  releaseClosed(): Generator<void, void> {
+    this.#from = null;
+    return this.#table.releaseClosed();
+  }
+
+  #run(
+    from: Sender,
+    account: number,
+    window: LineReader,
+    now: Millis,
+    prefix: number,
+    self = 0,
+    headers = SOME_HEADERS,
+    payloadMax = window.payloadMax,
+  ): number {
+    const { code, layout } = this.memory;
+    const at = window.from + layout.ARENA;
+    const end = window.to + layout.ARENA;
+    const lineMax = Math.min(window.lineMax, LINE_BYTES_MAX);
+    this.#from = from;
+    this.#account = account;
+    this.#scope = this.#scopeFor(from, account);
+    this.#now = now;
+    this.#metering.begin(this.host.meter, from, account);
+    const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax);
+    this.#metering.end();
+    this.#outputs.release(from.source);
+    const messages = this.#table.runMessages;
+    if (messages > 0) {
+      window.passed(to - layout.ARENA);
+      from.counters[Count.InMessages]! += messages;
+      from.counters[Count.InBytes]! += this.#table.runPayloadBytes;
+      this.messages += messages;
+    }
+    // Flush last, because a flush may close slow consumers, and the sender may be one of them.
+    if (this.#table.needsFlush || this.#outputs.outOfBlocks) this.#flushLarge();
+    return messages;
+  }
+
+  /** @hot Returns the plan that a subject can share with others that have the same receivers, and caches it
+   *  if the subject has a slot. Returns 0 if the message must take the slow path. */
+  #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
+    const table = this.#table;
+    if (table.clearIfDue() || !this.#hasTimeToMatch()) return 0;
+    const { arena, traffic, seed } = this.host;
+    const buf = arena.bytes;
+    const start = subject - this.memory.layout.ARENA;
+    const end = start + length;
+    const from = this.#from!;
+    const account = this.#account;
+    const source = sourceOf(from);
+    if (mayBeServers(buf, start, end) || !maySend(from, account, buf, start, end)) return 0;
+    if (source === Source.Local && traffic.mappingOf(account, buf, start, end) !== undefined) return 0;
+    // Outside interest-only mode, the slow path may have to answer a new subject with "no interest".
+    if (from.kind === Kind.GatewayInbound && from.accounts.state(account).mode !== "InterestOnly") return 0;
+    const set = this.resolver.shared(account, source, buf, start, end);
+    const hash = hashBytes(hashStart(seed, account), buf, start, end);
+    if (set === undefined || !mayTake(set, from, hash, buf, start, end, this.#now)) return 0;
+    const queuesTo = key + keyBytes;
+    const queuesFrom = Math.min(queuesTo, key + length + BAR.length);
+    // Allocates only for a subject without an entry.
+    const use = { from, account, list: { buf: this.memory.bytes, queuesFrom, queuesTo }, mapped: null };
+    const plan = table.planFor(this.#scope, set, use);
+    if (plan !== 0 && slot !== 0 && table.admits(slot)) {
+      const counter = this.generations.counterOf(account, hash, buf, start, end);
+      table.insert(slot, this.#scope, account, counter, key, keyBytes, plan);
+    }
+    return plan;
+  }
+
+  /** @hot Reports whether the sender has time left for another match. The fast path must check this itself,
+   *  because a match may take milliseconds, and the session checks the clock only after a slow-path
+   *  message. */
+  #hasTimeToMatch(): boolean {
+    this.#untimedCost += 1 + this.host.interest.matchBudget.of(this.#account);
+    if (this.#untimedCost < UNTIMED_COST_MAX) return true;
+    this.#untimedCost = 0;
+    return !this.#from!.isOutOfTime();
+  }
+
+  /** @hot Reports whether the slow path would forward this reply of the current sender unchanged. Conditions
+   *  that depend on the receivers are covered by the plan's flags instead. */
+  #keepsReply(from: number, to: number): boolean {
+    const { arena, clashes, replyWindow } = this.host;
+    const buf = arena.bytes;
+    if (isPrefixedSpace(buf, from, to) || isJetStreamApi(buf, from, to)) return false;
+    if (clashes.ofReply(this.#account, buf, from, to) !== undefined) return false;
+    return (
+      this.#from!.kind === Kind.GatewayInbound || !replyWindow.covers(this.#account, buf, from, to, this.#now)
+    );
+  }
+
+  #flushLarge(): void {
+    this.#outputs.outOfBlocks = false;
+    this.host.world.flushLarge?.(FLUSH_BYTES);
+  }
+
+  /** @hot Returns the sender's source scope. Senders of one kind share a scope, unless permissions, rules,
+   *  remembered replies or the need to answer "no interest" make one sender's messages different. */
+  #scopeFor(from: Sender, account: number): number {
+    if (from.kind === Kind.Route) return sharedScope(account, Source.Route);
+    if (from.kind === Kind.GatewayInbound) {
+      const state = from.accounts.state(account);
+      const isUsual = state.in.isOpen && state.mode === "InterestOnly";
+      return isUsual ? sharedScope(account, Source.Gateway) : this.#scopeOf(state, state.in, account);
+    }
+    const isUsual = from.kind === Kind.Client && from.in.isOpen && from.prefixed.count === 0;
+    return isUsual ? sharedScope(account, Source.Local) : this.#scopeOf(from, from.in, account);
+  }
+
+  #scopeOf(owner: object, filter: object, account: number): number {
+    const known = this.#sharedScopes.get(owner);
+    if (known !== undefined && known.filter === filter && known.account === account) return known.scope;
+    const scope = this.#nextScope++;
+    this.#sharedScopes.set(owner, { filter, account, scope });
+    return scope;
+  }
+
+  /** Writes the line prefix of a gateway or route. `origin`: the cluster of the sending leaf nodes, or "". */
+  #writeServer(whose: number, origin = ""): void {
+    if (this.#prefixOf === whose && this.#prefixOrigin === origin) return;
+    const account = whose === DEDICATED_ROUTES ? "" : `${this.host.accounts.text(whose)} `;
+    this.#writePrefix(whose, origin, origin === "" ? `RMSG ${account}` : `LMSG ${origin} ${account}`);
+  }
+
+  /** Writes the prefix with which each line must begin. If the text is too long, the prefix is left as zero
+   *  bytes, which match no line, so the messages take the slow path. */
+  #writePrefix(whose: number, origin: string, text: string): void {
+    const { bytes, layout } = this.memory;
+    const prefix = bytesOf(text);
+    this.#prefixOf = whose;
+    this.#prefixOrigin = origin;
+    this.#prefixBytes = prefix.length;
+    bytes.fill(0, layout.PREFIX, layout.PREFIX + layout.PREFIX_BYTES);
+    if (prefix.length <= layout.PREFIX_BYTES - PREFIX_SLACK_BYTES) bytes.set(prefix, layout.PREFIX);
+  }
+}
+
+function sourceOf({ kind }: Sender): Source {
+  if (kind === Kind.Route) return Source.Route;
+  return kind === Kind.GatewayInbound ? Source.Gateway : Source.Local;
+}
+
+function sharedScope(account: number, source: Source): number {
+  return (account << SOURCE_BITS) | source;
+}
+
+/** @hot Reports whether every message of the sender with this subject is permitted, and keeps its subject.
+ *  False for responses that only allow_responses permits (each must be counted), and for subjects with a tag
+ *  to remove. */
+function maySend(sender: Sender, account: number, buf: Uint8Array, from: number, to: number): boolean {
+  if (sender.kind !== Kind.GatewayInbound) return sender.in.allows(buf, from, to);
+  const rules = sender.accounts.state(account).in;
+  return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);
+}
+
+/** @hot Returns false if the subject needs the slow path. It does if imports apply, if a server is
+ *  unreachable (a request may need "no responders"), or if the subject is a remembered reply (the response
+ *  must get its routing prefix back, or may be an echo). */
+function mayTake(
+  { imports, gateways, leafs }: TargetSet,
+  sender: Sender,
+  hash: number,
+  buf: Uint8Array,
+  from: number,
+  to: number,
+  now: Millis,
+): boolean {
+  if (imports !== null || gateways.some(isUnreachable) || leafs.some(isUnreachable)) return false;
+  for (let i = 0; i < leafs.length; i++)
+    if (leafs[i]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
+  return sender.prefixed.find(hash, buf, from, to, now) === null;
+}

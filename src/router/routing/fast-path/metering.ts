@@ -1,0 +1,80 @@
+// Passes the messages that the fast path reports to the traffic meter. Under heavy traffic these are a
+// sample; see `meter` in fast-path.as.
+
+import { Crossing, MessageRanges, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
+import { Kind } from "../../../connection/session/kind.ts";
+import { meterWithheld, type Sender } from "../receivers/targets.ts";
+import type { CacheTable } from "./cache-table.ts";
+import type { FastPathMemory } from "./memory.ts";
+
+const WORD = 2;
+const DOUBLE = 3;
+
+export class Metering {
+  readonly #message = new MessageRanges();
+  /** The meter and the account of the current run, and the gateway that sent the run's messages ("" for other
+   *  senders). */
+  #meter: TrafficMeter | null = null;
+  #account = 0;
+  #gateway = "";
+  /** Estimated bytes of the current run: the size of each reported message times its weight, added up. */
+  #bytes = 0;
+
+  constructor(
+    private readonly memory: FastPathMemory,
+    private readonly table: CacheTable,
+  ) {
+    memory.metered = (plan, line, reply, replyBytes, weight) => {
+      if (this.#meter === null) return;
+      this.#read(line, reply, replyBytes);
+      this.#count(plan, weight);
+    };
+  }
+
+  /** @hot Call it before each run of the fast path. */
+  begin(meter: TrafficMeter | null, from: Sender, account: number): void {
+    const { floats, layout } = this.memory;
+    this.#meter = meter;
+    this.#account = account;
+    this.#gateway = from.kind === Kind.GatewayInbound ? from.gateway : "";
+    floats[layout.SAMPLES_PER_BYTE >> DOUBLE] = meter?.samplesPerByte(account) ?? 0;
+  }
+
+  /** @hot Call it after each run. */
+  end(): void {
+    if (this.#bytes > 0) this.#meter!.sampled(this.#account, this.#bytes);
+    this.#bytes = 0;
+  }
+
+  /** @hot Reads the message of a line's record. `replyBytes` includes the space behind the reply. */
+  #read(line: number, reply: number, replyBytes: number): void {
+    const { words, bytes, layout } = this.memory;
+    const message = this.#message;
+    message.buf = bytes;
+    message.subjectFrom = words[(line + layout.LINE_SUBJECT) >> WORD]!;
+    message.subjectTo = message.subjectFrom + words[(line + layout.LINE_SUBJECT_BYTES) >> WORD]!;
+    message.replyFrom = reply;
+    message.replyTo = reply + Math.max(0, replyBytes - 1);
+    message.size = words[(line + layout.LINE_SIZE) >> WORD]!;
+  }
+
+  /** @hot Counts the message for its sender, or for the regions of the plan at `address`. */
+  #count(address: number, weight: number): void {
+    const meter = this.#meter!;
+    const message = this.#message;
+    const account = this.#account;
+    this.#bytes += weight * (message.size + message.subjectTo - message.subjectFrom);
+    if (this.#gateway !== "") return meter.count(Crossing.Received, this.#gateway, account, message, weight);
+    const plan = this.table.planAt(account, address);
+    if (plan === undefined) return;
+    const { regions, omitted, mapped } = plan;
+    if (mapped !== null) {
+      message.buf = mapped;
+      message.subjectFrom = message.replyFrom = message.replyTo = 0;
+      message.subjectTo = mapped.length;
+    }
+    for (let i = 0; i < regions.length; i++)
+      meter.count(Crossing.Written, regions[i]!, account, message, weight);
+    if (omitted !== null) meterWithheld(meter, omitted, account, message, weight);
+  }
+}

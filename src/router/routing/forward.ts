@@ -1,0 +1,354 @@
+// The slow path: forwards a message to all its receivers. resolve.ts finds them, and delivery.ts writes to
+// them. Most messages take the fast path instead, in src/router/routing/fast-path.
+
+import { Crossing } from "../../access/border/traffic-meter.ts";
+import { Kind, Source } from "../../connection/session/kind.ts";
+import { InterestCache } from "../../interest/cache.ts";
+import { textOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { hashBytes, hashStart } from "../../lib/hash.ts";
+import { SeededRandom } from "../../lib/random.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { inboxPrefixBytes, isServiceReply, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import type { ClientSession } from "../client/session.ts";
+import type { GatewayInbound } from "../gateway/inbound.ts";
+import type { LeafSession } from "../leaf/session.ts";
+import type { RouteSession } from "../route/session.ts";
+import { Border } from "./delivery/border.ts";
+import { Deliverer, type LocalSender } from "./delivery/delivery.ts";
+import {
+  type MessageView,
+  type MessageViews,
+  newView,
+  stripReply,
+  viewOf,
+  viewsOf,
+} from "./delivery/message-view.ts";
+import { MessageWriter } from "./delivery/message-writer.ts";
+import { FastPath } from "./fast-path/fast-path.ts";
+import type { FastPathMemory } from "./fast-path/memory.ts";
+import { ImportRouter } from "./import-router.ts";
+import { SubjectMapper } from "./mapper.ts";
+import { hasOnlyDisconnectedLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
+import type { RoutingHost } from "./receivers/host.ts";
+import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
+import { Resolver } from "./receivers/resolve.ts";
+import { countOmitted, isUnreachable, meterWithheld, type Sender, TargetSet } from "./receivers/targets.ts";
+import { isTraced } from "./trace/trace.ts";
+import { type TracePublisher, Tracer } from "./trace/tracer.ts";
+
+/** A connection to another server that sends messages. */
+type PeerSender = Exclude<Sender, ClientSession>;
+
+type ForwarderHost = RoutingHost & {
+  readonly system: TracePublisher;
+  /** null: there is no fast path, and the slow path forwards every message. */
+  readonly fastPathMemory: FastPathMemory | null;
+};
+
+export class Forwarder {
+  readonly importRouter: ImportRouter;
+  readonly fastPath: FastPath | null;
+  readonly cache: InterestCache<TargetSet>;
+  readonly #resolver: Resolver;
+  readonly #tracer: Tracer;
+  readonly #border: Border;
+  readonly #mapper: SubjectMapper;
+  readonly #noReceivers = new TargetSet();
+  /** Delivers the current message. For a traced message it is replaced by one that records each target. */
+  delivery: Deliverer;
+  readonly replyRouter: ReplyRouter;
+  /** Dropped responses: for a cluster that is not connected, or for a leaf node that is gone. */
+  lostResponses = 0;
+  /** The current message as its receivers get it. */
+  readonly #views: MessageViews = { forServers: newView(), forClients: newView(), wayBack: null };
+  readonly #responseView = newView();
+
+  constructor(
+    private readonly host: ForwarderHost,
+    cluster: string,
+    serverId: string,
+    cacheSlots: number,
+  ) {
+    this.cache = new InterestCache(cacheSlots, host.generations);
+    this.#resolver = new Resolver(host);
+    this.#tracer = new Tracer(host);
+    this.#mapper = new SubjectMapper(host);
+    const { fastPathMemory, generations } = host;
+    // The slow path and the fast path share one random generator for choosing queue group members.
+    this.delivery = new Deliverer(
+      new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
+      new MessageWriter(host),
+      host.clashes,
+    );
+    this.fastPath =
+      fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
+    this.importRouter = new ImportRouter(host, this, this.#resolver, host.interest);
+    this.replyRouter = new ReplyRouter(host, cluster, serverId);
+    this.#border = new Border(this.replyRouter, host);
+  }
+
+  /** Adds the fast path's counts to accounts and servers. Call it before counters are read. */
+  flushCounters(): void {
+    this.fastPath?.flushCounters();
+  }
+
+  /** Like flushCounters(), but also updates the delivery counts of subscriptions, in slices. */
+  flushDeliveries(): Iterable<void> {
+    return this.fastPath?.flushDeliveries() ?? [];
+  }
+
+  // ---- the message in the frame, by its sender ----
+
+  /** @hot */
+  fromClient(from: ClientSession, now: Millis): void {
+    const frame = this.#mapper.apply(this.host.frame);
+    if (from.refuses(frame)) return;
+    if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, Source.Local, frame, false, now);
+    else this.#publish(from, frame, now);
+  }
+
+  /** @hot Source: gateway.md §7.3, §4.4, §4.5. */
+  fromGateway(from: GatewayInbound, now: Millis): void {
+    const { frame } = this.host;
+    const { buf, account } = frame;
+    if (account === 0 || !this.host.hasAccount(account)) {
+      // Allocates only for an unknown account.
+      return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
+    }
+    const subjectFrom = frame.subjectFrom + routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
+    const isAccepted = from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size);
+    const entered = isAccepted ? this.#border.enter(frame, from, now) : null;
+    const isDenied = entered === null || from.refusesNamed(entered);
+    const crossing = isDenied ? Crossing.DeniedInbound : Crossing.Received;
+    this.host.meter?.count(crossing, from.gateway, account, frame, 1);
+    if (!isAccepted) from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
+    if (isDenied) return;
+    if (this.host.clashes.stopsReply(entered, from.gateway)) return;
+    if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
+      return this.routeByPrefix(entered, Source.Gateway, null, now);
+    // The region chose no queue groups for a response with a tag or prefix, so all groups get it.
+    const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
+    this.#forward(from, Source.Gateway, entered, listed, now);
+  }
+
+  /** @hot Source: leafnode.md §18. */
+  fromLeaf(from: LeafSession, now: Millis): void {
+    const { frame } = this.host;
+    if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
+    const mapped = this.#mapper.apply(frame);
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
+    // A leaf node knows only the mapping's source subject, so it cannot list the new subject's queue groups.
+    const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
+    this.#forward(from, Source.Local, mapped, listed, now);
+  }
+
+  /** @hot Source: route.md §4. */
+  fromRoute(from: RouteSession, now: Millis): void {
+    const { frame } = this.host;
+    if (frame.account === 0 || !this.host.hasAccount(frame.account)) return;
+    if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Route, null, now);
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
+    this.#forward(from, Source.Route, frame, true, now);
+  }
+
+  // ---- messages that follow interest ----
+
+  /** @hot Delivers a client's message: within this region, then to other regions, then to other accounts. The
+   *  regions are chosen before any delivery, because a delivery may end a subscription. Other accounts come
+   *  last, because imports may publish further messages. */
+  #publish(from: ClientSession, frame: Frame, now: Millis): void {
+    if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    const set = this.#targets(from, Source.Local, frame);
+    countOmitted(set, 1);
+    meterWithheld(this.host.meter, set, frame.account, frame);
+    const gateways =
+      set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from, false);
+    // Do not queue a request for disconnected links: it would arrive after the client has given up.
+    const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
+    const isDisconnected = wantsStatus && set.imports === null && gateways.every(isUnreachable);
+    if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
+    let reached = this.delivery.fanOut(frame, set, views, from, false, now);
+    if (gateways.length > 0 && (!isDisconnected || reached > 0)) {
+      const prefixes = this.replyRouter.prefixesFor(frame, now);
+      reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, false);
+    }
+    if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
+    if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, from);
+  }
+
+  /** @hot With `listed`, the message is only for the queue groups that its line names. */
+  #forward(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, source, frame, listed, now);
+    else this.#deliver(from, source, frame, listed, now);
+  }
+
+  /** @hot Delivers the message of a region, leaf node or route, in the same order as #publish(). */
+  #deliver(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    const { kind } = from;
+    const isLeaf = kind === Kind.Leaf;
+    const set = this.#targets(from, source, frame);
+    if (kind === Kind.GatewayInbound && set.clash?.blocks(from.gateway) === true) return;
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host, now);
+    if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
+    countOmitted(set, 1);
+    meterWithheld(this.host.meter, set, frame.account, frame);
+    const gateways =
+      isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
+    this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
+    if (gateways.length > 0) {
+      const prefixes = this.replyRouter.prefixesFor(frame, now);
+      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed);
+    }
+    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
+    if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
+  }
+
+  /** Delivers the message and records each target in its trace. */
+  #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
+    const usual = this.delivery;
+    this.#tracer.run(source === Source.Gateway ? frame : this.host.frame, frame, from, now, (by) => {
+      this.delivery = by ?? usual;
+      try {
+        if (from.kind === Kind.Client) this.#publish(from, frame, now);
+        else this.#deliver(from, source, frame, listed, now);
+      } finally {
+        this.delivery = usual;
+      }
+    });
+  }
+
+  // ---- responses that follow a routing prefix ----
+
+  /** If the message responds to a request whose routing prefix we removed, restores the prefix and sends the
+   *  response to the requester. Returns false if the caller must still route the message by interest, whether
+   *  or not it was sent here.
+   *
+   *  A response normally goes only to the requester's cluster, which passes it on. But a peer could divert
+   *  any subject by naming it as a reply, so other subscribers are bypassed only if the subject is an
+   *  inbox. */
+  #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    const reply = from.prefixed.find(hash, buf, subjectFrom, subjectTo, now);
+    if (reply === null) return false;
+    const destination = this.replyRouter.toRequester(account, reply);
+    if (destination.to === "denied") return false;
+    const isExclusive = destination.to !== "lost" && inboxPrefixBytes(buf, subjectFrom, subjectTo) > 0;
+    const wanted = isExclusive
+      ? "none"
+      : othersWant(this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo), from, destination);
+    if (wanted === "with requester" || (wanted === "others" && destination.to === "lost")) return false;
+    const view = viewOf(this.#responseView, frame, 0);
+    view.subjectBuf = reply.prefixed;
+    view.subjectTo = reply.prefixed.length;
+    this.#sendTo(frame, view, destination, null, now);
+    // The hub has already delivered the response in its cluster, so expect an echo from the region.
+    if (from.kind === Kind.Leaf && destination.to === "region") {
+      reply.echoesDue++;
+      reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
+    }
+    return wanted === "none";
+  }
+
+  /** Forwards a response whose subject has a routing prefix. `from`: the leaf node that sent it, if any. */
+  routeByPrefix(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
+    const view = viewOf(this.#responseView, frame, frame.subjectFrom);
+    this.#sendTo(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
+  }
+
+  #sendTo(
+    frame: Frame,
+    view: MessageView,
+    destination: ReplyDestination,
+    from: LeafSession | null,
+    now: Millis,
+  ): void {
+    const { delivery, replyRouter } = this;
+    switch (destination.to) {
+      case "here":
+        this.#stripPrefixAndDeliver(frame, now);
+        break;
+      case "region":
+        delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
+        break;
+      case "route":
+        delivery.toRoutes(frame, view, [destination.target], null);
+        break;
+      case "leaf":
+        delivery.toLeafs(frame, view, [destination.target], null, now);
+        break;
+      case "interested leafs": {
+        const { account, hash, buf, subjectFrom, subjectTo } = frame;
+        const { leafs } = this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo);
+        if (delivery.toLeafs(frame, view, leafs, from, now) === 0) this.lostResponses++;
+        break;
+      }
+      case "lost":
+        this.lostResponses++;
+        break;
+      case "denied":
+        break;
+    }
+  }
+
+  /** Delivers a response without its prefix to all subscribers of the reply. That includes other regions,
+   *  because the responder's region has sent the response only to us. Source: gateway.md §4.5. */
+  #stripPrefixAndDeliver(frame: Frame, now: Millis): void {
+    const { buf, account, subjectTo } = frame;
+    const start = frame.subjectFrom + prefixBytesOf(frame);
+    const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
+    const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
+    const views = viewsOf(this.#views, frame, start);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
+    this.delivery.fanOut(frame, set, views, null, false, now);
+    if (!isServiceReply(buf, start, subjectTo))
+      this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);
+    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, null, now);
+  }
+
+  // ---- cached receivers ----
+
+  /** Removes closed sessions from the caches. Yields where other work may run. */
+  *releaseClosed(): Generator<void, void> {
+    yield* this.cache.releaseOutdated();
+    this.#resolver.releaseOutdated();
+    yield* this.fastPath?.releaseClosed() ?? [];
+  }
+
+  /** @hot Returns the receivers of the message in the frame. It also offers them to the fast path. That must
+   *  happen before the delivery, because a delivery may change the interest. */
+  #targets(from: Sender, source: Source, frame: Frame): TargetSet {
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    // An empty subject means that a mapping has dropped the message.
+    if (subjectTo === subjectFrom) return this.#noReceivers;
+    const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
+    const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
+    if (set.clash !== null) set.clash.usedAt = this.host.now();
+    const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
+    if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
+      this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set, set.weight);
+    return set;
+  }
+
+  /** @hot Returns the receivers of the subject buf[from, to), which has this hash. */
+  lookup(
+    account: number,
+    source: Source,
+    hash: number,
+    buf: Uint8Array,
+    from: number,
+    to: number,
+  ): TargetSet {
+    const found = this.cache.find(account, source, hash, buf, from, to);
+    if (found !== undefined) return found;
+    const made = this.#resolver.resolve(account, source, buf, from, to);
+    this.cache.put(account, source, hash, buf, from, to, made, made.weight);
+    return made;
+  }
+}
+
+function prefixBytesOf({ buf, subjectFrom, subjectTo }: Frame): number {
+  return routingPrefixBytes(buf, subjectFrom, subjectTo);
+}

@@ -1,0 +1,176 @@
+// Compiled stream imports, service imports and subject mappings between accounts.
+
+import { bytesOf, rangeEquals } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { below, type Random } from "../../../lib/random.ts";
+import { SubjectTransform, withPlaceholders, withWildcards } from "../../../protocol/subject/mapping.ts";
+import { collides, covers, matches } from "../../../protocol/subject/match.ts";
+import { hasWildcard } from "../../../protocol/subject/subject.ts";
+import type {
+  DestinationOptions,
+  MappingOptions,
+  ResponseType,
+  ServiceImportOptions,
+  StreamImportOptions,
+} from "./options.ts";
+
+const PERCENT = 100;
+
+/** A stream import: the importing account gets messages of the exporting one under its own subjects. */
+export class StreamImport {
+  /** Transforms from the exporter's subject to the local subject, and back; null if the import does not
+   *  rename, or its subject has no wildcard. */
+  readonly #out: SubjectTransform | null = null;
+  readonly #back: SubjectTransform | null = null;
+  readonly subject: Uint8Array;
+  /** The subject pattern in the importing account. */
+  readonly local: Uint8Array;
+
+  constructor(
+    readonly exporter: number,
+    { subject, to }: StreamImportOptions,
+  ) {
+    this.subject = bytesOf(subject);
+    this.local = bytesOf(to);
+    if (to === subject || !hasWildcard(this.subject, 0, this.subject.length)) return;
+    this.local = bytesOf(withWildcards(to).pattern);
+    this.#out = strict(subject, withPlaceholders(to));
+    this.#back = this.#out?.reverse() ?? null;
+  }
+
+  /** Translates a literal subject of the exporting account into its subject in the importing account. */
+  localOf(buf: Uint8Array, from: number, to: number): Uint8Array {
+    if (this.#out !== null) return this.#out.map(buf, from, to);
+    return this.#isUnchanged ? buf.slice(from, to) : this.local;
+  }
+
+  /** Translates a pattern of the importing account into the pattern to subscribe to in the exporting account.
+   *  Returns null if the pattern does not overlap this import. */
+  importedPattern(buf: Uint8Array, from: number, to: number): Uint8Array | null {
+    const { local } = this;
+    if (covers(buf, from, to, local, 0, local.length)) return this.subject;
+    if (!collides(buf, from, to, local, 0, local.length)) return null;
+    const common = intersection(buf.subarray(from, to), local);
+    if (this.#back !== null) return this.#back.map(common, 0, common.length);
+    return this.#isUnchanged ? common : this.subject;
+  }
+
+  get #isUnchanged(): boolean {
+    return rangeEquals(this.subject, 0, this.subject.length, this.local);
+  }
+}
+
+/** A service import: the exporting account responds to requests of the importing one. */
+export class ServiceImport {
+  readonly response: ResponseType;
+  readonly thresholdMillis: Millis;
+  readonly share: boolean;
+  /** The subject pattern in the importing account. */
+  readonly local: Uint8Array;
+  readonly #subject: Uint8Array;
+  readonly #out: SubjectTransform | null = null;
+
+  constructor(
+    readonly importer: number,
+    readonly exporter: number,
+    { subject, to, response, thresholdMillis, share }: ServiceImportOptions,
+  ) {
+    this.response = response;
+    this.thresholdMillis = thresholdMillis;
+    this.share = share;
+    this.#subject = bytesOf(subject);
+    this.local = bytesOf(to);
+    if (to === subject || !hasWildcard(this.#subject, 0, this.#subject.length)) return;
+    const { pattern } = withWildcards(subject);
+    this.local = bytesOf(withWildcards(to).pattern);
+    this.#out = strict(pattern, withPlaceholders(to))?.reverse() ?? null;
+  }
+
+  /** Translates a request's literal subject into its subject in the exporting account. */
+  subjectOf(buf: Uint8Array, from: number, to: number): Uint8Array {
+    if (this.#out !== null) return this.#out.map(buf, from, to);
+    return hasWildcard(this.#subject, 0, this.#subject.length) ? buf.slice(from, to) : this.#subject;
+  }
+}
+
+/** A subject mapping with weighted destinations. Source: nats-server 2.15, AddWeightedMappings. */
+export class Mapping {
+  readonly source: Uint8Array;
+  readonly isLiteral: boolean;
+  readonly #choices: readonly { readonly transform: SubjectTransform; readonly upTo: number }[];
+
+  constructor({ source, destinations }: MappingOptions, cluster: string) {
+    this.source = bytesOf(source);
+    this.isLiteral = !hasWildcard(this.source, 0, this.source.length);
+    const here = destinations.filter((each) => each.cluster === cluster);
+    const chosen = here.length > 0 ? here : destinations.filter((each) => each.cluster === null);
+    const all = destinations.some(({ destination }) => destination === source)
+      ? chosen
+      : whole(source, chosen);
+    let upTo = 0;
+    this.#choices = [...all]
+      .sort((a, b) => a.weight - b.weight)
+      .flatMap(({ destination, weight }) => {
+        const transform = SubjectTransform.compile(source, destination);
+        upTo += weight;
+        return transform instanceof SubjectTransform ? [{ transform, upTo }] : [];
+      });
+  }
+
+  /** True if all messages with one subject get the same new subject. */
+  get isFixed(): boolean {
+    return this.#isWhole && !this.#choices[0]!.transform.isRandom;
+  }
+
+  get #isWhole(): boolean {
+    return this.#choices.length === 1 && this.#choices[0]!.upTo === PERCENT;
+  }
+
+  takes(buf: Uint8Array, from: number, to: number): boolean {
+    return matches(this.source, 0, this.source.length, buf, from, to);
+  }
+
+  /** Returns all subjects that a message may be mapped to, with their percentages. If these add up to less
+   *  than 100, the remaining share of messages is dropped. */
+  choices(buf: Uint8Array, from: number, to: number, random: Random): { to: Uint8Array; percent: number }[] {
+    return this.#choices.map(({ transform, upTo }, at) => ({
+      to: transform.map(buf, from, to, random),
+      percent: upTo - (this.#choices[at - 1]?.upTo ?? 0),
+    }));
+  }
+
+  /** Returns the subject for this message; null if it is dropped. That happens if the source is among the
+   *  destinations and the weights add up to less than 100. */
+  pick(buf: Uint8Array, from: number, to: number, random: Random): Uint8Array | null {
+    const drawn = this.#isWhole ? 0 : below(random, PERCENT);
+    for (const { transform, upTo } of this.#choices) {
+      if (drawn < upTo) return transform.map(buf, from, to, random);
+    }
+    return null;
+  }
+}
+
+/** If the weights add up to less than 100, adds the source subject as the destination of the remainder. */
+function whole(source: string, chosen: readonly DestinationOptions[]): readonly DestinationOptions[] {
+  const sum = chosen.reduce((total, { weight }) => total + weight, 0);
+  if (sum === PERCENT) return chosen;
+  return [...chosen, { destination: withPlaceholders(source), weight: PERCENT - sum, cluster: null }];
+}
+
+function strict(source: string, destination: string): SubjectTransform | null {
+  const made = SubjectTransform.compile(source, destination, true);
+  return made instanceof SubjectTransform ? made : null;
+}
+
+/** Returns the pattern for the subjects that both patterns match. The two patterns must overlap. */
+function intersection(a: Uint8Array, b: Uint8Array): Uint8Array {
+  const left = new TextDecoder().decode(a).split(".");
+  const right = new TextDecoder().decode(b).split(".");
+  const out: string[] = [];
+  for (let at = 0; at < Math.max(left.length, right.length); at++) {
+    if (left[at] === ">") return bytesOf([...out, ...right.slice(at)].join("."));
+    if (right[at] === ">") return bytesOf([...out, ...left.slice(at)].join("."));
+    out.push(left[at] === "*" ? (right[at] ?? "") : (left[at] ?? ""));
+  }
+  return bytesOf(out.join("."));
+}

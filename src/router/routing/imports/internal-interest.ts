@@ -1,0 +1,20 @@
+// Interest rows that belong to this server itself: for imports, their responses and the system account.
+
+import type { Interest } from "../../../connection/session/core.ts";
+import type { InterestKind } from "../../../connection/session/kind.ts";
+
+/** Owner of rows that belong to this server and not to a connection. */
+const INTERNAL = 1;
+/** Tag of subscriptions for responses to imported requests; handlers have other tags. */
+export const RESPONSES_TAG = 0;
+
+/** Returns the row of an internal subscription to a pattern. */
+export function internalInterest(
+  account: number,
+  pattern: Uint8Array,
+  holder: InterestKind,
+  tag: number,
+): Interest {
+  const { length } = pattern;
+  return { account, buf: pattern, from: 0, to: length, queue: 0, holder, owner: INTERNAL, tag, weight: 1 };
+}

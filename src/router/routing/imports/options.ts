@@ -1,0 +1,72 @@
+// Options for imports between accounts and for subject mappings. Source: client-and-auth.md §2.
+
+import type { Millis } from "../../../lib/clock.ts";
+
+const REQUESTS = "$JS.API.>";
+/** How long a request waits for responses by default. Source: nats-server 2.15, const.go. */
+export const THRESHOLD_MILLIS = 120_000;
+
+export interface StreamImportOptions {
+  /** The exporting account. */
+  readonly account: string;
+  readonly subject: string;
+  /** The subject in the importing account, including any prefix. Its wildcards correspond to those of
+   *  `subject` in order, unless it refers to them as `$n` or `{{wildcard(n)}}`. */
+  readonly to: string;
+}
+
+/** How many messages respond to a request: one, any number, or any number that ends with an empty one. */
+export type ResponseType = "single" | "stream" | "chunked";
+
+export interface ServiceImportOptions {
+  readonly account: string;
+  readonly subject: string;
+  /** The subject in the importing account, written as in StreamImportOptions. */
+  readonly to: string;
+  readonly response: ResponseType;
+  /** Maximum time from the request, or from the last of several responses, to the next response. */
+  readonly thresholdMillis: Millis;
+  /** True if the exporting account gets details of the requester besides its account. */
+  readonly share: boolean;
+}
+
+export interface DestinationOptions {
+  readonly destination: string;
+  /** In percent. */
+  readonly weight: number;
+  /** The only cluster that uses this destination. With null, it is used in every cluster that no destination
+   *  names. */
+  readonly cluster: string | null;
+}
+
+export interface MappingOptions {
+  readonly source: string;
+  readonly destinations: readonly DestinationOptions[];
+}
+
+/** The imports and subject mappings of one account. */
+export interface ImportOptions {
+  readonly account: string;
+  readonly streams: readonly StreamImportOptions[];
+  readonly services: readonly ServiceImportOptions[];
+  readonly mappings: readonly MappingOptions[];
+}
+
+/** Adds the JetStream API to an account's service imports, unless the account already imports it or is the
+ *  system account. This lets the account use the JetStream of other servers, which all subscribe to the API
+ *  in the system account. Source: nats-server 2.15, enableAllJetStreamServiceImportsAndMappings. */
+export function withJetStream(
+  account: string,
+  systemAccount: string,
+  services: readonly ServiceImportOptions[],
+): readonly ServiceImportOptions[] {
+  const isThere = services.some((each) => each.account === systemAccount && each.to === REQUESTS);
+  if (isThere || account === systemAccount) return services;
+  const same = {
+    subject: REQUESTS,
+    to: REQUESTS,
+    response: "single",
+    thresholdMillis: THRESHOLD_MILLIS,
+  } as const;
+  return [...services, { account: systemAccount, ...same, share: true }];
+}

@@ -1,0 +1,60 @@
+// The `Nats-Request-Info` header, which identifies a requester to the exporting account. A header that the
+// requester set itself is removed, because it could claim any identity. Source: client-and-auth.md §2;
+// nats-server 2.15, processServiceImport.
+
+import { Kind } from "../../../connection/session/kind.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import { headerValue, withHeader } from "../../../protocol/headers.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+
+const REQUEST_INFO = "Nats-Request-Info";
+const NANOS = 1_000_000;
+
+/** The session that sent a request. */
+export type Asker = ClientSession | LeafSession;
+
+/** This server's cluster and the alternatives to it. JetStream places a new stream in the first of these
+ *  clusters that has suitable servers. */
+export interface ServerLocation {
+  readonly cluster: string;
+  /** Other clusters, nearest first. */
+  readonly alternates: readonly string[];
+}
+
+/** Returns the header block of an imported request. It names the account and RTT, and unless `share` is null,
+ *  also details of the requester and its location. */
+export function withRequestInfo(
+  frame: Frame,
+  account: string,
+  asker: Asker,
+  share: ServerLocation | null,
+): Uint8Array {
+  // nats-server parses whole nanoseconds only, and rejects the whole request otherwise.
+  const rtt = Math.round(asker.keepalive.rttMillis * NANOS);
+  const info = { ...(share === null ? {} : detailsOf(asker, share)), acc: account, rtt };
+  const { buf, payloadFrom, headerBytes } = frame;
+  const end = payloadFrom + Math.max(0, headerBytes);
+  return withHeader(buf, payloadFrom, end, REQUEST_INFO, JSON.stringify(info));
+}
+
+/** Returns the value of the header; undefined if there is none. */
+export function requestInfo(headers: Uint8Array): string | undefined {
+  return headerValue(headers, REQUEST_INFO);
+}
+
+function detailsOf(asker: Asker, { cluster, alternates: alts }: ServerLocation): object {
+  const { id, remote } = asker;
+  const place = { cluster, ...(alts.length === 0 ? {} : { alts }) };
+  if (asker.kind === Kind.Leaf) return { host: remote.ip, id, name: asker.remoteName, ...place };
+  const { user, clientName, lang, version } = asker;
+  return {
+    host: remote.ip,
+    id,
+    ...(user === "" ? {} : { user }),
+    ...(clientName === "" ? {} : { name: clientName }),
+    ...(lang === "" ? {} : { lang }),
+    ...(version === "" ? {} : { ver: version }),
+    ...place,
+  };
+}

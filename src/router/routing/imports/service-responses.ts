@@ -1,0 +1,137 @@
+// Pending requests to other accounts (service imports), by their reply subject in the exporting account. The
+// subject is `_R_.<6>.<6>`; each exporting account has one subscription for its `_R_.<6>.` prefix. Source:
+// client-and-auth.md §2, gateway.md §7.5.
+
+import type { SharedInterest } from "../../../connection/session/core.ts";
+import { InterestKind } from "../../../connection/session/kind.ts";
+import { AgedMap } from "../../../lib/aged-map.ts";
+import { bytesOf, textOf } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { ANSWERS_MAX } from "../../../lib/limits.ts";
+import { base62, type Random } from "../../../lib/random.ts";
+import { internalInterest, RESPONSES_TAG } from "./internal-interest.ts";
+import type { ResponseType } from "./options.ts";
+
+/** Where the responses to one request go. */
+export interface PendingResponse {
+  /** The account that responds, and the account that sent the request. */
+  readonly exporter: number;
+  readonly importer: number;
+  /** The requester's own reply subject. */
+  readonly reply: Uint8Array;
+  readonly response: ResponseType;
+  readonly thresholdMillis: Millis;
+  until: Millis;
+}
+
+export interface ResponseCounts {
+  /** Responses to unknown or expired requests. */
+  unknown: number;
+  /** Requests dropped before their timeout because too many were pending. */
+  displaced: number;
+}
+
+const TOKEN_CHARACTERS = 6;
+/** Interval between removals of expired requests, in milliseconds. An expired request gets no responses even
+ *  before it is removed. */
+const SWEEP_MILLIS = 5_000;
+
+export class ServiceResponses {
+  readonly counts: ResponseCounts = { unknown: 0, displaced: 0 };
+  readonly #pending = new Map<string, PendingResponse>();
+  /** The same entries by importing account. */
+  readonly #asked = new Map<number, AgedMap<string, PendingResponse>>();
+  /** `_R_.<6>.` by exporting account. */
+  readonly #prefixes = new Map<number, string>();
+  #sweepAt = 0;
+
+  constructor(
+    private readonly random: Random,
+    private readonly interest: SharedInterest,
+    private readonly max = ANSWERS_MAX,
+  ) {}
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** The reply subjects of pending requests, oldest first. */
+  subjects(): Iterable<string> {
+    return this.#pending.keys();
+  }
+
+  /** Adds a pending request and returns its new reply subject in the exporting account. */
+  open(awaited: Omit<PendingResponse, "until">, now: Millis): Uint8Array {
+    if (now >= this.#sweepAt) this.#sweep(now);
+    const asked = this.#pendingOf(awaited.importer);
+    asked.dropWhile((_, oldest) => {
+      if (asked.hasRoom(awaited.reply.length)) return false;
+      this.counts.displaced++;
+      this.#pending.delete(oldest);
+      return true;
+    });
+    const subject = this.#prefixOf(awaited.exporter) + base62(this.random, TOKEN_CHARACTERS);
+    const entry = { ...awaited, until: now + awaited.thresholdMillis };
+    this.#pending.set(subject, entry);
+    asked.set(subject, entry);
+    return bytesOf(subject);
+  }
+
+  /** Returns the request to which this subject of this account responds. Returns undefined, and counts the
+   *  response as unknown, if there is none. */
+  find(account: number, buf: Uint8Array, from: number, to: number, now: Millis): PendingResponse | undefined {
+    const awaited = this.#pending.get(textOf(buf, from, to));
+    if (awaited !== undefined && awaited.exporter === account && now < awaited.until) return awaited;
+    this.counts.unknown++;
+    return undefined;
+  }
+
+  /** Restarts the request's timeout, because more responses may follow. */
+  refresh(subject: Uint8Array, now: Millis): void {
+    const key = textOf(subject);
+    const awaited = this.#pending.get(key);
+    if (awaited === undefined) return;
+    awaited.until = now + awaited.thresholdMillis;
+    // Makes the request the newest entry, so that it is evicted last.
+    this.#pendingOf(awaited.importer).set(key, awaited);
+  }
+
+  close(subject: Uint8Array): void {
+    this.#drop(textOf(subject));
+  }
+
+  #drop(subject: string): void {
+    const awaited = this.#pending.get(subject);
+    if (awaited === undefined) return;
+    this.#pending.delete(subject);
+    this.#pendingOf(awaited.importer).delete(subject);
+  }
+
+  #pendingOf(importer: number): AgedMap<string, PendingResponse> {
+    let asked = this.#asked.get(importer);
+    if (asked === undefined) {
+      asked = new AgedMap(this.max, (_subject, { reply }) => reply.length);
+      this.#asked.set(importer, asked);
+    }
+    return asked;
+  }
+
+  #sweep(now: Millis): void {
+    this.#sweepAt = now + SWEEP_MILLIS;
+    for (const [subject, { until }] of this.#pending) if (until <= now) this.#drop(subject);
+    for (const [importer, { size }] of this.#asked) if (size === 0) this.#asked.delete(importer);
+  }
+
+  /** Returns the reply prefix of an exporting account. The first call for an account also subscribes to the
+   *  responses under that prefix. */
+  #prefixOf(exporter: number): string {
+    let prefix = this.#prefixes.get(exporter);
+    if (prefix === undefined) {
+      prefix = `_R_.${base62(this.random, TOKEN_CHARACTERS)}.`;
+      this.#prefixes.set(exporter, prefix);
+      const pattern = bytesOf(`${prefix}>`);
+      this.interest.add(internalInterest(exporter, pattern, InterestKind.Internal, RESPONSES_TAG));
+    }
+    return prefix;
+  }
+}

@@ -1,0 +1,82 @@
+// Shadow subscriptions of stream imports. A subscription that matches an import has a second row, in the
+// exporting account, so that peers receive the interest.
+
+import type { Interest, SharedInterest } from "../../../connection/session/core.ts";
+import { InterestKind } from "../../../connection/session/kind.ts";
+import { isLoopSubject, isPrefixedSpace } from "../../../protocol/subject/reserved.ts";
+import type { StreamImport } from "./imports.ts";
+
+/** Bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
+ *  account. */
+export const SHADOWED: number =
+  (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
+
+/** Bit mask of the holders that shadow rows have. */
+export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
+
+/** The subscription behind a shadow row. */
+export interface Shadow {
+  readonly import: StreamImport;
+  /** Client, Spoke or Hub. */
+  readonly holder: InterestKind;
+  /** The subscription's id for a client, the connection's id for a leaf node. */
+  readonly whose: number;
+}
+
+export class Shadows {
+  /** Rows in exporting accounts, by the row in the importing account. */
+  readonly #rows = new Map<number, { readonly row: number; readonly tag: number }[]>();
+  readonly #all: (Shadow | undefined)[] = [undefined];
+  readonly #free: number[] = [];
+
+  constructor(private readonly interest: SharedInterest) {}
+
+  get(tag: number): Shadow | undefined {
+    return this.#all[tag];
+  }
+
+  /** The number of shadow rows. */
+  get count(): number {
+    return this.#all.length - 1 - this.#free.length;
+  }
+
+  /** Adds the shadow rows for a row that a client or leaf node has added in the importing account. */
+  added(row: number, imports: readonly StreamImport[], interest: Interest): void {
+    const { buf, from, to, holder, owner } = interest;
+    if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return;
+    const made: { row: number; tag: number }[] = [];
+    for (const each of imports) {
+      const wanted = each.importedPattern(buf, from, to);
+      if (wanted === null) continue;
+      const shadow = { import: each, holder, whose: holder === InterestKind.Client ? interest.tag : owner };
+      const tag = this.#free.pop() ?? this.#all.length;
+      this.#all[tag] = shadow;
+      const as = holder === InterestKind.Hub ? InterestKind.HubImport : InterestKind.Import;
+      const pattern = { account: each.exporter, buf: wanted, from: 0, to: wanted.length };
+      const added = this.interest.add({ ...interest, ...pattern, holder: as, tag });
+      if (added === 0) this.#release(tag);
+      else made.push({ row: added, tag });
+    }
+    if (made.length > 0) this.#rows.set(row, made);
+  }
+
+  /** Removes the shadows of a row that is about to be removed. */
+  removed(row: number, isSilent = false): void {
+    const made = this.#rows.get(row);
+    if (made === undefined) return;
+    this.#rows.delete(row);
+    for (const { row: at, tag } of made) {
+      this.interest.remove(at, isSilent);
+      this.#release(tag);
+    }
+  }
+
+  #release(tag: number): void {
+    this.#all[tag] = undefined;
+    this.#free.push(tag);
+  }
+
+  weightChanged(row: number, weight: number): void {
+    for (const { row: at } of this.#rows.get(row) ?? []) this.interest.changeWeight(at, weight);
+  }
+}

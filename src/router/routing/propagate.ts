@@ -1,0 +1,276 @@
+// Adds interest to the store, removes it, and sends the changes to regions, routes and leaf nodes. It keeps
+// no record of what each peer has received. Instead it derives what to send from the store before and after
+// the change, and from the table in src/router/inter-server/receivers.ts, which says what interest each kind
+// of peer gets.
+
+import { MatchBudget, Payer } from "../../access/budgets/match-budget.ts";
+import type { Interest, SharedInterest } from "../../connection/session/core.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
+import { hashBytes, hashStart } from "../../lib/hash.ts";
+import { isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import { type Holders, hasHolder, interestForLeaf, RECEIVERS } from "../inter-server/receivers.ts";
+import type { LeafSession } from "../leaf/session.ts";
+import type { RouteSession } from "../route/session.ts";
+import { IMPORTERS, SHADOWED } from "./imports/shadows.ts";
+import type { RoutingHost } from "./receivers/host.ts";
+import { affectsAccount } from "./receivers/shared-sets.ts";
+import { holderOf, SubscriberCount } from "./subscriber-count.ts";
+
+const NO_PATTERN = new Uint8Array(0);
+/** The holders of this server's own rows. The match budget never refuses these rows. */
+const CONFIGURED: Holders = (1 << InterestKind.Internal) | (1 << InterestKind.Service);
+
+export class Propagator implements SharedInterest {
+  /** A copy of the changed pattern, because its node may be removed with it. */
+  #pattern = NO_PATTERN;
+  #length = 0;
+  #account = 0;
+  #isLoopSubject = false;
+  readonly #subscribers: SubscriberCount;
+  readonly matchBudget: MatchBudget;
+
+  constructor(private readonly host: RoutingHost) {
+    this.#subscribers = new SubscriberCount(host);
+    this.matchBudget = new MatchBudget(host);
+    host.store.onCharge = (account, payer, units) => this.matchBudget.charge(account, payer, units);
+  }
+
+  add(interest: Interest): number {
+    return this.#admit(this.host.store.add(interest), interest);
+  }
+
+  addOnce(interest: Interest): number {
+    const row = this.host.store.addOnce(interest);
+    return row === 0 ? 0 : this.#admit(row, interest);
+  }
+
+  /** Charges a new row to its match budget, advertises it and returns it. If the budget refuses the row,
+   *  removes it and returns 0. */
+  #admit(row: number, interest: Interest): number {
+    const { store } = this.host;
+    const group = store.rowGroup(row);
+    const node = store.groupNode(group);
+    const payer = this.#payerOf(row, group, node);
+    if (payer !== null && !store.charge(node, payer, this.#queueBytes(interest.queue))) {
+      store.remove(row);
+      return 0;
+    }
+    this.#added(row, group, interest);
+    return row;
+  }
+
+  /** Returns whose match budget is charged for a row that was just added, or is about to be removed; null if
+   *  the row costs nothing. Every row of a remote region is charged to that region, so that no region pays
+   *  for another. Local rows are charged once per group of equal subscriptions, however many members it
+   *  has. */
+  #payerOf(row: number, group: number, node: number): number | null {
+    const { store } = this.host;
+    if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
+    const holder = store.groupClass(group);
+    if (holder === InterestKind.Gateway) return store.rowOwner(row);
+    if (hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1) return null;
+    return hasHolder(IMPORTERS, holder) ? Payer.Importers : Payer.OwnRegion;
+  }
+
+  #queueBytes(queue: number): number {
+    return queue === 0 ? 0 : this.host.queues.bytes(queue).length;
+  }
+
+  receiveInterest(owner: number, room: number): number {
+    const { batchReader } = this.host.store;
+    return this.#isRegionsInterestSent(batchReader.account)
+      ? 0
+      : batchReader.receiveInterest(InterestKind.Gateway, owner, room);
+  }
+
+  /** Reports whether the interest of regions must be passed on in this account. Only leaf nodes receive that
+   *  interest, so an account without leaf nodes just stores it. */
+  #isRegionsInterestSent(account: number): boolean {
+    return this.host.leafsOf(account).size > 0;
+  }
+
+  #added(row: number, group: number, interest: Interest): void {
+    const { account, buf, from, to, queue, holder, owner, weight } = interest;
+    const { store } = this.host;
+    if (queue !== 0) this.host.queues.hold(queue);
+    this.#invalidate(account, group, buf, from, to);
+    this.host.clashes.interestAdded(account, row, buf, from, to);
+    if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
+    if (this.#isAlone(group, account, holder)) this.#sendToGateways(true, account, buf, from, to, queue);
+    // Peers need no update if a client adds a plain subscription to a pattern that already has one.
+    else if (queue !== 0 || holder !== InterestKind.Client || store.first) {
+      this.#copy(store.groupNode(group));
+      this.#changed(group, holder, owner, weight, false);
+    }
+    if (!hasHolder(SHADOWED, holder)) return;
+    const { traffic } = this.host;
+    const streams = traffic.streamsOf(account);
+    if (streams !== undefined) traffic.shadows.added(row, streams, interest);
+  }
+
+  remove(row: number, isSilent = false): void {
+    const { store } = this.host;
+    const group = store.rowGroup(row);
+    const holder = store.groupClass(group) as InterestKind;
+    const node = store.groupNode(group);
+    const account = store.nodeAccount(node);
+    const queue = store.groupQueue(group);
+    this.host.traffic.shadows.removed(row, isSilent);
+    this.#copy(node);
+    this.#invalidate(account, group, this.#pattern, 0, this.#length);
+    if (this.#isAlone(group, account, holder)) {
+      this.#sendToGateways(false, account, this.#pattern, 0, this.#length, queue);
+    } else if (
+      store.groupCount(group) === 1 ||
+      (!isSilent && (holder !== InterestKind.Client || queue !== 0))
+    ) {
+      this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
+    }
+    const payer = this.#payerOf(row, group, node);
+    if (payer !== null) store.refund(node, payer, this.#queueBytes(queue));
+    store.remove(row);
+    if (queue !== 0) this.host.queues.release(queue);
+  }
+
+  /** Invalidates cached results for the pattern buf[from, to) of the group. */
+  #invalidate(account: number, group: number, buf: Uint8Array, from: number, to: number): void {
+    const { store, generations, seed } = this.host;
+    if (affectsAccount(store, group, buf, from, to)) return generations.bump(account);
+    const hash = hashBytes(hashStart(seed, account), buf, from, to);
+    generations.bumpSubject(generations.counterOf(account, hash, buf, from, to));
+  }
+
+  /** True if the pattern has exactly one row, and only gateways receive its interest. Subscribers then need
+   *  not be counted. Most changes are of this kind on a server without routes and leaf nodes. */
+  #isAlone(group: number, account: number, holder: InterestKind): boolean {
+    const { store } = this.host;
+    return (
+      hasHolder(RECEIVERS.region.interest, holder) &&
+      store.groupCount(group) === 1 &&
+      store.nextGroup(group) === 0 &&
+      store.nodeFirstGroup(store.groupNode(group)) === group &&
+      this.host.routes.ready.length === 0 &&
+      this.host.leafsOf(account).size === 0
+    );
+  }
+
+  changeWeight(row: number, weight: number): void {
+    const { store } = this.host;
+    const before = store.rowWeight(row);
+    if (before === weight) return;
+    const group = store.rowGroup(row);
+    store.setRowWeight(row, weight);
+    this.host.traffic.shadows.weightChanged(row, weight);
+    const node = store.groupNode(group);
+    this.#copy(node);
+    this.#invalidate(store.nodeAccount(node), group, this.#pattern, 0, this.#length);
+    this.#changed(
+      group,
+      store.groupClass(group) as InterestKind,
+      store.rowOwner(row),
+      weight - before,
+      false,
+    );
+  }
+
+  /** Returns the weight that a leaf node gets for a pattern and queue group; 0: no interest. */
+  weightFor(session: LeafSession, node: number, queue: number): number {
+    this.#copy(node);
+    if (this.#isRoutedReply()) return 0;
+    this.#subscribers.count(node, queue, this.#isLoopSubject);
+    return this.#subscribers.sumForLeaf(this.#holdersForLeaf(session), session.originKey);
+  }
+
+  /** Calls `advertise` for each line that a route gets for a pattern and queue group. `origin` is a cluster
+   *  of leaf nodes, null for clients. */
+  advertiseToRoute(
+    session: RouteSession,
+    node: number,
+    queue: number,
+    advertise: (origin: string | null, weight: number) => void,
+  ): void {
+    this.#copy(node);
+    if (this.#isRoutedReply()) return;
+    this.#subscribers.count(node, queue, this.#isLoopSubject);
+    for (const cluster of this.#subscribers.clustersFor(session)) {
+      const weight = this.#subscribers.sumForRoute(session, cluster);
+      if (weight > 0) advertise(cluster, weight);
+    }
+  }
+
+  /** Sends a change of one row's weight to the peers that get its interest. Call #copy() first. `leaving`
+   *  means that the row is being removed, but is still in the store. */
+  #changed(group: number, kind: InterestKind, owner: number, change: number, leaving: boolean): void {
+    const { store } = this.host;
+    const subscribers = this.#subscribers;
+    const isForRegions = hasHolder(RECEIVERS.region.interest, kind);
+    const isForRoutes = hasHolder(RECEIVERS.route.interest, kind);
+    if (!isForRegions && !isForRoutes && this.host.leafsOf(this.#account).size === 0) return;
+    const queue = store.groupQueue(group);
+    subscribers.count(store.groupNode(group), queue, this.#isLoopSubject);
+    if (leaving) subscribers.leaveOut(kind, owner, -change);
+    const weight = subscribers.sum(RECEIVERS.region.interest);
+    if (isForRegions && beginsOrEnds(weight, change))
+      this.#sendToGateways(weight > 0, this.#account, this.#pattern, 0, this.#length, queue);
+    if (this.#isRoutedReply()) return;
+    const origin = subscribers.originOf(kind, owner);
+    if (isForRoutes) this.#sendToRoutes(queue, kind, origin, change);
+    this.#sendToLeafs(queue, holderOf(kind, origin), origin, change);
+  }
+
+  #sendToGateways(
+    added: boolean,
+    account: number,
+    buf: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+  ): void {
+    if (isPrefixedSpace(buf, from, to)) return;
+    for (const session of this.host.inbounds) session.interestChanged(added, account, buf, from, to, queue);
+  }
+
+  #sendToRoutes(queue: number, kind: InterestKind, origin: string, change: number): void {
+    const isLeaf = kind === InterestKind.Spoke || kind === InterestKind.Hub;
+    for (const session of this.host.routes.ready) {
+      const cluster = isLeaf ? session.originFor(origin) : null;
+      const weight = this.#subscribers.sumForRoute(session, cluster);
+      if (queue !== 0 || beginsOrEnds(weight, change))
+        session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, weight);
+    }
+  }
+
+  #sendToLeafs(queue: number, holder: number, origin: string, change: number): void {
+    for (const session of this.host.leafsFor(this.#account, holder)) {
+      const holders = this.#holdersForLeaf(session);
+      if (!hasHolder(holders, holder) || origin === session.originKey) continue;
+      const weight = this.#subscribers.sumForLeaf(holders, session.originKey);
+      if (queue !== 0 || beginsOrEnds(weight, change))
+        session.interestChanged(this.#pattern, 0, this.#length, queue, weight);
+    }
+  }
+
+  #holdersForLeaf({ isHub, isolated }: LeafSession): Holders {
+    return interestForLeaf(isHub, isolated, this.#isLoopSubject);
+  }
+
+  /** True if the current pattern is for replies with a routing prefix. Leaf nodes get such interest
+   *  separately, so it is not passed on here. */
+  #isRoutedReply(): boolean {
+    return this.host.hasGateways && isPrefixedSpace(this.#pattern, 0, this.#length);
+  }
+
+  #copy(node: number): void {
+    const { store } = this.host;
+    this.#account = store.nodeAccount(node);
+    this.#length = store.subjectLength(node);
+    if (this.#pattern.length < this.#length) this.#pattern = new Uint8Array(this.#length * 2);
+    store.copySubject(node, this.#pattern, 0);
+    this.#isLoopSubject = isLoopSubject(this.#pattern, 0, this.#length);
+  }
+}
+
+/** Whether a change that led to this weight added the first subscriber or removed the last one. */
+function beginsOrEnds(weight: number, change: number): boolean {
+  return weight > 0 !== weight - change > 0;
+}

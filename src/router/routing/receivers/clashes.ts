@@ -1,0 +1,19 @@
+// What routing needs to know about JetStream names that several regions claim. It is implemented in
+// src/router/sidecar/clashes/name-clashes.ts.
+
+import type { Source } from "../../../connection/session/kind.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import type { ClashingName, TargetSet } from "./targets.ts";
+
+export interface Clashes {
+  /** Records in `set`, the target set of the subject buf[from, to), which regions must neither get nor send
+   *  its messages. */
+  restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void;
+  /** Whether the message must not pass to or from this gateway, because its reply names a consumer that
+   *  clashes. */
+  stopsReply(frame: Frame, gateway: string): boolean;
+  /** Returns the clash of the consumer to which the reply buf[from, to) belongs. */
+  ofReply(account: number, buf: Uint8Array, from: number, to: number): ClashingName | undefined;
+  /** Call it after interest in the pattern buf[from, to) was stored as this row. */
+  interestAdded(account: number, row: number, buf: Uint8Array, from: number, to: number): void;
+}

@@ -1,0 +1,51 @@
+// Decides which leaf nodes must not get a message that came from a leaf node. The message never returns to
+// its origin: the sending leaf node and the other servers of its cluster, which already have it. The message
+// also never reaches an isolated leaf node, with one exception: a message from our hub does reach our spokes,
+// because the hub is the cluster that this server belongs to. Source: leafnode.md §12, §18.
+
+import { Kind } from "../../../connection/session/kind.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
+
+/** The sender of a message; every session implements this interface. */
+export interface Origin {
+  readonly kind: Kind;
+  /** The cluster of the leaf node that sent the message, directly or through a route; "" for other
+   *  senders. */
+  readonly originKey: string;
+  /** True for a request that a service import brought into this account. Leaf node isolation does not apply
+   *  to it. */
+  readonly isServiceRequest?: boolean;
+}
+
+/** @hot Whether the leaf node must not get a message of this sender. A stream import may bring a message back
+ *  to the cluster that sent it, because that cluster has not seen the message in the importing account. But a
+ *  hub never gets its own message back, because the hub would apply the import again. */
+export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
+  if (from === null || from.originKey === "") return false;
+  const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
+  if (session.isolated && from.isServiceRequest !== true && !(isFromHub && session.isHub)) return true;
+  if (session.originKey !== from.originKey) return false;
+  return !isImported || (!session.isHub && isFromHub);
+}
+
+/** @hot Like isSkipped(), for a queue group member, which may be behind a leaf node or a route. */
+export function isMemberSkipped({ target, origin }: ServerMember, from: Origin | null): boolean {
+  if ("plain" in target) return isSkipped(target, from);
+  return target.session === from || (origin !== "" && origin === from?.originKey);
+}
+
+/** @hot Reports whether the route has plain interest from clients, or from leaf nodes of a cluster other than
+ *  `from`, the message's origin. */
+export function isWanted({ origins }: RouteTarget, from: string): boolean {
+  for (let i = 0; i < origins.length; i++) if (origins[i] === "" || origins[i] !== from) return true;
+  return false;
+}
+
+/** Returns the origin to skip when a request is delivered in the exporting account; null for none. A spoke
+ *  may get its own request back, but a hub must not, because it would apply the import again. */
+export function originBehindService(from: ClientSession | LeafSession): Origin | null {
+  const { kind, originKey } = from;
+  return kind === Kind.Leaf && !from.isHub ? { kind, originKey, isServiceRequest: true } : null;
+}

@@ -1,0 +1,249 @@
+// The target set: all receivers of one subject in one account.
+
+import type { Crossing, MeteredMessage, TrafficMeter } from "../../../access/border/traffic-meter.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
+import type { GatewayInbound } from "../../gateway/inbound.ts";
+import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { OutboundAccount } from "../../gateway/outbound-account.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+import type { InterestSource } from "../../route/remote-interest.ts";
+import type { RouteSession } from "../../route/session.ts";
+import type { ServiceImport } from "../imports/imports.ts";
+import type { Handler } from "./system-subscriptions.ts";
+
+/** A connection from which messages come. */
+export type Sender = ClientSession | GatewayInbound | LeafSession | RouteSession;
+
+/** Messages and bytes of their payloads. */
+export interface Volume {
+  msgs: number;
+  bytes: number;
+}
+
+/** @hot */
+export function addVolume(volume: Volume, msgs: number, bytes: number): void {
+  volume.msgs += msgs;
+  volume.bytes += bytes;
+}
+
+/** What one account received and sent over one kind of connection. */
+export interface Volumes {
+  readonly received: Volume;
+  readonly sent: Volume;
+}
+
+/** The other servers of this cluster. */
+export interface RouteTable {
+  /** Connections whose handshake is done. */
+  readonly ready: readonly RouteSession[];
+  volumesOf(account: number): Volumes;
+  /** Returns the route and origin that the owner id of an interest row stands for; undefined if that owner
+   *  has no rows left. */
+  source(owner: number): InterestSource | undefined;
+}
+
+/** Another server with members of a queue group. */
+export interface ServerMember {
+  readonly target: LeafTarget | RouteTarget;
+  readonly weight: number;
+  /** The leaf node cluster of the members, which must not get its own messages back; "" for clients. */
+  readonly origin: string;
+}
+
+/** A queue group with members in this region; one of them gets the message. */
+export interface QueueTarget {
+  readonly name: Uint8Array;
+  /** Clients of this server. */
+  readonly members: Subscription[];
+  /** Other servers of this cluster with clients in the group, which are as likely to be chosen as local
+   *  clients. */
+  readonly routes: ServerMember[];
+  /** Leaf nodes, of this server or behind another one. They are chosen if there is no client. */
+  readonly leafs: ServerMember[];
+}
+
+/** A leaf node, which gets one line for all its subscriptions and groups. */
+export interface LeafTarget {
+  readonly session: LeafSession;
+  /** True if the leaf node is in another account, and gets the message through a stream import. */
+  readonly isImported: boolean;
+  /** True if it has plain interest: it gets the message even if no group chooses it. */
+  plain: boolean;
+  /** Scratch space for one message: the groups that chose this leaf node, each followed by a space. */
+  chosenBy: Uint8Array;
+  chosenBytes: number;
+}
+
+/** Another server of this cluster, which gets one line for all its subscriptions and groups. */
+export interface RouteTarget {
+  readonly session: RouteSession;
+  /** The account name and a space, as written in the line; empty on a route dedicated to this account. */
+  readonly account: Uint8Array;
+  /** Counts the messages of the account over all routes. */
+  readonly sent: Volume;
+  /** The origins with plain interest on that server: "" for clients, else clusters of leaf nodes. */
+  readonly origins: string[];
+  /** Scratch space for one message: the groups that chose this route, each followed by a space. */
+  chosenBy: Uint8Array;
+  chosenBytes: number;
+}
+
+/** A remote cluster, which gets one line for all its subscriptions and groups. */
+export interface GatewayTarget {
+  readonly session: GatewayOutbound;
+  readonly state: OutboundAccount;
+  /** The account name and a space, as written in the line. */
+  readonly account: Uint8Array;
+  /** True if it has plain interest. */
+  readonly plain: boolean;
+  /** The groups that this line serves, separated by spaces; null for none. */
+  readonly queues: Uint8Array | null;
+}
+
+/** Reports whether the resumable link to the other server has been without a connection for a second. */
+export function isUnreachable({ session }: GatewayTarget | LeafTarget): boolean {
+  return session.isUnreachable;
+}
+
+/** A subscription in another account that gets the message through a stream import. */
+export interface ImportedSubscription {
+  readonly subscription: Subscription;
+  /** The message's subject in that account. */
+  readonly subject: Uint8Array;
+}
+
+/** A leaf node in another account that gets the message through a stream import. */
+export interface ImportedLeaf {
+  readonly target: LeafTarget;
+  readonly subject: Uint8Array;
+}
+
+/** A service import that takes the message as a request. */
+export interface ServiceRoute {
+  readonly service: ServiceImport;
+  /** The request's subject in the exporting account. */
+  readonly subject: Uint8Array;
+}
+
+/** Receivers in other accounts and internal subscriptions; few subjects have any. */
+export class ImportTargets {
+  readonly clients: ImportedSubscription[] = [];
+  readonly leafs: ImportedLeaf[] = [];
+  /** Members of the set's groups in other accounts. */
+  readonly groups = new Map<QueueTarget, ImportedSubscription[]>();
+  readonly services: ServiceRoute[] = [];
+  /** Internal subscriptions of the system account. */
+  readonly handlers: Handler[] = [];
+  /** True if the subject is a reply subject for imported requests. */
+  answers = false;
+  /** Caches the result of Resolver.withoutStreamImports(). */
+  withoutStreams: TargetSet | null = null;
+}
+
+/** A region to which a rule denies a subject, with the index of the rule. */
+export interface Refusal {
+  readonly state: OutboundAccount;
+  readonly rule: number;
+}
+
+/** The regions that do not get a message. */
+export type Omitted = Pick<TargetSet, "suppressed" | "refused" | "withheld">;
+
+/** @hot Counts messages for the regions that did not get them. */
+export function countOmitted({ suppressed, refused }: Omitted, messages: number): void {
+  for (let i = 0; i < suppressed.length; i++) suppressed[i]!.suppressed += messages;
+  for (let i = 0; i < refused.length; i++) {
+    const { state, rule } = refused[i]!;
+    state.ruleHits = state.ruleHits.with(rule, messages);
+  }
+}
+
+/** A region none of whose servers gets a message, and why. */
+export interface Withheld {
+  readonly region: string;
+  readonly crossing: Crossing.DeniedOutbound | Crossing.Unwanted;
+}
+
+/** @hot Reports a message to the meter for the regions that did not get it. */
+export function meterWithheld(
+  meter: TrafficMeter | null,
+  { withheld }: Omitted,
+  account: number,
+  message: MeteredMessage,
+  weight = 1,
+): void {
+  for (let i = 0; meter !== null && i < withheld.length; i++)
+    meter.count(withheld[i]!.crossing, withheld[i]!.region, account, message, weight);
+}
+
+/** A rule or permission that was applied to a subject, and its result. */
+interface SubjectCheck {
+  readonly test: (buf: Uint8Array, from: number, to: number) => unknown;
+  readonly result: unknown;
+}
+
+/** The subject buf[from, to), whose set is being built. */
+export interface Resolving {
+  readonly set: TargetSet;
+  readonly buf: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Applies a rule or permission to the subject. It also records the check and its result in the set, so that
+ *  only subjects with the same results share the set. Every decision that depends on the subject's bytes must
+ *  therefore go through this function. */
+export function check<T>(
+  { set, buf, from, to }: Resolving,
+  test: (buf: Uint8Array, from: number, to: number) => T,
+): T {
+  const result = test(buf, from, to);
+  set.checks.push({ test, result });
+  return result;
+}
+
+/** The shared empty list. It saves allocations, because an uncached subject needs a new set for each
+ *  message. */
+export const NONE = [] as const;
+
+/** The receivers of a subject. Valid until a generation counter that it depends on changes. */
+export class TargetSet {
+  readonly plain: Subscription[] = [];
+  queues: readonly QueueTarget[] = NONE;
+  leafs: readonly LeafTarget[] = NONE;
+  routes: readonly RouteTarget[] = NONE;
+  gateways: readonly GatewayTarget[] = NONE;
+  /** null for nearly all subjects. */
+  imports: ImportTargets | null = null;
+  /** Gateways without interest. */
+  suppressed: readonly OutboundAccount[] = NONE;
+  /** Gateways to which a rule denies the subject. */
+  refused: readonly Refusal[] = NONE;
+  /** The regions in `suppressed` and `refused`, except those that get the subject through another of their
+   *  gateways. */
+  withheld: readonly Withheld[] = NONE;
+  /** Set if the subject names a JetStream consumer or bucket that several regions claim; see clashes.ts. */
+  clash: ClashingName | null = null;
+  /** True if the subject's JetStream name keeps its messages from crossing any gateway. */
+  isKeptApart = false;
+  /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
+   *  subject. This holds even if the subscriber is not permitted to get this message. */
+  isAnnounced = false;
+  /** The subject loses its tag on the way to a region; see border.ts. */
+  isTagged = false;
+  /** Other subjects may have the same set; see shared-sets.ts. */
+  isShared = false;
+  /** How much this set counts towards CACHED_GROUPS_MAX; 0 for nearly all subjects. */
+  weight = 0;
+  readonly checks: SubjectCheck[] = [];
+}
+
+/** The name of a JetStream consumer or bucket that several regions claim. */
+export interface ClashingName {
+  /** When a message last used the name; null: never. */
+  usedAt: Millis | null;
+  /** Whether messages with the name must not pass between this region and that gateway. */
+  blocks(gateway: string): boolean;
+}

@@ -1,0 +1,163 @@
+// Counts the subscribers of one pattern and queue group, by holder and by the cluster of leaf nodes. The
+// weight that a peer receives is the sum over the holders whose interest it gets; the table in
+// src/router/inter-server/receivers.ts lists them.
+
+import { InterestKind } from "../../connection/session/kind.ts";
+import { NEVER } from "../../lib/clock.ts";
+import { COLUMNS, type Holders, hasHolder, RECEIVERS, ROUTED_LEAF } from "../inter-server/receivers.ts";
+import type { RouteSession } from "../route/session.ts";
+import type { RoutingHost } from "./receivers/host.ts";
+
+const STORED = Object.values(InterestKind);
+
+/** The holders that have an origin: the cluster of a leaf node. */
+const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
+const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
+
+/** Counting the origins of plain interest may stop at this many leaf node clusters. A leaf node only needs to
+ *  know whether any other cluster has subscribers. Among three clusters, at least one is neither its own nor
+ *  the one whose interest has changed. Routes need all clusters, so with routes the count is exact. */
+const ENOUGH_ORIGINS = 3;
+
+export class SubscriberCount {
+  /** The sum of the subscribers' weights, by holder. */
+  readonly #weights = new Float64Array(ROUTED_LEAF + 1);
+  /** For each holder, the weights by leaf node cluster; null until a peer needs them. Thousands of leaf nodes
+   *  may want one subject, and most peers need only the sum. The maps are replaced, not cleared: clearing one
+   *  this often would hold gigabytes until a full garbage collection. */
+  readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
+  /** The holders that were counted; usually one. */
+  #present: Holders = 0;
+  #node = 0;
+  #queue = 0;
+  #isLoopSubject = false;
+  /** The owner whose row is left out; 0: none. */
+  #leaving = 0;
+
+  constructor(private readonly host: RoutingHost) {}
+
+  /** Counts the subscribers of a node of the store, replacing the previous count. `queue` is 0 for plain
+   *  subscriptions. The sums are valid until the store changes. */
+  count(node: number, queue: number, isLoopSubject: boolean): void {
+    const { store } = this.host;
+    this.#node = node;
+    this.#queue = queue;
+    this.#isLoopSubject = isLoopSubject;
+    this.#leaving = 0;
+    this.#weights.fill(0);
+    for (const holder of LEAFS) this.#byOrigin[holder] = null;
+    this.#present = 0;
+    for (const kind of STORED) {
+      const group = store.groupOf(node, queue, kind);
+      if (group === 0) continue;
+      this.#present |= 1 << kind;
+      // Each client and each region counts once, and so does a leaf node outside of queue groups.
+      const isRegion = kind === InterestKind.Gateway;
+      const isPlainLeaf = queue === 0 && hasHolder(WITH_ORIGIN, kind);
+      if (kind === InterestKind.Client || isPlainLeaf || (isRegion && !isLoopSubject))
+        this.#weights[kind] = store.groupCount(group);
+      else {
+        for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
+          this.#add(kind, store.rowOwner(row), isRegion ? 1 : store.rowWeight(row));
+      }
+    }
+  }
+
+  /** Subtracts a row that is being removed, but is still in the store. Call it before reading any sum. */
+  leaveOut(kind: InterestKind, owner: number, weight: number): void {
+    if (kind === InterestKind.Route || hasHolder(WITH_ORIGIN, kind)) this.#leaving = owner;
+    this.#add(kind, owner, -weight);
+  }
+
+  #add(kind: InterestKind, owner: number, weight: number): void {
+    if (kind === InterestKind.Gateway && this.#isReflected(owner)) return;
+    const holder = kind === InterestKind.Route ? holderOf(kind, this.originOf(kind, owner)) : kind;
+    this.#present |= 1 << holder;
+    this.#weights[holder]! += weight;
+  }
+
+  /** Returns a holder's weights by leaf node cluster. The holder must be in LEAFS and in #present. */
+  #originsOf(holder: number): ReadonlyMap<string, number> {
+    this.#byOrigin[holder] ??= this.#countOrigins(holder);
+    return this.#byOrigin[holder];
+  }
+
+  #countOrigins(holder: number): Map<string, number> {
+    const { store, routes } = this.host;
+    const kind = holder === ROUTED_LEAF ? InterestKind.Route : (holder as InterestKind);
+    const group = store.groupOf(this.#node, this.#queue, kind);
+    const origins = new Map<string, number>();
+    const isExact = this.#queue !== 0 || routes.ready.length > 0;
+    for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
+      if (!isExact && origins.size === ENOUGH_ORIGINS) break;
+      const owner = store.rowOwner(row);
+      const origin = this.originOf(kind, owner);
+      if (owner !== this.#leaving && holderOf(kind, origin) === holder)
+        origins.set(origin, (origins.get(origin) ?? 0) + store.rowWeight(row));
+    }
+    return origins;
+  }
+
+  /** Returns the cluster of the leaf nodes that own a row; "" for other owners. */
+  originOf(kind: InterestKind, owner: number): string {
+    if (kind === InterestKind.Route) return this.host.routes.source(owner)?.origin ?? "";
+    return hasHolder(WITH_ORIGIN, kind) ? (this.host.leaf(owner)?.originKey ?? "") : "";
+  }
+
+  sum(holders: Holders): number {
+    let sum = 0;
+    for (let rest = holders & this.#present, holder = 0; rest !== 0; rest >>= 1, holder++)
+      if ((rest & 1) !== 0) sum += this.#weights[holder]!;
+    return sum;
+  }
+
+  /** Returns the weight for a leaf node, without the interest of its own cluster `origin`. */
+  sumForLeaf(holders: Holders, origin: string): number {
+    let sum = this.sum(holders);
+    if ((holders & this.#present & WITH_ORIGIN) === 0) return sum;
+    for (const holder of LEAFS)
+      if (hasHolder(holders & this.#present, holder)) sum -= this.#originsOf(holder).get(origin) ?? 0;
+    return sum;
+  }
+
+  /** Returns the weight for the route's interest line about `cluster`. A route gets one line for each cluster
+   *  of leaf nodes, and one line without a cluster (null) for all other subscribers. */
+  sumForRoute(route: RouteSession, cluster: string | null): number {
+    const holders = RECEIVERS.route.interest;
+    let sum = cluster === null ? this.sum(holders & ~WITH_ORIGIN) : 0;
+    for (const holder of LEAFS) {
+      if (!hasHolder(holders & this.#present, holder)) continue;
+      for (const [origin, weight] of this.#originsOf(holder))
+        if (route.originFor(origin) === cluster) sum += weight;
+    }
+    return sum;
+  }
+
+  /** Returns the clusters of all lines that the route may get. */
+  clustersFor(route: RouteSession): ReadonlySet<string | null> {
+    const holders = RECEIVERS.route.interest;
+    const clusters = new Set<string | null>();
+    for (const holder of LEAFS) {
+      if (!hasHolder(holders & this.#present, holder)) continue;
+      for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
+    }
+    return clusters.add(null);
+  }
+
+  /** Reports whether this owner's row must be ignored, because it is a disconnected region's interest in a
+   *  loop detection subject. A leaf node may have moved here from that region, whose stale interest still
+   *  includes the leaf node's own loop detection subject. If we sent that interest to the leaf node, it would
+   *  report a loop and close the connection. */
+  #isReflected(owner: number): boolean {
+    return (
+      this.#isLoopSubject &&
+      this.host.outbounds.some(({ id, disconnectedAt }) => id === owner && disconnectedAt !== NEVER)
+    );
+  }
+}
+
+/** Returns a row's holder for the RECEIVERS table, which distinguishes leaf nodes behind a route from its
+ *  clients. */
+export function holderOf(kind: InterestKind, origin: string): number {
+  return kind === InterestKind.Route && origin !== "" ? ROUTED_LEAF : kind;
+}

@@ -1,0 +1,119 @@
+// Writes a traced message: records each target, and gives each server its hop number. With a trace-only
+// message, clients get nothing.
+
+import type { Session } from "../../../connection/session/session.ts";
+import { bytesOf, textOf } from "../../../lib/bytes.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import { TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
+import type { MessageView } from "../delivery/message-view.ts";
+import { MessageWriter, type WriterHost } from "../delivery/message-writer.ts";
+import type { GatewayTarget, LeafTarget, RouteTarget } from "../receivers/targets.ts";
+import { HeaderCopy, moved } from "./header-copy.ts";
+import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type Trace } from "./trace.ts";
+
+/** Messages above this size in bytes get no hop number header. The added header could push them over a later
+ *  server's max_payload, which is unknown here. */
+const NUMBERED_BYTES_MAX = 16_384;
+
+export interface TraceNames {
+  accountName(account: number): string;
+  queueName(queue: number): string;
+  subscriptionSubject(subscription: Subscription): string;
+}
+
+export class TraceWriter extends MessageWriter {
+  readonly #hops = new HeaderCopy(HOP);
+  /** Disables the trace in copies that leave the traced account. */
+  readonly #untraced = new HeaderCopy(DESTINATION);
+
+  constructor(
+    private readonly trace: Trace,
+    private readonly names: TraceNames,
+    host: WriterHost,
+  ) {
+    super(host);
+    this.traceOnly = trace.only;
+  }
+
+  override toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
+    const { session, queue } = subscription;
+    const error = session.egress.full ? "Not delivered because client is closed" : "";
+    this.#note(session, session.account, "", error, this.names.subscriptionSubject(subscription), queue);
+    if (!this.trace.only) super.toClient(frame, view, subscription);
+  }
+
+  override toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
+    const { session } = target;
+    const traced = this.#toServer(frame, session, session.account, session.payload.max);
+    if (traced !== null) super.toLeaf(traced, moved(view, frame, traced), target);
+  }
+
+  override toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
+    const traced = this.#toServer(frame, target.session, frame.account);
+    if (traced !== null) super.toRoute(traced, moved(view, frame, traced), target, origin);
+  }
+
+  override toGateway(
+    frame: Frame,
+    view: MessageView,
+    target: GatewayTarget,
+    prefix: Uint8Array,
+    queues: Uint8Array,
+    queuesBytes: number,
+  ): void {
+    const traced = this.#toServer(frame, target.session, frame.account);
+    if (traced === null) return;
+    const seen = moved(view, frame, traced);
+    // The trace destination acts like a reply, so under an allow list it needs a tag too.
+    const destination = bytesOf(this.trace.destination);
+    const isTraced = frame.account === this.trace.account;
+    const tagged = isTraced ? target.state.out.tagLeaving(destination, 0, destination.length) : null;
+    const sent = tagged === null ? traced : new HeaderCopy(DESTINATION).with(traced, textOf(tagged));
+    super.toGateway(
+      sent,
+      sent === traced ? seen : moved(seen, traced, sent),
+      target,
+      prefix,
+      queues,
+      queuesBytes,
+    );
+  }
+
+  /** Returns the message to send to a server, with its trace headers adjusted; null if the server must not
+   *  get it. The changes do not make the message larger than `sizeMax` bytes. */
+  #toServer(
+    frame: Frame,
+    session: Session,
+    account: number,
+    sizeMax = Number.POSITIVE_INFINITY,
+  ): Frame | null {
+    const { trace } = this;
+    // A trace must not be visible from another account.
+    if (frame.account !== trace.account) {
+      const disabled = this.#untraced.with(frame, TRACE_DISABLED);
+      return disabled.size <= sizeMax ? disabled : this.#untraced.with(frame, "");
+    }
+    const tracesToo = session.proto >= TRACE_PROTO;
+    if (trace.only && !tracesToo) {
+      this.#note(session, account, "", NOT_SENT);
+      return null;
+    }
+    const hop = trace.nextHop();
+    this.#note(session, account, hop, tracesToo ? "" : NOT_TRACED_THERE);
+    const numbered = frame.size > NUMBERED_BYTES_MAX ? frame : this.#hops.with(frame, hop);
+    return numbered.size <= sizeMax ? numbered : frame;
+  }
+
+  #note(session: Session, account: number, hop: string, error: string, subject = "", queue = 0): void {
+    this.trace.left({
+      session,
+      name: nameOf(session),
+      hop,
+      account: account === this.trace.account ? "" : this.names.accountName(account),
+      subject,
+      queue: queue === 0 ? "" : this.names.queueName(queue),
+      error,
+    });
+  }
+}

@@ -1,0 +1,170 @@
+// The trace of one message: its sender, targets and errors. It is published to the subject in
+// `Nats-Trace-Dest`. Source: ADR-41; nats-server 2.15, msgtrace.go.
+
+import { Kind } from "../../../connection/session/kind.ts";
+import type { Session } from "../../../connection/session/session.ts";
+import { bytesOf, textOf } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import { headerLines, headerValue } from "../../../protocol/headers.ts";
+import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { isLiteral, isValidSubject } from "../../../protocol/subject/subject.ts";
+import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
+
+export const DESTINATION = "Nats-Trace-Dest";
+const ONLY = "Nats-Trace-Only";
+/** The hop number under which the next server reports its part of a trace. */
+export const HOP = "Nats-Trace-Hop";
+/** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
+ *  forwarding them. */
+const REPORTED_HEADER_BYTES_MAX = 4_096;
+/** Maximum length of a hop number that is taken from a peer, in characters. Each event repeats it. */
+const HOP_LENGTH_MAX = 128;
+
+/** Connection kinds as nats-server numbers them. */
+const KINDS = {
+  [Kind.Client]: 0,
+  [Kind.GatewayInbound]: 2,
+  [Kind.GatewayOutbound]: 2,
+  [Kind.Leaf]: 4,
+  [Kind.Route]: 1,
+} as const;
+
+/** Minimum protocol version of peers that support traces. Only such peers may get a trace-only message,
+ *  because older ones would deliver it. */
+export const TRACE_PROTO = 3;
+
+export const NOT_SENT = "Not delivered because remote does not support message tracing";
+export const NOT_TRACED_THERE =
+  "Message delivered but remote does not support message tracing so no trace event generated from there";
+
+/** @hot Reports whether the frame's header has a trace destination. */
+export function isTraced(frame: Frame): boolean {
+  return frame.subjectHeaders().isTraced;
+}
+
+/** A target of the message, with the error if it was not delivered. */
+export interface TracedEgress {
+  readonly session: Session;
+  readonly name: string;
+  /** The hop number of a server that reports its own part of the trace; "" for other targets. */
+  readonly hop: string;
+  /** The target's account; "" if it is the one in which the message came in. */
+  readonly account: string;
+  /** Subject and queue group of a client's subscription; "" for other targets. */
+  readonly subject: string;
+  readonly queue: string;
+  /** Why it was not delivered; "" if it was. */
+  readonly error: string;
+}
+
+export class Trace {
+  readonly destination: string;
+  /** True if the message is only traced, not delivered. */
+  readonly only: boolean;
+  readonly account: number;
+  readonly #headers: Readonly<Record<string, string[]>>;
+  readonly #hop: string;
+  /** The events so far. document() adds the timestamp, which is the same for all of them. */
+  readonly #events: object[] = [];
+  readonly #bytes: number;
+  #hops = 0;
+
+  constructor(
+    frame: Frame,
+    from: Session,
+    account: string,
+    private readonly now: Millis,
+  ) {
+    this.#headers = headersOf(frame);
+    this.#bytes = frame.size;
+    this.account = frame.account;
+    this.destination = this.#first(frame, DESTINATION);
+    this.only =
+      this.destination !== "" && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
+    this.#hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
+    const name = nameOf(from);
+    this.#events.push({
+      type: "in",
+      kind: KINDS[from.kind],
+      cid: from.id,
+      ...(name === "" ? {} : { name }),
+      acc: account,
+      subj: textOf(frame.buf, frame.subjectFrom, frame.subjectTo),
+    });
+  }
+
+  #first({ buf, payloadFrom, headerBytes }: Frame, name: string): string {
+    if (headerBytes <= REPORTED_HEADER_BYTES_MAX) return this.#headers[name]?.[0] ?? "";
+    return headerValue(buf.subarray(payloadFrom, payloadFrom + headerBytes), name) ?? "";
+  }
+
+  /** Reports whether the trace can be published to its destination. */
+  get isValid(): boolean {
+    if (this.destination.length > HEADER_SUBJECT_BYTES_MAX) return false;
+    const bytes = bytesOf(this.destination);
+    const { length } = bytes;
+    const hasPrefix = routingPrefixBytes(bytes, 0, length) > 0;
+    return !hasPrefix && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
+  }
+
+  /** Another server disabled the trace. */
+  get isOff(): boolean {
+    return this.destination === TRACE_DISABLED;
+  }
+
+  /** Returns a new hop number. The next server that gets the message labels its part of the trace with it. */
+  nextHop(): string {
+    this.#hops++;
+    return this.#hop === "" ? `${this.#hops}` : `${this.#hop}.${this.#hops}`;
+  }
+
+  /** Records that a mapping changed the message's subject. */
+  mapped(subject: string): void {
+    this.#events.push({ type: "sm", to: subject });
+  }
+
+  left({ session, name, hop, account, subject, queue, error }: TracedEgress): void {
+    this.#events.push({
+      type: "eg",
+      kind: KINDS[session.kind],
+      cid: session.id,
+      ...(name === "" ? {} : { name }),
+      ...(hop === "" ? {} : { hop }),
+      ...(account === "" ? {} : { acc: account }),
+      ...(subject === "" ? {} : { sub: subject }),
+      ...(queue === "" ? {} : { queue }),
+      ...(error === "" ? {} : { error }),
+    });
+  }
+
+  /** `server` describes the reporting server; `time` formats timestamps. */
+  document(server: object, time: (at: Millis) => string): object {
+    const ts = time(this.now);
+    return {
+      server,
+      request: { header: this.#headers, msgsize: this.#bytes },
+      ...(this.#hops === 0 ? {} : { hops: this.#hops }),
+      events: this.#events.map((event) => ({ ...event, ts })),
+    };
+  }
+}
+
+function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, string[]> {
+  const headers: Record<string, string[]> = Object.create(null);
+  const lines = headerLines(buf, payloadFrom, payloadFrom + Math.min(headerBytes, REPORTED_HEADER_BYTES_MAX));
+  for (const line of lines.slice(1, headerBytes > REPORTED_HEADER_BYTES_MAX ? -1 : undefined)) {
+    const at = line.indexOf(":");
+    const value = line.slice(at + 1).trim();
+    if (at <= 0 || value === "") continue;
+    headers[line.slice(0, at)] ??= [];
+    headers[line.slice(0, at)]!.push(value);
+  }
+  return headers;
+}
+
+/** Returns the name that the peer gave itself. */
+export function nameOf(session: Session): string {
+  const named = session as Session & { clientName?: string; serverName?: string; remoteName?: string };
+  return named.clientName ?? named.serverName ?? named.remoteName ?? "";
+}

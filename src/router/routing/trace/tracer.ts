@@ -1,0 +1,40 @@
+// Traces messages that ask for it: delivers them, records each target and publishes the trace.
+
+import { textOf } from "../../../lib/bytes.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import type { Frame } from "../../../protocol/frame.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
+import { Deliverer } from "../delivery/delivery.ts";
+import type { RoutingHost } from "../receivers/host.ts";
+import type { Sender } from "../receivers/targets.ts";
+import { Trace } from "./trace.ts";
+import { TraceWriter } from "./trace-writer.ts";
+
+export interface TracePublisher {
+  /** Publishes a finished trace. */
+  traced(trace: Trace): void;
+}
+
+/** Delivers the current message; with a null `delivery`, the message is not traced. */
+type Deliver = (delivery: Deliverer | null) => void;
+
+export class Tracer {
+  constructor(private readonly host: RoutingHost & { readonly system: TracePublisher }) {}
+
+  /** Traces a message whose header has a trace destination. `sent` is the message as received, `frame` the
+   *  same message after its account's mappings. The sender's session has checked the destination. */
+  run(sent: Frame, frame: Frame, from: Sender, now: Millis, deliver: Deliver): void {
+    const { host } = this;
+    const trace = new Trace(sent, from, host.accounts.text(sent.account), now);
+    if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
+    if (trace.isOff) return deliver(null);
+    if (!trace.isValid) return trace.only ? undefined : deliver(null);
+    const names = {
+      accountName: (account: number) => host.accounts.text(account),
+      queueName: (queue: number) => host.queues.text(queue),
+      subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
+    };
+    deliver(new Deliverer(host.random, new TraceWriter(trace, names, host), host.clashes));
+    host.system.traced(trace);
+  }
+}

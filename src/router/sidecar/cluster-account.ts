@@ -1,0 +1,36 @@
+// Checks that a login at the cluster belongs to the account that the configuration names. This check needs no
+// other sidecar, but it cannot tell whether a name such as SHOP stands for the right public key.
+// account-identities.ts compares public keys.
+
+import { printable } from "../../lib/printable.ts";
+import { isAccountKey } from "../../protocol/account-identity.ts";
+import type { LeafRemoteOptions } from "../leaf/options.ts";
+
+const GLOBAL_ACCOUNT = "$G";
+
+type Remote = Pick<LeafRemoteOptions, "account" | "remoteAccount" | "credentialsFile" | "hub" | "inspect">;
+
+/**
+ * Returns a sentence that says why the remote must not forward; null if it may. `actual`: the cluster's name
+ * for the account of the login, which is a public key with an operator; "" if unknown. Without gateways, only
+ * `remote_account` is checked: as in nats-server, the local name is then private.
+ */
+export function wrongAccount(remote: Remote, actual: string, hasGateways: boolean): string | null {
+  const { account, remoteAccount = null } = remote;
+  const expected = remoteAccount ?? account;
+  if (actual === "" || actual === expected) return null;
+  const fact = `${loginOf(remote)} belongs to account ${printable(actual)} of the cluster, not to ${expected}`;
+  if (remoteAccount !== null) return fact;
+  const isComparable = account !== GLOBAL_ACCOUNT && isAccountKey(account) === isAccountKey(actual);
+  return hasGateways && forwardsAsSpoke(remote) && isComparable
+    ? `${fact}; if that is intended, write remote_account: ${JSON.stringify(actual)} in its remote`
+    : null;
+}
+
+export function forwardsAsSpoke({ hub, inspect }: Pick<Remote, "hub" | "inspect">): boolean {
+  return !hub && inspect !== true;
+}
+
+export function loginOf({ account, credentialsFile }: Remote): string {
+  return credentialsFile ?? `the login for ${account}`;
+}

@@ -1,0 +1,316 @@
+// The cluster as the witness of the election, over all our connections to it. PINGs check that it responds,
+// and probes ask it which server is active.
+//
+// Rule 13: a PONG can wait behind any number of messages, so all input from a hub is a sign of life too. But
+// input does not show that the hub reads what we send. So while a PONG is late, we send probes. If the hub
+// reads them, it passes them to the peer, whose connection does not have our backlog of input. The peer then
+// confirms the probes in its heartbeats.
+
+import { aliveAt, awaitsFlush, endOfLines } from "../../../connection/session/keepalive.ts";
+import { type Millis, NEVER } from "../../../lib/clock.ts";
+import { CLAIMS_MAX } from "../../../lib/limits.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import type { Election } from "./election.ts";
+import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
+import { DOUBT_MILLIS, HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
+
+/** Number of accounts in which each round of probes is sent. */
+const WITNESSES = 4;
+/** A hub that sends data, but has read none of ours for this time, counts as unresponsive. */
+const UNREAD_MILLIS: Millis = 3_000;
+/** If a hub has read nothing for this time, a standby closes the connection and tries another server. It
+ *  waits longer for a hub that the peer's login can stall for longer. */
+const ABANDON_MILLIS: Millis = 5_000;
+/** A heartbeat confirms this many of the peer's latest probes. */
+const CONFIRMED_MAX = 8;
+/** The interval between two PINGs on one connection is this value times the number of connections. That makes
+ *  25 PINGs a second for all of them together. */
+const PING_MILLIS_PER_HUB: Millis = 40;
+
+interface Check {
+  readonly hub: Hub;
+  readonly session: HubSession;
+  /** When the last PING was sent. */
+  sentAt: Millis;
+  /** Where that PING ends in the output. */
+  pingEnd: number;
+  /** Two timers that run while that PING has no PONG, and exclude stalls of this process. `waitedMillis`:
+   *  time without a sign that the hub reads our output. `quietMillis`: time without any input from the
+   *  hub. */
+  waitedMillis: Millis;
+  quietMillis: Millis;
+  /** `session.blockedSince` at the previous step. It advances when the hub reads. */
+  blockedSince: Millis;
+  /** The round of probes that was sent just before the PING; 0 for none. */
+  round: number;
+  /** Monitoring shows the connection as a standby. */
+  standsBy: boolean;
+  /** The connection has stopped forwarding, and has sent a PING after its last line. Input that arrives
+   *  before the PONG may be old. */
+  isWithdrawing: boolean;
+}
+
+export class Cluster {
+  readonly #checks = new Map<Hub, Check>();
+  /** `#checks` as cached lists; null after a change. */
+  #lists: { all: readonly Check[]; hubs: readonly Hub[]; byServer: readonly Check[][] } | null = null;
+  /** The checks whose PING has no PONG yet. All other connections count as responding. */
+  readonly #pending = new Set<Check>();
+  /** The round of probes that the cluster has not confirmed yet. */
+  #round = 1;
+  #probedAt: Millis = Number.NEGATIVE_INFINITY;
+  #othersPingedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** For each server: the account in which its latest probe arrived, and the account of its latest reply
+   *  without a valid MAC. See confirms(). */
+  readonly #lastAccounts = new Map<string, number>();
+  /** Rule 13: the nonces of the peer's latest probes, for our heartbeats. */
+  peerProbes: readonly string[] = [];
+  /** The nonces of our probes that the peer's latest heartbeat has confirmed. */
+  #confirmedProbes: readonly string[] = [];
+
+  /** `changed` is called when the number of responding connections may have changed. */
+  constructor(
+    private readonly election: Election,
+    private readonly changed: () => void,
+  ) {}
+
+  /** Adds a connection once it is known that no conflicting server forwards its account. */
+  add(hub: Hub, now: Millis): void {
+    const times = { sentAt: now, pingEnd: 0, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
+    const state = { round: 0, standsBy: false, isWithdrawing: false };
+    this.#checks.set(hub, { hub, session: hub.session, ...times, ...state });
+    this.#lists = null;
+    this.changed();
+  }
+
+  remove(hub: Hub): void {
+    const check = this.#checks.get(hub);
+    if (check === undefined) return;
+    this.#checks.delete(hub);
+    this.#pending.delete(check);
+    this.#lists = null;
+    this.changed();
+  }
+
+  get count(): number {
+    return this.#checks.size;
+  }
+
+  /** The connections that forward, or may begin to. */
+  get hubs(): readonly Hub[] {
+    const { all, hubs } = this.#current;
+    if (![...this.#pending].some(({ isWithdrawing }) => isWithdrawing)) return hubs;
+    return all.filter(({ isWithdrawing }) => !isWithdrawing).map(({ hub }) => hub);
+  }
+
+  /** The connections on which the cluster responds. */
+  get responding(): Hub[] {
+    return this.#all.filter(responds).map(({ hub }) => hub);
+  }
+
+  get respondingCount(): number {
+    return this.count - [...this.#pending].filter((check) => !responds(check)).length;
+  }
+
+  /** Whether a connection forwards, and the cluster responds on it. */
+  get isForwarding(): boolean {
+    return this.#all.some((check) => responds(check) && check.session.ready);
+  }
+
+  /** Whether any account has an authentic presence subscription of this server. */
+  shows(gateway: string): boolean {
+    return this.#all.some(({ hub }) => hub.shows(gateway));
+  }
+
+  /** Whether any account has a presence subscription of a matching server, whatever its MAC. */
+  hasPresence(isAuthor: (gateway: string) => boolean): boolean {
+    return this.#all.some(({ hub }) => hub.claims.some(({ gateway }) => isAuthor(gateway)));
+  }
+
+  /** Whether the cluster has removed the named server's presence subscriptions. We must have seen a removal:
+   *  their absence is not enough, because a hub need not send existing subscriptions to a new connection. */
+  isPresenceGone(gateway: string): boolean {
+    return !this.shows(gateway) && this.#all.some(({ hub }) => hub.removed.has(gateway));
+  }
+
+  /** Rule 8: whether a probe or reply may count in the election. A reply with a valid MAC always counts. A
+   *  leaf node can forge other replies and replay probes, but only in its own account, whereas a real server
+   *  appears in several accounts. So such an event counts only if the server's previous event of that kind
+   *  arrived in another account, or if the cluster responds to us in no other account. */
+  confirms({ gateway, presence, isAuthentic }: PresenceEvent, account: number): boolean {
+    if (isAuthentic && presence.term !== null) return true;
+    const accounts = this.#lastAccounts;
+    const key = `${presence.term === null ? "probe" : "reply"} ${gateway}`;
+    const before = accounts.get(key) ?? account;
+    accounts.set(key, account);
+    // Evict an entry of the same account, so that forged names cannot displace other accounts' entries.
+    if (accounts.size > CLAIMS_MAX) {
+      const own = accounts.keys().find((each) => each !== key && accounts.get(each) === account);
+      accounts.delete(own ?? accounts.keys().next().value!);
+    }
+    return (
+      before !== account || !this.#all.some((each) => each.session.account !== account && responds(each))
+    );
+  }
+
+  /** Call it for each probe of the peer that has a valid MAC. */
+  onPeerProbe(nonce: string): void {
+    this.peerProbes = [...this.peerProbes.slice(1 - CONFIRMED_MAX), nonce];
+  }
+
+  /** Advances the timers of the PINGs that have no PONG yet. */
+  advanceTimers(awakeMillis: Millis, now: Millis): void {
+    const heartbeat = this.election.peer?.recentHeartbeat(now, DOUBT_MILLIS) ?? null;
+    const canConfirm = heartbeat?.probes !== undefined && heartbeat.accountsUp > 0;
+    const late: Check[] = [];
+    for (const check of this.#pending) {
+      const { session } = check;
+      if (!session.isChecking) continue;
+      // The PING may wait behind other output, of which the hub has just read a part.
+      const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
+      check.blockedSince = session.blockedSince;
+      if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
+      check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
+      // Count only the hub's silence if the peer cannot confirm probes, or if we have paused our input for
+      // backpressure. Count nothing while our input is deferred for lack of time. With unread input, the
+      // delay of the PONG is our own, and another server of the cluster would be no faster.
+      if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
+      else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
+      const isStuck = check.isWithdrawing && !isAlive(check);
+      const abandonMillis = Math.max(ABANDON_MILLIS, session.entry.stallMillis);
+      if (isStuck || (!session.ready && check.waitedMillis >= abandonMillis))
+        session.close("Stale Connection", null, true);
+      else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
+    }
+    const confirmed = heartbeat?.probes?.slice(-CONFIRMED_MAX) ?? [];
+    const fresh = confirmed.filter((nonce) => !this.#confirmedProbes.includes(nonce));
+    this.#confirmedProbes = confirmed;
+    for (const checks of byServer(late)) probeLate(checks, fresh, now);
+  }
+
+  /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
+   *  each heartbeat, and the others alternately. */
+  send(now: Millis): void {
+    const { byServer } = this.#current;
+    const watched = byServer.map((checks) => checks.find(isIdle));
+    for (const check of this.#witnesses(now)) {
+      check.hub.probe(now);
+      this.#ping(check, this.#round, now);
+    }
+    for (const check of watched)
+      if (check !== undefined && now - check.sentAt >= HEARTBEAT_MILLIS) this.#ping(check, 0, now);
+    const isRound = now - this.#othersPingedAt >= this.count * SCAN_MILLIS_PER_HUB;
+    if (isRound) this.#othersPingedAt = now;
+    // If the first connection to a server does not respond, PING all connections to that server soon, because
+    // the election needs their state. Only the first connection can trigger this, since more PINGs would add
+    // to an overload.
+    for (const checks of byServer) {
+      if (!responds(checks[0]!)) this.#pingAll(checks, SCAN_MILLIS_PER_HUB, now);
+      else if (isRound) this.#pingAll(checks, PING_MILLIS_PER_HUB, now);
+    }
+  }
+
+  #pingAll(checks: readonly Check[], millisPerHub: Millis, now: Millis): void {
+    const intervalMillis = Math.max(HEARTBEAT_MILLIS, this.count * millisPerHub);
+    for (const check of checks)
+      if (now - check.sentAt >= intervalMillis && isIdle(check)) this.#ping(check, 0, now);
+  }
+
+  #ping(check: Check, round: number, now: Millis): void {
+    check.round = round;
+    check.sentAt = now;
+    this.#pending.add(check);
+    check.session.check();
+    check.pingEnd = endOfLines(check.session);
+  }
+
+  /** The connections for the next round of probes. Prefers accounts that have a credible claim. */
+  #witnesses(now: Millis): readonly Check[] {
+    if (now - this.#probedAt < HEARTBEAT_MILLIS || !this.election.needsProbes(now)) return [];
+    const idle = this.#all.filter(isIdle);
+    if (idle.length > 0) this.#probedAt = now;
+    const claimed = idle.filter(({ hub }) => hub.claims.some(isCredible));
+    return [...new Set([...claimed, ...idle])].slice(0, WITNESSES);
+  }
+
+  /** Handles a PONG. It also shows that the cluster has read any probe that was sent before the PING. */
+  onPong(hub: Hub): void {
+    const check = this.#checks.get(hub);
+    if (check === undefined) return;
+    if (!responds(check)) this.changed();
+    check.waitedMillis = check.quietMillis = 0;
+    check.isWithdrawing = false;
+    this.#pending.delete(check);
+    if (check.round !== this.#round) return;
+    this.#round++;
+    this.election.onProbeRead();
+  }
+
+  /** Rule 14: stops forwarding. Each connection stays open if possible, and is closed otherwise. Pending
+   *  messages could arrive after the peer's newer ones, so they are dropped and counted, unless this server
+   *  yields: the peer then waits for them. Messages that are already in the kernel can be dropped only by a
+   *  reset, so advanceTimers() resets a connection on which the hub does not confirm the withdrawal. */
+  standDown(isYielding: boolean, now: Millis): void {
+    for (const check of this.#all) {
+      const { hub, session } = check;
+      if (!session.ready) continue;
+      const mayStay = responds(check) && (isYielding || !session.hasPendingMessages);
+      if (!mayStay || !session.stopForwarding()) {
+        session.close("Standby", null, !(isYielding && mayStay));
+        continue;
+      }
+      // End the presence subscription last: once the peer sees it gone, it takes over without a fence.
+      hub.hide();
+      check.standsBy = false;
+      check.isWithdrawing = true;
+      this.#ping(check, 0, now);
+    }
+  }
+
+  /** Marks each connection as a standby in monitoring. */
+  standBy(now: Millis): void {
+    for (const check of this.#all) {
+      if (!check.standsBy) check.session.host.remotes.standsBy(check.session, "", now);
+      check.standsBy = true;
+    }
+  }
+
+  get #all(): readonly Check[] {
+    return this.#current.all;
+  }
+
+  get #current() {
+    if (this.#lists !== null) return this.#lists;
+    const all = [...this.#checks.values()];
+    this.#lists = { all, hubs: [...this.#checks.keys()], byServer: byServer(all) };
+    return this.#lists;
+  }
+}
+
+function byServer(checks: readonly Check[]): Check[][] {
+  return [...Map.groupBy(checks, ({ session }) => session.remoteServerId).values()];
+}
+
+/** Whether the connection's last PING has been answered. */
+function isIdle({ session }: Check): boolean {
+  return !session.isChecking;
+}
+
+/** Rule 13: checks by probes that a hub reads our output. `late`: the connections to that hub that have
+ *  input, but no PONG. They probe alternately. One probe that the peer has confirmed counts for all these
+ *  connections, because a thousand accounts can be late together. */
+function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
+  const isConfirmed = ({ hub, sentAt }: Check): boolean =>
+    confirmed.some((nonce) => hub.hasProbed(nonce, sentAt));
+  if (late.some(isConfirmed)) for (const check of late) check.waitedMillis = check.quietMillis;
+  else if (late.every(({ hub }) => now - hub.probedAt >= HEARTBEAT_MILLIS))
+    late.reduce((one, other) => (other.hub.probedAt < one.hub.probedAt ? other : one)).hub.probe(now);
+}
+
+function responds(check: Check): boolean {
+  return isAlive(check) && !check.isWithdrawing;
+}
+
+function isAlive({ waitedMillis, quietMillis }: Check): boolean {
+  return quietMillis < DOUBT_MILLIS && waitedMillis < UNREAD_MILLIS;
+}

@@ -1,0 +1,126 @@
+// Keeps a new connection to the cluster from forwarding while a *conflicting server* forwards its account: a
+// sidecar that shares a region with this server, but is not its peer. That is a mistake in the gateway names.
+//
+// Such servers do not know each other's MAC key, so they detect each other only by replies to probes. This
+// file elects nothing. If the conflicting server falls silent, or if both already forward, fence.ts removes
+// one of them like any rival.
+
+import type { Millis } from "../../../lib/clock.ts";
+import { arePeers, namesServer, regionOf } from "../../../lib/region-name.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import type { Election } from "./election.ts";
+import type { FailoverHost } from "./host.ts";
+import type { Claim, Hub } from "./hub.ts";
+import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+
+/** How long a new connection waits for a probe reply before it is admitted. It waits only if the hub's
+ *  snapshot of interest does not rule out a conflicting server. */
+const REPLY_MILLIS: Millis = 250;
+
+/** Time in which a server that has left the cluster withdraws the cluster's interest from its gateways. */
+const WITHDRAW_MILLIS: Millis = 500;
+
+export class Conflicts {
+  constructor(
+    private readonly host: FailoverHost,
+    private readonly election: Election,
+    private readonly hubs: ReadonlyMap<HubSession, Hub>,
+  ) {}
+
+  /** Whether a new connection may take part in the election. Call it often until it returns true. */
+  admits(hub: Hub, now: Millis): boolean {
+    const { session } = hub;
+    if (!session.isStandby) return false;
+    const claims = this.#claimsAt(hub, now);
+    // Require a recent reply: a presence subscription remains if its server freezes or a client copies it.
+    const alive = claims.find(
+      ({ hasReplied, unansweredProbes }) =>
+        hasReplied && unansweredProbes * DOUBT_MILLIS <= FAILOVER_TIMEOUT_MILLIS,
+    );
+    const probeMillis = alive === undefined ? HEARTBEAT_MILLIS : DOUBT_MILLIS;
+    if (claims.length > 0 && now - hub.probedAt >= probeMillis) hub.probe(now);
+    if (alive !== undefined) this.#record(hub, alive.gateway, now);
+    if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;
+    // If the user has permissions, wait for a probe reply even though we see no claim: for such a user a hub
+    // sends no existing presence subscriptions, but it does pass on probe replies.
+    const mayHaveConflict = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
+    return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
+  }
+
+  /** Closes our inbound gateway connections if a conflicting server has our gateway name. A server of another
+   *  region keeps only one connection for each gateway name, and that connection must lead to the conflicting
+   *  server, which forwards, not to us. */
+  redirectRegions(): void {
+    const { name } = this.host;
+    const isOther = ({ isAdmitted, conflict }: Hub): boolean => !isAdmitted && conflict?.gateway !== name;
+    if (this.problem === null || this.hubs.values().some(isOther)) return;
+    for (const inbound of this.host.inbounds()) inbound.close("Cluster Name Conflict");
+  }
+
+  /** Returns the configuration error that keeps this server from forwarding any account, with advice; else
+   *  null. A conflict in only some accounts gives null: a leaf node can pose as a conflicting server in its
+   *  own account, and that must not make the whole server unhealthy. */
+  get problem(): string | null {
+    const hubs = [...this.hubs.values()].filter(({ regions }) => regions.length > 0);
+    return hubs.every(({ conflict }) => conflict?.problem != null)
+      ? (hubs[0]?.conflict?.problem ?? null)
+      : null;
+  }
+
+  /** The accounts that are not forwarded because of a wrong gateway name, each with advice. */
+  *problems(): Iterable<{ readonly account: string; readonly reason: string }> {
+    for (const { session, conflict } of this.hubs.values())
+      if (conflict?.problem != null) yield { account: session.options.account, reason: conflict.problem };
+  }
+
+  /** Returns the gateway name of the conflicting server that forwards this account; "" for none. */
+  serverIn(account: string): string {
+    return (
+      this.hubs.values().find(({ session }) => session.options.account === account)?.conflict?.gateway ?? ""
+    );
+  }
+
+  /** Conflicting servers that fencing could not remove. They are connected to another cluster, which is
+   *  joined to ours by leaf nodes. */
+  *unfenced(now: Millis): Iterable<{ readonly account: string; readonly gateway: string }> {
+    for (const hub of this.hubs.values()) {
+      if (!hub.session.ready || now - hub.fence.rivalSince < FAILOVER_TIMEOUT_MILLIS) continue;
+      const rival = this.#claimsAt(hub, now).find(({ hasReplied, isFenced }) => hasReplied && !isFenced);
+      if (rival !== undefined) yield { account: hub.session.options.account, gateway: rival.gateway };
+    }
+  }
+
+  #claimsAt(hub: Hub, now: Millis): Claim[] {
+    return hub.claims.filter(
+      ({ gateway, presence }) => !this.election.mayBePeer(gateway, now) && hub.sharesRegion(presence),
+    );
+  }
+
+  #record(hub: Hub, gateway: string, now: Millis): void {
+    if (hub.conflict?.gateway === gateway) {
+      hub.conflict.seenAt = now;
+      return;
+    }
+    const { session } = hub;
+    const own = this.host.name;
+    const who = gateway === own ? `Another server named "${own}"` : `"${gateway}"`;
+    const fact = `${who} forwards the messages of this cluster`;
+    // Clustered Isthmus servers share a gateway name on purpose, and reach the hub through one of them.
+    const isIntended = gateway === own && this.host.isClustered();
+    const region = namesServer(own) || !namesServer(gateway) ? stemOf(own) : regionOf(gateway);
+    const advice = arePeers(own, gateway)
+      ? "stop one of the three sidecars of this region"
+      : `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
+    const problem = isIntended ? null : `${fact}, so this server forwards none: ${advice}`;
+    const isNew =
+      problem !== null && this.hubs.values().every(({ conflict }) => conflict?.problem !== problem);
+    if (isNew) this.host.log.error(problem, { kind: "leaf", account: session.options.account });
+    hub.conflict = { gateway, seenAt: now, problem };
+    session.host.remotes.standsBy(session, problem ?? fact, now);
+  }
+}
+
+/** Guesses the region in a name like `east/1`, `east-1` or `east-gw-1`. */
+function stemOf(gateway: string): string {
+  return namesServer(gateway) ? regionOf(gateway) : gateway.replace(/(?<=.)(-gw)?-\d+$/, "");
+}

@@ -1,0 +1,395 @@
+// Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
+// and detects the events of the table `ROLES`. It does no I/O: pair.ts acts on the role.
+// The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
+// active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
+// "Rule N" refers to the list in failover.ts.
+
+import { assert } from "../../../lib/assert.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { arePeers, namesServer } from "../../../lib/region-name.ts";
+import { causesOf, Damping } from "./damping.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { PresenceEvent } from "./hub.ts";
+import { Peer } from "./peer.ts";
+import { accountsBehind, compareReach, type Reach, regionsBehind } from "./reach.ts";
+import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
+import {
+  ABSENT_MILLIS,
+  AWAKE_PROBES,
+  DEFER_MILLIS,
+  DEGRADED_MILLIS,
+  DOUBT_MILLIS,
+  FAILOVER_TIMEOUT_MILLIS,
+  LOGINS_MILLIS,
+  PROBES_DESPITE_STALLS,
+  PROBES_MIN,
+  PROBES_WITH_PRESENCE,
+  REPLACEABLE_MILLIS,
+  STEP_MILLIS_MAX,
+} from "./times.ts";
+
+const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
+
+export type RegionEvent =
+  /** The peer is active, and has precedence. */
+  | "superseded"
+  /** The peer is not active, and this server is next to take over. */
+  | "noLeader"
+  /** The peer may have taken over already, or it should take over because this server can forward nothing. */
+  | "unsure"
+  /** A command, a stop, a reload or a better standby makes this server stand down for its peer. */
+  | "yielded";
+
+/** The next role for each event. If several events happen at once, the first in the row counts. */
+export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
+  candidate: { superseded: "standby", noLeader: "active" },
+  standby: { noLeader: "active" },
+  active: { superseded: "standby", unsure: "candidate", yielded: "standby" },
+};
+
+/** What the server sees at one step. */
+export interface Situation {
+  readonly now: Millis;
+  readonly readUntil: Millis;
+  readonly reach: Reach;
+  /** A connection to the cluster forwards, and the cluster responds on it. */
+  readonly isForwarding: boolean;
+  /** When a login at the cluster last succeeded while further logins were queued. */
+  readonly loginsAdvancedAt: Millis;
+  /** The names of the accounts that `reach` counts as down. */
+  downAccounts(): readonly string[];
+  /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
+  isPresenceGone(name: string): boolean;
+  /** Whether the cluster has a presence subscription of a server that matches, whatever its MAC. */
+  hasPresence(isAuthor: (name: string) => boolean): boolean;
+}
+
+export class Election {
+  role: RegionRole;
+  /** When this server took its role. */
+  since: Millis;
+  /** Why the role last changed. It describes the previously active server, which may be this one. */
+  cause: ChangeCause = "start";
+  /** A server that becomes active takes the highest term that it knows, plus one. */
+  term = 0;
+  /** The other server of the region; null until they have met. */
+  peer: Peer | null = null;
+  /** Rule 1: the peer, while it may still be connected to the cluster as the active server. */
+  replaced: Peer | null = null;
+  /** This server has stood down for its peer, which has not taken over yet. It lasts DEFER_MILLIS at most. */
+  isYielding = false;
+  readonly damping = new Damping();
+  #steppedAt: Millis;
+  #readUntil = LONG_AGO;
+  /** How long the leader has been silent, this server has been degraded, and there has been no leader. */
+  #silentMillis = 0;
+  #degradedMillis = 0;
+  #leaderlessMillis = 0;
+  /** How many of our probes the cluster has read: since the last reply (`#unansweredProbes`), and since this
+   *  process last stalled or lost the cluster (`#awakeProbes`). */
+  #unansweredProbes = 0;
+  #awakeProbes = 0;
+  /** When the last heartbeat, probe or reply of the peer arrived. */
+  #peerAliveAt = LONG_AGO;
+  /** When the peer last probed, which a standby does only while it gets no heartbeats. */
+  #probedAt = LONG_AGO;
+  /** When a server with a smaller name last probed, which shows that it is about to take over too. */
+  #precededAt = LONG_AGO;
+  /** The last step at which this server forwarded. */
+  #forwardedAt = LONG_AGO;
+  /** The name of a third server in the region (possibly this one), and when a heartbeat last showed it. */
+  #third = { name: "", at: LONG_AGO };
+  #planned: PlannedCause | null = null;
+
+  /** `name`: the gateway name of this server. Without a slash it has no peer, and is always active. */
+  constructor(
+    readonly name: string,
+    now: Millis,
+  ) {
+    this.role = namesServer(name) ? "candidate" : "active";
+    this.since = this.#steppedAt = now;
+  }
+
+  /** For a standby, returns its *leader*: the peer, active when last seen. Otherwise null. */
+  get leader(): Peer | null {
+    return this.role === "standby" ? this.peer : null;
+  }
+
+  // ---- who the peer is ----
+
+  /** Whether the named server is the peer, or can become it. Any other server is a conflicting one. */
+  mayBePeer(name: string, now: Millis): boolean {
+    return arePeers(this.name, name) && (name === this.peer?.name || !this.#isPaired(now));
+  }
+
+  /** Returns the field `peer` of our heartbeats. */
+  pairedWith(now: Millis): string | null {
+    return this.#isPaired(now) ? this.peer!.name : this.#isThird(now) ? null : "";
+  }
+
+  /** Returns the name of a third server in the region, which may be this server; "" for none. */
+  third(now: Millis): string {
+    const { name, at } = this.#third;
+    if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
+    // This server is the third: wait long enough for the survivor of the pair to take over first.
+    return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
+  }
+
+  /** Whether this server is the third one of its region. A third server does not take over. */
+  #isThird(now: Millis): boolean {
+    return this.third(now) === this.name;
+  }
+
+  /** Whether we have a peer that was seen recently, has no other peer, and is connected or is our leader. */
+  #isPaired(now: Millis): boolean {
+    if (this.peer?.heartbeat == null) return false;
+    const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
+    const isThere = isLinked || (isForwarding && this.role !== "active");
+    return isThere && now - seenAt < ABSENT_MILLIS && this.#wantsUs(heartbeat);
+  }
+
+  /** Whether the author of the heartbeat has this server as its peer, or has none. */
+  #wantsUs({ peer }: Heartbeat): boolean {
+    return peer === "" || peer === this.name;
+  }
+
+  #adopt(name: string): Peer {
+    if (this.peer?.name === name) return this.peer;
+    this.replaced = null;
+    this.peer = new Peer(name);
+    return this.peer;
+  }
+
+  // ---- inputs ----
+
+  /** Returns false if the author is a server of the region, but not the peer. */
+  onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): boolean {
+    if (!this.#isPaired(now)) {
+      const wantsUs = this.#wantsUs(heartbeat);
+      if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
+      // A third server follows only an active server. An idle one may be one of the pair, just restarted.
+      if (heartbeat.role === "active" || (wantsUs && !this.#isThird(now))) this.#adopt(name);
+    } else if (name !== this.peer!.name) this.#third = { name, at: now };
+    if (name !== this.peer?.name) return false;
+    this.peer.onHeartbeat(heartbeat, now);
+    const { echo, time, damping = [] } = heartbeat;
+    if (echo !== null) this.damping.merge(damping, time, Math.min(echo, now));
+    this.#peerAliveAt = now;
+    return true;
+  }
+
+  /** Handles a probe or a probe reply from a server for which mayBePeer() is true. */
+  onPresence(event: PresenceEvent, now: Millis): void {
+    const { gateway, presence, isAuthentic } = event;
+    const { peer, role } = this;
+    this.#peerAliveAt = now;
+    if (presence.term === null) this.#probedAt = now;
+    // Rule 8: an event without a valid MAC counts only if we have no heartbeat and know no active server.
+    const knowsLeader =
+      peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
+    const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
+    if (!isAuthentic && (peer?.recentHeartbeat(now) != null || !isGuessing)) return;
+    if (presence.term !== null) this.#adopt(gateway).onReply(event);
+    else if (gateway < this.name && peer?.recentHeartbeat(now, DOUBT_MILLIS) == null) this.#precededAt = now;
+  }
+
+  /** The cluster has read one more of our probes. */
+  onProbeRead(): void {
+    this.#unansweredProbes++;
+    this.#awakeProbes++;
+  }
+
+  /** Makes this server yield at the next step. Returns null, or why it cannot yield. */
+  yield(cause: PlannedCause, reach: Reach, now: Millis): string | null {
+    if (this.isYielding) return null;
+    if (this.role !== "active") {
+      const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
+      return `this server is not active${active}`;
+    }
+    const standby = this.#ablePeer(now);
+    if (standby === null) return "there is no standby that is connected to this server and to the cluster";
+    // After a stop, the standby takes over whatever it is missing.
+    if (cause !== "stop") {
+      const [region] = regionsBehind(standby, reach);
+      if (region !== undefined) return `the standby "${this.peer!.name}" does not reach "${region}"`;
+      if (compareReach(standby, reach) > 0) return `the standby "${this.peer!.name}" is missing an account`;
+    }
+    this.#planned = cause;
+    return null;
+  }
+
+  // ---- outputs ----
+
+  /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
+  needsProbes(now: Millis): boolean {
+    if (this.role === "active") return false;
+    return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
+  }
+
+  /** Whether the peer was alive at some time since ABSENT_MILLIS before `at`. */
+  hadPeerAt(at: Millis): boolean {
+    return this.#peerAliveAt >= at - ABSENT_MILLIS;
+  }
+
+  /** Whether the peer is alive, but watches this server only through the cluster. */
+  isProbed(now: Millis): boolean {
+    return now - this.#probedAt < DOUBT_MILLIS;
+  }
+
+  /** Rule 4: how far `readUntil` has advanced since the last step, capped so that a stall does not count. */
+  awakeMillis(readUntil: Millis): Millis {
+    return Math.min(readUntil - this.#readUntil, STEP_MILLIS_MAX);
+  }
+
+  // ---- steps ----
+
+  /** Makes at most one transition, and returns its event. Call it at least five times a second. */
+  step(seen: Situation): RegionEvent | null {
+    this.#advanceTimers(seen);
+    let happened: RegionEvent | null = null;
+    for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
+      const cause = this.#events[event](seen);
+      if (cause === null) continue;
+      if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)
+        for (const each of this.#whyWorse(seen)) this.damping.count(each, seen.now);
+      this.#enter(role, cause, seen.now);
+      this.isYielding = event === "yielded";
+      happened = event;
+      break;
+    }
+    this.#planned = null;
+    this.#steppedAt = seen.now;
+    this.#readUntil = seen.readUntil;
+    if (seen.isForwarding) this.#forwardedAt = seen.now;
+    return happened;
+  }
+
+  /** A detector for each event. It returns the cause if the event has happened, else null. */
+  readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
+    superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
+    noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
+    unsure: (seen) => this.#whyUnsure(seen),
+    yielded: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
+  };
+
+  #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
+    const { peer, role: before } = this;
+    assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
+    assert(role !== "active" || !this.#isThird(now), "a third server stays out");
+    this.replaced = role === "active" && before !== "candidate" && cause !== "gone" ? peer : null;
+    if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
+    this.role = role;
+    this.cause = cause;
+    this.since = now;
+    this.#silentMillis = this.#degradedMillis = this.#leaderlessMillis = this.#unansweredProbes = 0;
+  }
+
+  #advanceTimers(seen: Situation): void {
+    const { now, reach } = seen;
+    const { leader, replaced } = this;
+    const isSucceeded = leader !== null && (leader.isForwarding || leader.term > this.term);
+    if (isSucceeded || now - this.since >= DEFER_MILLIS) this.isYielding = false;
+    const awake = this.awakeMillis(seen.readUntil);
+    const hasNoCluster = reach.accountsUp === 0;
+    // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
+    if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
+    if (now - this.#steppedAt > STEP_MILLIS_MAX || hasNoCluster) this.#awakeProbes = 0;
+    this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
+    if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
+    // Rule 5: restart the counts, because pending probes reach the leader only when the cluster is back.
+    if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
+    this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
+    const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
+    this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
+    if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
+  }
+
+  /** Whether the peer forwards and has precedence: the later term wins, and then the smaller name. */
+  #isSuperseded(now: Millis): boolean {
+    const { peer, role } = this;
+    if (peer?.claimsToForward(now) !== true) return false;
+    if (role === "candidate") return true;
+    return peer.term === this.term ? peer.name < this.name : peer.term > this.term;
+  }
+
+  /** Returns why no leader exists; null if the peer is or may be active, or if we could not replace it. */
+  #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
+    const { peer, leader } = this;
+    if (reach.accountsUp === 0 || this.#isThird(now)) return null;
+    // Rules 4 and 5: the cluster must have read enough of our probes, some of them after our last stall.
+    const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
+    const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
+    if (leader === null) {
+      if (peer?.claimsToForward(now) === true) return null;
+      if (peer?.recentHeartbeat(now) != null && peer.heartbeatAt >= this.since) return this.cause;
+      // A presence subscription shows that a server was just active, so wait the full failover timeout.
+      const isPeer = (name: string): boolean => this.mayBePeer(name, now);
+      return hasProbed && (this.#unansweredProbes >= PROBES_WITH_PRESENCE || !hasPresence(isPeer))
+        ? this.cause
+        : null;
+    }
+    // After unanswered probes, trust an older idle heartbeat: a leader that had resumed would have replied.
+    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    // "start": the leader has restarted, so its old process is gone.
+    if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
+    // Any subscription in the leader's name rules out "gone": a restarted leader has a new MAC key.
+    const isLeader = (name: string): boolean => name === leader.name;
+    if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
+    return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
+  }
+
+  /** Whether this server may take over now. If both could, a server that yields goes last. Otherwise the
+   *  better one goes first, and then the smaller name. */
+  #isOurTurn({ now, reach }: Situation): boolean {
+    if (this.#leaderlessMillis >= DEFER_MILLIS) return true;
+    if (now - this.#precededAt < DOUBT_MILLIS) return false;
+    const other = this.#ablePeer(now);
+    if (other === null) return true;
+    if (this.isYielding !== other.isYielding) return other.isYielding;
+    const order = compareReach(reach, other);
+    return order === 0 ? this.name < this.peer!.name : order < 0;
+  }
+
+  /** Returns why the peer may be taking over from this server; null if that is ruled out. */
+  #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
+    if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
+    // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
+    const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
+    if (now - this.#steppedAt >= REPLACEABLE_MILLIS || isCutOff) return "silent";
+    const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
+    if (this.#isLongDegraded && hasNothingToForward) return "degraded";
+    // Rule 6: all our connections to the cluster were lost, and a new one is waiting to forward.
+    const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
+    return isBack && !this.#isPeerIdle(now) ? "gone" : null;
+  }
+
+  /** Whether the peer has just said that it does not forward. */
+  #isPeerIdle(now: Millis): boolean {
+    return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
+  }
+
+  /** Whether this server has had no cluster, or has been worse than the standby, for DEGRADED_MILLIS. */
+  get #isLongDegraded(): boolean {
+    return this.#degradedMillis >= DEGRADED_MILLIS;
+  }
+
+  /** Rule 12: whether the standby is better, for a cause that is not damped. */
+  #isWorse(seen: Situation): boolean {
+    return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
+  }
+
+  /** Lists what we are missing if the standby is better. Only a recent heartbeat counts as evidence. */
+  #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
+    // Rule 14: ignore down accounts while logins progress. A failover would slow both servers' logins.
+    const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
+    const standby = this.#ablePeer(now, DEGRADED_MILLIS);
+    if (standby === null || compareReach(reach, standby) <= 0) return [];
+    return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);
+  }
+
+  /** Returns the peer's recent heartbeat if it could take over; else null. */
+  #ablePeer(now: Millis, withinMillis?: Millis): Heartbeat | null {
+    const heartbeat = this.peer?.idleHeartbeat(now, withinMillis) ?? null;
+    return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;
+  }
+}

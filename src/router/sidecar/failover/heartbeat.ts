@@ -1,0 +1,89 @@
+// The format of a heartbeat: what the two servers of a region send each other over their gateway connections,
+// five times a second and after each change. It is the only field of an INFO line.
+
+import type { Millis } from "../../../lib/clock.ts";
+import { HEARTBEAT_FIELD } from "../../../protocol/gateway-writer.ts";
+import type { HubLogin } from "../../leaf/fence.ts";
+import type { DampedCause } from "./damping.ts";
+import { ROLES } from "./election.ts";
+import type { Reach } from "./reach.ts";
+import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
+
+/** What a server says of itself. */
+export interface HeartbeatState extends Reach, HubLogin {
+  readonly role: RegionRole;
+  /** Grows each time that a server becomes active. */
+  readonly term: number;
+  /** Why the server took its role. */
+  readonly cause: ChangeCause;
+  /** The gateway name of its peer. "": it has none. null: it is a third server. */
+  readonly peer: string | null;
+  /** The server has stood down, and waits for its peer to take over. */
+  readonly isYielding: boolean;
+  /** A digest of the server's rules for regions. The election does not use it. */
+  readonly rules: string;
+  /** The key for the MACs of the server's presence subscriptions and reply tags. Random, and new with each
+   *  start. */
+  readonly key: string;
+  /** Rule 13: the nonces of the peer's latest probes that reached this server through the cluster. Absent if
+   *  this server does not see the active server's presence subscriptions, and so cannot see its probes
+   *  either. */
+  readonly probes?: readonly string[];
+  /** Only from the active server: the next part of its list of JetStream name clashes. */
+  readonly clashes?: readonly ReportedClash[];
+  /** The causes of recent yields to a better standby. */
+  readonly damping?: readonly DampedCause[];
+  /** For readiness. `down`: the first few of the server's accounts that are down. `alsoDown`: the accounts in
+   *  the peer's `down` that this server has not connected either. */
+  readonly down?: readonly string[];
+  readonly alsoDown?: readonly string[];
+}
+
+export interface Heartbeat extends HeartbeatState {
+  /** The author's clock. It grows with each heartbeat. */
+  readonly time: Millis;
+  /** The last `time` that the author has read on this connection; null before the first. */
+  readonly echo: Millis | null;
+}
+
+const isText = (value: unknown): value is string => typeof value === "string";
+const isTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+const isClash = (value: unknown): boolean =>
+  Array.isArray(value) && isCount(value[2]) && isTexts(value.toSpliced(2, 1));
+const isDamped = (value: unknown): boolean =>
+  Array.isArray(value) && isText(value[0]) && isCount(value[1]) && Number.isFinite(value[2]);
+
+const CHECKS = Object.entries({
+  role: (value) => isText(value) && Object.hasOwn(ROLES, value),
+  term: isCount,
+  cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
+  peer: (value) => value === null || isText(value),
+  isYielding: (value) => typeof value === "boolean",
+  reaches: isTexts,
+  missing: isTexts,
+  accountsUp: isCount,
+  accountsDown: isCount,
+  name: isText,
+  cluster: isText,
+  rules: isText,
+  key: isText,
+  probes: (value) => value === undefined || isTexts(value),
+  clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),
+  damping: (value) => value === undefined || (Array.isArray(value) && value.every(isDamped)),
+  down: (value) => value === undefined || isTexts(value),
+  alsoDown: (value) => value === undefined || isTexts(value),
+  time: Number.isFinite,
+  echo: (value) => value === null || Number.isFinite(value),
+} satisfies Record<keyof Heartbeat, (value: unknown) => boolean>);
+
+export function heartbeatLine(heartbeat: Heartbeat): string {
+  return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
+}
+
+/** Returns the heartbeat in a value of HEARTBEAT_FIELD, or the name of its first invalid field. */
+export function readHeartbeat(value: unknown): Heartbeat | string {
+  const fields: Record<string, unknown> = Object(value);
+  const invalid = CHECKS.find(([name, isValid]) => !isValid(fields[name]));
+  return invalid?.[0] ?? (value as Heartbeat);
+}

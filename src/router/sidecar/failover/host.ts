@@ -1,0 +1,59 @@
+// All that this folder needs of the server.
+
+import type { SessionCore } from "../../../connection/session/core.ts";
+import type { Session } from "../../../connection/session/session.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import type { Log } from "../../../lib/log.ts";
+import type { GatewayInbound } from "../../gateway/inbound.ts";
+import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { HubLogin } from "../../leaf/fence.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import type { LeafRemotes } from "../../leaf/remotes.ts";
+import type { ReportedClash } from "./status.ts";
+
+export interface FailoverHost {
+  readonly core: Pick<SessionCore, "now" | "random" | "replyKeys">;
+  readonly log: Log;
+  /** Asks for a tick after this time. */
+  wakeIn(millis: Millis): void;
+  /** Rule 4: input that arrived before this time has been read, so another server's silence counts only up to
+   *  this time. */
+  readUntil(): Millis;
+
+  // ---- this server ----
+  /** The gateway name of this server. */
+  readonly name: string;
+  /** Whether this server has routes to other servers, which then have the same gateway name. */
+  isClustered(): boolean;
+  /** A digest of this server's rules for regions. */
+  rulesDigest(): string;
+  /** The clients and leaf nodes that have connected to this server. */
+  downstream(): Iterable<Session>;
+  /** JetStream names that exist in several regions. The active server finds them, and the standby learns them
+   *  from heartbeats. */
+  readonly clashes: {
+    readonly report: readonly ReportedClash[];
+    heard(report: readonly ReportedClash[], now: Millis): void;
+  };
+
+  // ---- the cluster ----
+  /** The names with which this server logs in at the cluster. */
+  login(): HubLogin;
+  hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "logins" | "stop"> | null;
+  /** The accounts that have no remote, because their file in a folder of credentials is unusable. */
+  accountsWithoutRemote(): string[];
+  /** Whether a connection must not forward yet, because the imports of its account are still being read. */
+  awaitsImports(session: HubSession, now: Millis): boolean;
+
+  // ---- the regions ----
+  inbounds(): ReadonlySet<GatewayInbound>;
+  outbounds(): readonly GatewayOutbound[];
+  /** The names of the gateways in the configuration, and of all that this server dials. */
+  configuredGateways(): readonly string[];
+  dialedGateways(): readonly string[];
+  /** Whether the remote server has advertised interest outside the system account, which a standby does
+   *  not. */
+  wantsMessages(outbound: GatewayOutbound): boolean;
+  /** Returns `Presence.regions` for the account; empty if its messages can cross to no region. */
+  regionHashes(account: number): readonly string[];
+}

@@ -1,0 +1,338 @@
+// This server as one of the two of its region. Each step gives the election what the server sees, and acts on
+// the role: at the cluster, towards the peer, and towards regions, clients and leaf nodes.
+
+import { replyKeyOf } from "../../../access/border/reply-keys.ts";
+import type { Session } from "../../../connection/session/session.ts";
+import { assert } from "../../../lib/assert.ts";
+import { type Millis, NEVER } from "../../../lib/clock.ts";
+import { arePeers } from "../../../lib/region-name.ts";
+import type { GatewayInbound } from "../../gateway/inbound.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import { Cluster } from "./cluster.ts";
+import { Drain, drop } from "./drain.ts";
+import type { Election, Situation } from "./election.ts";
+import type { Fencing } from "./fence.ts";
+import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
+import type { FailoverHost } from "./host.ts";
+import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
+import { PeerLinks, type PeerSession } from "./peer-links.ts";
+import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
+import { Reporter } from "./reporter.ts";
+import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
+import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
+
+/** Longest time between two steps: normally, and during a drain. */
+const STEP_MILLIS: Millis = 100;
+const DRAIN_STEP_MILLIS: Millis = 5;
+
+/** Minimum pause between two steps, per connection to the cluster: a step visits every connection. */
+const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
+
+/** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
+const DOWN_NAMED_MAX = 16;
+
+/** How long an active server with a standby delays its PONGs; see pongDelayOf(). It exceeds the difference
+ *  between a region's round trips to the two servers, but is less than the round trip to most regions. */
+const LATE_PONG_MILLIS: Millis = 20;
+
+/** After this time, nats-servers have closed their connections to a silent server. */
+const SILENT_CLOSED_MILLIS: Millis = 60_000;
+
+export class Pair {
+  readonly cluster: Cluster;
+  /** When to call tick() next; NEVER before the start and after the stop. */
+  deadline: Millis = NEVER;
+  readonly #links = new PeerLinks();
+  readonly #ownReach: OwnReach;
+  readonly #reporter: Reporter;
+  /** Set from a yield until the peer may take over. */
+  #drain: Drain | null = null;
+  #wakesAt: Millis = NEVER;
+  #pausesUntil: Millis = 0;
+  #scansAt: Millis = 0;
+  #stoodDownAt: Millis = NEVER;
+
+  constructor(
+    private readonly host: FailoverHost,
+    readonly election: Election,
+    private readonly fencing: Fencing,
+    private readonly owner: MacKeys & { readonly hubs: ReadonlyMap<HubSession, Hub> },
+  ) {
+    this.cluster = new Cluster(election, () => this.stepSoon());
+    this.#ownReach = new OwnReach(host, this.cluster);
+    this.#reporter = new Reporter(election, host.log);
+  }
+
+  start(now: Millis): void {
+    this.deadline = now;
+  }
+
+  stop(): void {
+    this.deadline = NEVER;
+  }
+
+  get status(): PairStatus {
+    return this.#reporter.status(this.#reach, this.host.core.now());
+  }
+
+  get isForwarding(): boolean {
+    return this.election.role === "active";
+  }
+
+  /** Whether this server has yielded, and waits for its peer to take over. False after the stop. */
+  get isYielding(): boolean {
+    return this.deadline !== NEVER && this.election.isYielding;
+  }
+
+  /** Whether the peer's messages could overtake those of a connection that closes now. A server that stops
+   *  while it is active has no standby to yield to, unless that standby has no gateway connection to it. */
+  get mayBeReplaced(): boolean {
+    if (!this.isForwarding) return this.#drain !== null;
+    const now = this.host.core.now();
+    return this.deadline === NEVER ? this.election.isProbed(now) : this.election.hadPeerAt(now);
+  }
+
+  /** The configured regions and accounts that the peer has connected and this server has not; null without a
+   *  recent heartbeat. A down account is listed unless the peer reports that it is down there too. */
+  get behindPeer(): { readonly regions: readonly string[]; readonly accounts: readonly string[] } | null {
+    const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
+    if (peer === null) return null;
+    const reach = this.#reach;
+    const down = this.#downAccounts(reach);
+    const isFewer = accountsBehind({ ...reach, accountsDown: down.length }, peer) > 0;
+    const accounts = down.filter((account, at) =>
+      at < DOWN_NAMED_MAX ? countOf(account, down) > countOf(account, peer.alsoDown ?? []) : isFewer,
+    );
+    return { regions: regionsBehind(reach, peer), accounts };
+  }
+
+  /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */
+  yield(cause: PlannedCause, now: Millis): string | null {
+    const refusal = this.election.yield(cause, this.#reach, now);
+    this.tick(now);
+    return refusal;
+  }
+
+  // ---- steps ----
+
+  /** Lets the election decide, and acts on the role. Early calls are harmless. */
+  tick(now: Millis): void {
+    if (this.deadline === NEVER) return;
+    const { election, cluster } = this;
+    this.deadline = now + STEP_MILLIS;
+    this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, cluster.count * PAUSE_MILLIS_PER_HUB));
+    if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
+    const before = election.role;
+    const heard = election.peer?.recentHeartbeat(now) ?? null;
+    cluster.advanceTimers(election.awakeMillis(this.host.readUntil()), now);
+    const doubted = before === "standby" ? (heard?.missing ?? []) : [];
+    const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
+    const event = election.step(seen);
+    if (event !== null) this.#roleChanged(before, now);
+    const { leader } = election;
+    // The peer may take over without waiting for the drain if it gets no more heartbeats.
+    const isOvertaken = !election.isYielding || leader?.isLinked !== true;
+    if (this.#drain?.tick(now, isOvertaken) === true) this.#drain = null;
+    if (now >= this.#scansAt) this.#scan(now);
+    cluster.send(now);
+    const reach = event === null ? seen.reach : this.#reach;
+    const showsLeader = leader !== null && cluster.shows(leader.name);
+    const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
+    this.#links.send({ ...this.#state(reach, now), ...probes }, now);
+    this.#reporter.update(reach, showsLeader, now);
+    if (this.#drain !== null) this.stepSoon(DRAIN_STEP_MILLIS);
+  }
+
+  /** Updates each connection to the cluster for the current role. With nothing to do, scans are rarer. */
+  #scan(now: Millis): void {
+    const { cluster, election } = this;
+    if (election.role === "standby") cluster.standBy(now);
+    const left = election.role === "active" ? this.fencing.activateAll(cluster.hubs, now) : "none";
+    this.#scansAt = left === "none" ? now + cluster.count * SCAN_MILLIS_PER_HUB : now;
+    if (left === "ready") this.stepSoon();
+    this.#assertInvariants();
+  }
+
+  /** The invariants of one server. test/simulation/region checks those of the pair. */
+  #assertInvariants(): void {
+    const { role, replaced } = this.election;
+    assert(replaced === null || role === "active", "only the active server has replaced its peer");
+    const { isForwarding } = this;
+    for (const { session, isAdmitted } of this.owner.hubs.values()) {
+      const isAllowed = (isForwarding && isAdmitted) || !session.ready || session.closing !== null;
+      assert(isAllowed, "a standby forwards on no connection");
+    }
+  }
+
+  /** Schedules a step. Several calls before that step result in only one. */
+  stepSoon(millis: Millis = 0): void {
+    const now = this.host.core.now();
+    const at = Math.max(now + millis, this.#pausesUntil);
+    this.#scansAt = now;
+    if (this.deadline === NEVER) return;
+    this.deadline = Math.min(this.deadline, at);
+    if (at >= this.#wakesAt) return;
+    this.#wakesAt = at;
+    this.host.wakeIn(at - now);
+  }
+
+  #roleChanged(before: RegionRole, now: Millis): void {
+    const { role } = this.election;
+    this.#drain = null;
+    if (before === "active") this.#standDown(now);
+    // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
+    if (role === "standby") for (const each of this.host.downstream()) each.close("Standby");
+    if (before === "active" || role === "active") {
+      this.#dropStaleInbounds(before, now);
+      for (const session of this.host.inbounds()) session.roleChanged();
+    }
+    this.stepSoon();
+  }
+
+  /** A region may still hold messages for this server from before it stood down. They would arrive behind the
+   *  messages that the peer has forwarded since. So an inbound connection is dropped if it is disconnected,
+   *  or has not answered the PING that it got when this server stood down. */
+  #dropStaleInbounds(before: RegionRole, now: Millis): void {
+    const { role, name } = this.election;
+    const isBack = role === "active";
+    const replacesPeer = before === "standby" && role === "active";
+    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
+    if (!isBack) this.#stoodDownAt = now;
+    for (const session of [...this.host.inbounds()]) {
+      if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
+      else if (!isBack && session.ready && !arePeers(name, session.gateway)) session.sync();
+    }
+  }
+
+  /** Stops forwarding. Messages that still wait for a region must not arrive behind those of the peer. After
+   *  a yield the peer waits for them briefly. Otherwise it may be forwarding already, so they are dropped. */
+  #standDown(now: Millis): void {
+    const { cause, isYielding } = this.election;
+    // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
+    if (cause === "stop") this.host.hubRemotes()?.stop();
+    const regions = this.host.outbounds().filter(({ isRegionPeer }) => !isRegionPeer);
+    const hubs = [...this.owner.hubs.keys()].filter(({ hasPendingMessages }) => hasPendingMessages);
+    this.cluster.standDown(isYielding, now);
+    if (isYielding) this.#drain = new Drain([...regions.filter(({ ready }) => ready), ...hubs], now);
+    else for (const session of regions) drop(session);
+  }
+
+  get #reach(): Reach {
+    return this.#ownReach.measure(this.isForwarding);
+  }
+
+  /** The accounts that are down, for readiness. Each is listed once for each of its remotes that is down. */
+  #downAccounts({ accountsDown }: Reach): string[] {
+    const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
+    return [...this.host.accountsWithoutRemote(), ...down];
+  }
+
+  #situation(reach: Reach, now: Millis): Situation {
+    return {
+      now,
+      readUntil: this.host.readUntil(),
+      reach,
+      isForwarding: this.isForwarding && this.cluster.isForwarding,
+      loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
+      downAccounts: () => this.#ownReach.downAccounts(this.isForwarding),
+      hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
+      isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
+    };
+  }
+
+  #state(reach: Reach, now: Millis): HeartbeatState {
+    const { election, host } = this;
+    const { term, cause, isYielding } = election;
+    // The peer takes over as soon as it reads that this server has stood down, so that waits for the drain.
+    const role = this.#drain === null ? election.role : "active";
+    const { report } = host.clashes;
+    const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
+    const damping = election.damping.report(now);
+    const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
+    const own = { peer: election.pairedWith(now), rules: host.rulesDigest(), key: this.owner.key };
+    return { role, term, cause, isYielding, ...own, ...reach, ...host.login(), ...reports };
+  }
+
+  /** Returns `down` and `alsoDown`. With no account up we are not ready anyway, so `down` is omitted. */
+  #downFields(reach: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
+    const own = this.#downAccounts(reach);
+    const down = reach.accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
+    const asked = this.election.peer?.heartbeat?.down?.slice(0, DOWN_NAMED_MAX);
+    if (asked === undefined) return down;
+    const up = new Set(this.cluster.responding.map(({ session }) => session.options.account));
+    const alsoDown = asked.filter(
+      (account, at) => !up.has(account) || countOf(account, asked.slice(0, at)) < countOf(account, own),
+    );
+    return alsoDown.length === 0 ? down : { ...down, alsoDown };
+  }
+
+  // ---- the peer ----
+
+  /** Call it for each gateway connection whose handshake is done. */
+  linked(session: PeerSession): void {
+    if (!arePeers(this.election.name, session.gateway)) return;
+    this.#links.add(session);
+    this.stepSoon();
+  }
+
+  unlinked(session: PeerSession): void {
+    const { peer } = this.election;
+    if (!this.#links.remove(session) || peer?.name !== session.gateway) return;
+    peer.isLinked &&= this.#links.has(peer.heartbeat?.key);
+    this.stepSoon();
+  }
+
+  /** `value`: the heartbeat as parsed JSON, not yet validated. */
+  onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
+    const { election, host, owner } = this;
+    const { gateway } = session;
+    const heartbeat = readHeartbeat(value);
+    if (typeof heartbeat === "string") {
+      const why = `the heartbeat of "${gateway}" has an invalid "${heartbeat}"; run the same version on both servers`;
+      return session.refuse("Protocol Violation", why);
+    }
+    const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
+    const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - DOUBT_MILLIS));
+    if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
+    if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
+    if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
+    if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
+    // Step at once only if the peer's role has changed. With a step for each heartbeat, a busy server would
+    // never catch up with the peer's latest heartbeat.
+    if (before?.role !== election.peer!.heartbeat?.role) this.tick(now);
+    else if (kind === "news") this.stepSoon();
+  }
+
+  onPresence(event: PresenceEvent, account: number, now: Millis): void {
+    if (event.isAuthentic && event.presence.term === null) this.cluster.onPeerProbe(event.presence.nonce);
+    if (!this.cluster.confirms(event, account)) return;
+    this.election.onPresence(event, now);
+    if (event.presence.term !== null && this.election.role !== "standby") this.stepSoon();
+  }
+
+  // ---- regions, clients and leaf nodes ----
+
+  /** Refuses a new client or leaf node if the peer is active, so that it goes on to its next URL. */
+  admit(session: Session): void {
+    const { role, peer } = this.election;
+    if (role !== "standby" || peer?.claimsToForward(this.host.core.now()) !== true) return;
+    session.close("Standby", `Standby: "${peer.name}" is active`);
+  }
+
+  /** Returns how long to delay a PONG to a region. A region sends a queue group's messages to the gateway
+   *  with the shortest round trip, and keeps doing so for up to 46 seconds if that gateway freezes. The
+   *  active server's delay makes the standby look nearer, so that the standby gets these messages as soon as
+   *  it takes over. */
+  pongDelayOf({ keepalive, login }: GatewayInbound, now: Millis): Millis {
+    const { role, replaced, since } = this.election;
+    // No delay after a failover: regions must keep seeing this server as nearer than the silent peer.
+    const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
+    if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hadPeerAt(now)) return 0;
+    // No delay on a resumable link: there, the region detects a frozen server by missing acknowledgements.
+    return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
+  }
+}
+
+function countOf(name: string, names: readonly string[]): number {
+  return names.filter((each) => each === name).length;
+}

@@ -1,0 +1,68 @@
+// What a server knows of its peer, the other server of its region: from heartbeats, and from replies to
+// probes.
+
+import type { Millis } from "../../../lib/clock.ts";
+import type { HubLogin } from "../../leaf/fence.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { PresenceEvent } from "./hub.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "./times.ts";
+
+export class Peer {
+  /** The peer's latest heartbeat. The peer wrote it after `heartbeatAt` on our clock. */
+  heartbeat: Heartbeat | null = null;
+  heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The peer has had a gateway connection to us ever since that heartbeat. */
+  isLinked = false;
+  /** Time of the peer's latest heartbeat or probe reply. The fields below are from that message. */
+  seenAt: Millis = Number.NEGATIVE_INFINITY;
+  isForwarding = false;
+  term = 0;
+  /** False for a reply without a valid MAC. */
+  isAuthentic = false;
+  login: HubLogin = { name: "", cluster: "" };
+
+  /** `name`: its gateway name. */
+  constructor(readonly name: string) {}
+
+  onHeartbeat(heartbeat: Heartbeat, now: Millis): void {
+    if (heartbeat.echo === null) return;
+    // Rule 3: after a network failure, seconds of old heartbeats arrive at once. The echo shows their age.
+    const at = Math.min(heartbeat.echo, now);
+    // Ignore outdated heartbeats: each arrives on two connections, and one of these may predate a restart.
+    const isSameProcess = heartbeat.key === this.heartbeat?.key;
+    if (isSameProcess ? heartbeat.time < this.heartbeat!.time : at < this.heartbeatAt) return;
+    this.heartbeat = heartbeat;
+    this.isLinked = true;
+    this.heartbeatAt = Math.max(this.heartbeatAt, at);
+    if (this.heartbeatAt < this.seenAt) return;
+    this.seenAt = this.heartbeatAt;
+    this.isForwarding = heartbeat.role === "active";
+    this.term = heartbeat.term;
+    this.isAuthentic = true;
+    this.login = heartbeat;
+  }
+
+  onReply({ presence, at, isAuthentic }: PresenceEvent): void {
+    if (at <= this.seenAt) return;
+    this.seenAt = at;
+    this.isForwarding = true;
+    this.term = isAuthentic ? (presence.term ?? 0) : 0;
+    this.isAuthentic = isAuthentic;
+    this.login = presence;
+  }
+
+  /** Returns the peer's latest heartbeat if that is recent and its connection is still open; else null. */
+  recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
+  }
+
+  /** Whether the peer has said within the failover timeout that it forwards. */
+  claimsToForward(now: Millis): boolean {
+    return this.isForwarding && now - this.seenAt < FAILOVER_TIMEOUT_MILLIS;
+  }
+
+  /** Returns the peer's recent heartbeat if it reports that the peer does not forward; else null. */
+  idleHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isForwarding ? null : this.recentHeartbeat(now, withinMillis);
+  }
+}

@@ -1,0 +1,128 @@
+// Which regions and accounts a server is connected to. Of two servers, the one that is missing fewer is the
+// *better* one.
+
+import { type Millis, NEVER } from "../../../lib/clock.ts";
+import { regionOf } from "../../../lib/region-name.ts";
+import { UNREACHABLE_MILLIS } from "../../../wan/options.ts";
+import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { LeafRemote } from "../../leaf/remotes.ts";
+import type { Cluster } from "./cluster.ts";
+import type { FailoverHost } from "./host.ts";
+import { RETURN_MILLIS } from "./times.ts";
+
+/** A newly added account counts as missing on the active server only after this time. Otherwise a standby
+ *  that got the account first, or whose login was accepted first, would cause a failover. */
+const NEW_ACCOUNT_MILLIS: Millis = 30_000;
+
+export interface Reach {
+  /** The server's configured regions. `reaches`: connected in both directions. `missing`: the rest. */
+  readonly reaches: readonly string[];
+  readonly missing: readonly string[];
+  /** The server's configured connections to the cluster: how many work, and how many do not. */
+  readonly accountsUp: number;
+  readonly accountsDown: number;
+}
+
+/** Positive if `one` is missing more than `other`, negative if it is missing less. */
+export function compareReach(one: Reach, other: Reach): number {
+  return shortfall(one, other) - shortfall(other, one);
+}
+
+/** Counts what `one` is missing and `other` has. Rule 9: only regions and accounts that both have configured
+ *  count, because a reload reaches one server before the other. */
+function shortfall(one: Reach, other: Reach): number {
+  return regionsBehind(one, other).length + accountsBehind(one, other);
+}
+
+/** How many more of their common accounts `other` has connected than `one`. */
+export function accountsBehind(one: Reach, other: Reach): number {
+  return Math.max(0, Math.min(other.accountsUp - one.accountsUp, one.accountsDown - other.accountsDown));
+}
+
+/** The regions that `one` is missing and `other` reaches. */
+export function regionsBehind(one: Reach, other: Reach): readonly string[] {
+  return other.reaches.filter((region) => one.missing.includes(region));
+}
+
+/** Measures the reach of this server. */
+export class OwnReach {
+  /** On a standby: the regions that the active server is missing. */
+  #doubted: readonly string[] = [];
+  /** The regions that this server was missing within RETURN_MILLIS, and when. */
+  readonly #missedAt = new Map<string, Millis>();
+
+  constructor(
+    private readonly host: FailoverHost,
+    private readonly cluster: Cluster,
+  ) {}
+
+  measure(isForwarding: boolean): Reach {
+    const accountsUp = this.cluster.respondingCount;
+    const isComplete = accountsUp === this.host.hubRemotes()?.ofAccounts.length;
+    const accountsDown = isComplete ? 0 : Math.max(0, this.#remotes(isForwarding).length - accountsUp);
+    const { reaches, missing } = this.#regions();
+    return { reaches, missing, accountsUp, accountsDown };
+  }
+
+  /** The names of the accounts that measure() counts as down. */
+  downAccounts(isForwarding: boolean): string[] {
+    const connected = new Set(this.cluster.responding.map(({ session }) => session.entry));
+    const down = this.#remotes(isForwarding).filter((remote) => !connected.has(remote));
+    return down.map(({ options }) => options.account);
+  }
+
+  /** Measures the reach for a step. `doubted`: on a standby, the regions that the active server is missing.
+   *  The links of a standby have no traffic and look healthy long after a failure, so the links to these
+   *  regions get a PING. */
+  review(isForwarding: boolean, doubted: readonly string[], now: Millis): Reach {
+    for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
+    const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
+    for (const one of this.host.outbounds()) if (isNew(regionOf(one.gateway))) one.sync();
+    this.#doubted = doubted;
+    const reach = this.measure(isForwarding);
+    for (const region of reach.missing) this.#missedAt.set(region, now);
+    return reach;
+  }
+
+  /** Sorts the configured regions into reached and missing. A connected region that the active server is
+   *  missing is in neither list until it has answered our PING and has been connected for RETURN_MILLIS. */
+  #regions(): Pick<Reach, "reaches" | "missing"> {
+    const { host } = this;
+    const since = host.core.now() - UNREACHABLE_MILLIS;
+    const accepted = [...host.inbounds()].filter(
+      ({ ready, disconnectedAt }) => ready && disconnectedAt > since,
+    );
+    const isConnected = (one: GatewayOutbound): boolean =>
+      one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway);
+    const connected = host.outbounds().filter(isConnected);
+    const reached = this.#reachedBy(connected);
+    const answered =
+      this.#doubted.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
+    const isSure = (name: string): boolean =>
+      !this.#doubted.includes(name) || (answered.includes(name) && !this.#missedAt.has(name));
+    const regions = new Set(host.configuredGateways().map(regionOf));
+    regions.delete(regionOf(host.name));
+    return {
+      reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
+      missing: [...regions].filter((name) => !reached.includes(name)),
+    };
+  }
+
+  /** A region is reached if all its gateways are connected, or at least one that wants messages: a connection
+   *  to its standby is not enough. */
+  #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
+    const down = this.host.dialedGateways().filter((name) => connected.every((one) => one.gateway !== name));
+    const incomplete = new Set(down.map(regionOf));
+    return connected
+      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.host.wantsMessages(one))
+      .map(({ gateway }) => regionOf(gateway));
+  }
+
+  /** The remotes that should be connected to the cluster. */
+  #remotes(isForwarding: boolean): LeafRemote[] {
+    const newSince = isForwarding ? this.host.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
+    const all = this.host.hubRemotes()?.ofAccounts ?? [];
+    const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
+    return remotes.filter(({ options, state }) => !options.hub && state !== "disabled");
+  }
+}

@@ -1,0 +1,78 @@
+// The durations of the election. They are fixed, even on a slow or busy machine; see
+// docs/develop/decisions/0016-one-active-server.md.
+
+import type { Millis } from "../../../lib/clock.ts";
+
+/** Shortest interval of heartbeats, of probes and of PINGs to the cluster. Regular steps run every 100 ms, so
+ *  the actual interval is 200 ms. */
+export const HEARTBEAT_MILLIS: Millis = 150;
+
+/** While nothing changes, all connections to the cluster are scanned at an interval of this value times their
+ *  number. That is at each step with 100 accounts, and once a second with 1,000. */
+export const SCAN_MILLIS_PER_HUB: Millis = 1;
+
+/** A standby begins to probe after the leader has been silent for this long. A connection to the cluster
+ *  counts as down after the cluster has been silent on it for this long. */
+export const DOUBT_MILLIS: Millis = 1_000;
+
+/** Rule 7: a standby takes over after the leader has been silent for this long. A timeout of half this length
+ *  causes false alarms on a busy machine. */
+export const FAILOVER_TIMEOUT_MILLIS: Millis = 2_000;
+
+/** Rule 5: before a failover, the cluster must have read this many of our probes in a row without a reply
+ *  from the peer. That takes about 1 s. */
+export const PROBES_MIN = 5;
+
+/** Number of unanswered probes that a candidate needs before it becomes active, if the peer has a presence
+ *  subscription. Sending them takes about FAILOVER_TIMEOUT_MILLIS. */
+export const PROBES_WITH_PRESENCE = 11;
+
+/** Number of probes that the cluster must read after a stall of this process, because the peer may have taken
+ *  over meanwhile. The first probe may date from before the stall. If the peer has taken over, the cluster
+ *  sends us the peer's presence subscription before it confirms the second probe. */
+export const AWAKE_PROBES = 2;
+
+/** After this many unanswered probes, AWAKE_PROBES is waived, because on a slow machine every step may count
+ *  as a stall. Sending them takes longer than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
+export const PROBES_DESPITE_STALLS = 30;
+
+/** If more time than this passes between two steps, the excess counts as a stall of this process. */
+export const STEP_MILLIS_MAX: Millis = 300;
+
+/** After a stall or a network failure of this length, the standby may be taking over. This is less than the
+ *  failover timeout, because the standby counts from our last heartbeat, which was sent before the stall
+ *  began. */
+export const REPLACEABLE_MILLIS: Millis = 1_600;
+
+/** How long the active server may be missing a region or an account that the standby has. */
+export const DEGRADED_MILLIS: Millis = 1_000;
+
+/** Accounts do not count as missing while their logins wait in a queue that has advanced within this time.
+ *  The time is enough to finish the last logins, and to retry one that was late. */
+export const LOGINS_MILLIS: Millis = 3_000;
+
+/** The pause after the second yield to a better standby for one cause. It doubles with each further one,
+ *  up to the maximum. */
+export const DAMPING_MILLIS_MIN: Millis = 15_000;
+export const DAMPING_MILLIS_MAX: Millis = 300_000;
+
+/** A cause is forgotten after this time without a yield for it. */
+export const DAMPING_FORGET_MILLIS: Millis = 900_000;
+
+/** If both servers have lost a region and the standby reconnects first, the active server gets this time to
+ *  reconnect too. The active server's resumable links have kept the messages of the outage, which a failover
+ *  would drop. */
+export const RETURN_MILLIS: Millis = 3_000;
+
+/** While there is no leader, a server waits this long for a better peer to take over. */
+export const DEFER_MILLIS: Millis = 3_000;
+
+/** A peer that was silent for this time is not expected to take over, and another server may replace it. */
+export const ABSENT_MILLIS: Millis = 8_000;
+
+/** How long a server that yields waits for its last messages to be read. No server forwards meanwhile, so
+ *  this is just enough for a round trip to a distant region. */
+export const DRAIN_MILLIS: Millis = 250;
+
+/** Time in which a cluster forgets the interest of a connection that has ended. */
+export const FORGET_MILLIS: Millis = 1_000;

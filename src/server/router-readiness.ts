@@ -1,0 +1,164 @@
+// Decides when a new server is ready, which means that its peer could stop now without any loss. Upgrades
+// wait for this. See docs/develop/decisions/0044-readiness.md.
+
+import type { Remote } from "../connection/dialing/remotes.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { regionOf } from "../lib/region-name.ts";
+import type { LeafRemote } from "../router/leaf/remotes.ts";
+import type { Leafs } from "../router/peers/leafs.ts";
+import type { GatewayState } from "../router/peers/reached-regions.ts";
+import type { Routes } from "../router/peers/routes.ts";
+import { peerWithOtherRules, type RulesDigest } from "../router/peers/rules-digest.ts";
+import type { Failover, Pair } from "../router/sidecar/failover/failover.ts";
+import type { CoreOptions } from "./options.ts";
+
+/** How long a standby, or a clustered server with gateways, must have had all its connections before it is
+ *  ready. The wait is needed because a region counts as reached as soon as its first server has dialed us.
+ *  The region's other servers may need up to 2 s more: one dial that times out, and the pause after it. */
+const SETTLE_MILLIS: Millis = 3_000;
+
+const REVIEW_MILLIS: Millis = 100;
+const NAMED_MAX = 3;
+
+interface Parts {
+  readonly failover: Failover;
+  readonly pair: Pair | null;
+  readonly leafs: Leafs | null;
+  readonly routes: Routes;
+  readonly gateways: GatewayState | null;
+  readonly rulesDigest: RulesDigest;
+  readonly options: Pick<CoreOptions, "credentialsFiles">;
+  now(): Millis;
+}
+
+export class Readiness {
+  /** Never reset to false. A later outage, such as the loss of the cluster, would affect both servers of the
+   *  region, and a load balancer would then remove both. */
+  #isReady = false;
+  #completeSince: Millis = NEVER;
+  #reviewAt: Millis = 0;
+
+  constructor(private readonly core: Parts) {}
+
+  tick(now: Millis): void {
+    if (now < this.#reviewAt) return;
+    this.#reviewAt = now + REVIEW_MILLIS;
+    this.whyNot();
+  }
+
+  /** Returns what this server waits for; null if it is ready, or has ever been. */
+  whyNot(): string | null {
+    if (this.#isReady) return null;
+    const now = this.core.now();
+    const missing = this.missing();
+    this.#completeSince = missing === null ? Math.min(this.#completeSince, now) : NEVER;
+    if (missing !== null) return missing;
+    const { pair, gateways, routes } = this.core;
+    const isBoxOfCluster = gateways !== null && routes.remotes.all.size > 0;
+    const mustSettle = pair?.isForwarding === false || isBoxOfCluster;
+    this.#isReady = !mustSettle || now - this.#completeSince >= SETTLE_MILLIS;
+    return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
+  }
+
+  /** Returns what this server would have to wait for if it had never been ready; null if nothing is
+   *  missing. */
+  missing(): string | null {
+    const { pair } = this.core;
+    return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
+  }
+
+  /** Returns an explanation if this server is a standby whose rules differ from the active server's; else
+   *  null. Unlike `#isReady`, the result can change back at any time. That is safe because only the standby
+   *  is affected, never both servers. */
+  otherRules(): string | null {
+    const { pair, gateways, rulesDigest } = this.core;
+    if (pair === null || pair.election.role !== "standby") return null;
+    const active = peerWithOtherRules(pair, rulesDigest.of(gateways!.options), this.core.now());
+    const remedy = "give both servers the same rules, and reload them";
+    return active && `its rules for regions differ from those of "${active}", which is active; ${remedy}`;
+  }
+
+  #whyNoCluster(): string | null {
+    const { pair, failover, options } = this.core;
+    const hubs = this.#hubs;
+    // An unusable credentials file of one account is not checked here if other accounts have remotes:
+    // #behindPeer() reports it if the peer has that account. An unusable folder or `inspect` file belongs to
+    // no account and cannot be compared with the peer, so it always prevents readiness.
+    const unusable = options.credentialsFiles?.find(
+      ({ account, fault }) => fault !== null && (account === null || hubs.length === 0),
+    );
+    if (unusable !== undefined) return unusable.fault;
+    if (hubs.length === 0) return null;
+    const conflict = failover.conflicts.problem;
+    if (conflict !== null) return conflict;
+    // A connection that does not forward still counts as connected in two cases: this server is one of a
+    // pair, or another server of our cluster forwards the account by design.
+    const isWaiting = failover.hubs.values().some((hub) => pair !== null || hub.conflict?.problem === null);
+    const isConnected = isWaiting || hubs.some(({ session }) => session?.ready === true);
+    return isConnected ? null : `not connected to the cluster${detail(hubs[0])}`;
+  }
+
+  /** Returns a text that names a region to which another server of our cluster is connected and this one is
+   *  not; null if there is none. Only this server's outbound connections are checked. Each server dials every
+   *  region, whereas a region may have made its inbound connections to other servers of our cluster. */
+  #behindBoxes(): string | null {
+    const { gateways, routes } = this.core;
+    if (gateways === null) return null;
+    const dialed = gateways.outbounds.filter(({ confirmed }) => confirmed);
+    const down = new Set(gateways.options.remotes.map(({ name }) => regionOf(name)));
+    for (const { gateway } of dialed) down.delete(regionOf(gateway));
+    for (const { serverName, regionServers } of routes.servers) {
+      const region = regionServers.map(regionOf).find((name) => down.has(name));
+      if (region !== undefined)
+        return `missing what "${serverName}" has: region ${region}${this.#whyDown(region)}`;
+    }
+    return null;
+  }
+
+  #behindPeer(pair: Pair): string | null {
+    const { name, active, third, role } = pair.status;
+    const behind = pair.behindPeer;
+    if (third === pair.election.name) return `region "${name}" has two other servers`;
+    if (role === "candidate" || active === "") return `no server of region "${name}" is active yet`;
+    if (behind === null)
+      return pair.isForwarding
+        ? null
+        : `no gateway connection to "${active}", which is active${this.#whyDown(name)}`;
+    const hubs = new Map(this.#hubs.map((remote) => [remote.options.account, remote]));
+    const peer = pair.election.peer!;
+    if (hubs.size === 0 && peer.heartbeat!.accountsUp > 0)
+      return `no account is configured, but "${peer.name}" has some; check leafnodes.remotes and its credentials`;
+    const missing = [
+      ...behind.regions.map((region) => `region ${region}${this.#whyDown(region)}`),
+      ...behind.accounts.map(
+        (account) => `account ${account}${detail(hubs.get(account)) || this.#fileFault(account)}`,
+      ),
+    ];
+    if (missing.length === 0) return null;
+    const more = missing.length > NAMED_MAX ? `, and ${missing.length - NAMED_MAX} more` : "";
+    return `missing what "${peer.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
+  }
+
+  /** Why a region is not connected in both directions. */
+  #whyDown(region: string): string {
+    const remotes = [...this.core.gateways!.remotes.all.values()].filter(
+      ({ name }) => regionOf(name) === region,
+    );
+    const failed = remotes.find(({ lastError }) => lastError !== "");
+    if (failed !== undefined || remotes.every(({ session }) => session === null)) return detail(failed);
+    return " (it has not dialed this server: check its URL there, and the load balancer)";
+  }
+
+  #fileFault(name: string): string {
+    const fault = this.core.options.credentialsFiles?.find(({ account }) => account === name)?.fault ?? null;
+    return fault === null ? "" : ` (${fault})`;
+  }
+
+  get #hubs(): LeafRemote[] {
+    return (this.core.leafs?.remotes.ofAccounts ?? []).filter(({ state }) => state !== "disabled");
+  }
+}
+
+function detail(remote: Remote<unknown, string> | undefined): string {
+  return remote === undefined || remote.lastError === "" ? "" : ` (${remote.name}: ${remote.lastError})`;
+}

@@ -1,0 +1,35 @@
+// The options of a tunnel: the ordinary gateway options, plus the settings that only a tunnel has.
+
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { LoopbackHop } from "./loopback.ts";
+
+export interface TunnelOptions extends GatewayOptions {
+  /** The loopback hop to the co-located nats-server, or null if the tunnel runs on a dedicated host. `hosts`
+   *  and `ports` are used only on a dedicated host. */
+  readonly hop: LoopbackHop | null;
+  /** The gateway URLs of the local cluster's nats-servers. */
+  readonly clusterUrls: readonly ServerUrl[];
+  /** The URLs at which other regions reach this region's tunnels. On a dedicated host there is at least
+   *  one. */
+  readonly ownUrls: readonly ServerUrl[];
+  /** The hosts at which the local nats-servers reach this region's tunnels. */
+  readonly hosts: readonly string[];
+  /** The port on which the local nats-servers dial each region, by region name. Every entry of `remotes` has
+   *  one. */
+  readonly ports: ReadonlyMap<string, number>;
+  /** The name of the system account, as it appears in the gateway protocol. */
+  readonly systemAccount: string;
+  /** The account names in nats.conf. It is null in operator mode and on a dedicated host. */
+  readonly accountNames: readonly string[] | null;
+  /** Maximum time a write may block before the connection is closed. */
+  readonly writeDeadlineMillis: Millis;
+}
+
+/** Returns how long a plain gateway connection survives while the peer reads nothing. With TLS, the first
+ *  write that times out ends it. Without TLS, nats-server tries again if that write has sent anything, and
+ *  closes at the second deadline. Source: handleWriteTimeout in client.go of nats-server. */
+export function blockedMillisMax({ writeDeadlineMillis, identity }: TunnelOptions): Millis {
+  return writeDeadlineMillis * (identity.tlsRequired ? 1 : 2);
+}

@@ -1,0 +1,65 @@
+// Chooses the zstd level of one direction of a resumable link: the fast level, a higher one while the link is
+// full or metered and CPU time is available, and no compression while the CPU is the bottleneck.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { ResumableOptions } from "../options.ts";
+
+export const FAST_LEVEL = 1;
+/** Compared with FAST_LEVEL, chunks are a tenth smaller and take three to four times as long. */
+const HIGH_LEVEL = 9;
+
+/** With `auto`, links with a shorter round trip are not compressed unless their traffic is billed by
+ *  volume. */
+export const NEAR_MILLIS: Millis = 5;
+/** A link is full when it has refused bytes for this long. Shorter waits are bursts. */
+const FULL_MILLIS: Millis = 500;
+/** How long a link still counts as full after it was full, and how long the level stays low after a high
+ *  load. */
+const HOLD_MILLIS: Millis = 60_000;
+
+/** Thresholds of the thread's CPU load. A level higher than FAST_LEVEL may begin while the load is below
+ *  RAISE_LOAD, and ends when the load exceeds LOWER_LOAD. Compression is suspended above SUSPEND_LOAD, and
+ *  resumes below RESUME_LOAD. The two thresholds of each pair differ by the CPU load that the change itself
+ *  causes, so the level does not oscillate. */
+const RAISE_LOAD = 0.15;
+const LOWER_LOAD = 0.5;
+const SUSPEND_LOAD = 0.9;
+const RESUME_LOAD = 0.4;
+
+/** What the choice depends on. */
+export interface LinkState extends Pick<ResumableOptions, "compression" | "isMetered"> {
+  readonly rttMillis: Millis;
+  /** The connection takes no more bytes now. */
+  readonly isBlocked: boolean;
+  /** See ThreadLoad. */
+  readonly load: number;
+}
+
+export class CompressionLevel {
+  /** The current zstd level; 0: chunks are sent uncompressed. */
+  value = 0;
+  #blockedSince: Millis = NEVER;
+  #fullAt: Millis = Number.NEGATIVE_INFINITY;
+  #busyAt: Millis = Number.NEGATIVE_INFINITY;
+  #isSuspended = false;
+
+  /** Must be called before the first chunk, and then several times a second. */
+  update(link: LinkState, now: Millis): void {
+    const { load } = link;
+    this.#blockedSince = link.isBlocked ? Math.min(this.#blockedSince, now) : NEVER;
+    if (now - this.#blockedSince >= FULL_MILLIS) this.#fullAt = now;
+    const isScarce = link.isMetered || now - this.#fullAt < HOLD_MILLIS;
+    const isHigh = this.value > FAST_LEVEL;
+    if (load > LOWER_LOAD) this.#busyAt = now;
+    const mayBeHigh = (isHigh || load < RAISE_LOAD) && now - this.#busyAt >= HOLD_MILLIS;
+    this.#isSuspended = !isScarce && load > (this.#isSuspended ? RESUME_LOAD : SUSPEND_LOAD);
+    const wanted = wantedLevel(link, isScarce);
+    this.value = this.#isSuspended ? 0 : mayBeHigh ? wanted : Math.min(wanted, FAST_LEVEL);
+  }
+}
+
+function wantedLevel({ compression, isMetered, rttMillis }: LinkState, isScarce: boolean): number {
+  if (compression !== "auto") return compression === "off" ? 0 : compression;
+  if (rttMillis <= NEAR_MILLIS && !isMetered) return 0;
+  return isScarce ? HIGH_LEVEL : FAST_LEVEL;
+}

@@ -1,0 +1,106 @@
+// Batching by the round trip: a busy link to another region gathers messages for a short window, and sends
+// them in one write. Each write wakes the far Isthmus and its nats-server, which costs more than the bytes.
+// A token bucket tells busy from quiet, so a message on a quiet link does not wait. See decision 65.
+
+import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import {
+  BATCH_BYTES,
+  BURST_WRITES,
+  UNREAD_BYTES_MAX,
+  WAIT_MILLIS_MIN,
+  WINDOW_MILLIS_MAX,
+  WINDOW_SHARE,
+} from "./constants.ts";
+import type { Egress } from "./egress.ts";
+
+/** What the window reads of its session. */
+interface Sender {
+  readonly egress: Egress;
+  readonly keepalive: { readonly shortestMillis: Millis };
+  readonly progress: { readonly tcp: { readonly shortestRttMillis: Millis } | null };
+  readonly closing: string | null;
+  readonly blockedSince: Millis;
+}
+
+export class BatchWindow {
+  /** When the token bucket is full again. */
+  #refilledAt: Millis = 0;
+  /** When the gathered messages are sent; NEVER while none are gathered. */
+  #endsAt: Millis = NEVER;
+  #cancel = (): void => {};
+  /** The next messages have waited in the socket of their source. */
+  #hasWaited = false;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly session: Sender,
+    private readonly driver: { planTurn(): void },
+  ) {}
+
+  /** Call it at the end of each turn in which the session has output. Returns true if that output waits for
+   *  more; otherwise the caller must flush it. */
+  gathers(now: Millis): boolean {
+    const { session } = this;
+    const windowMillis = windowMillisOf(session);
+    if (windowMillis < WAIT_MILLIS_MIN || !hasOnlyMessages(session)) return this.#end();
+    const mayWait = session.egress.pendingBytes < BATCH_BYTES && !this.#hasWaited;
+    if (mayWait && this.#endsAt === NEVER) this.#begin(windowMillis, now);
+    if (mayWait && this.#endsAt !== NEVER && now < this.#endsAt) return true;
+    // The debt is bounded, so that a link is soon quiet again after a flood of full batches.
+    const latest = now + (BURST_WRITES + 1) * windowMillis;
+    this.#refilledAt = Math.min(Math.max(this.#refilledAt, now) + windowMillis, latest);
+    this.#hasWaited = false;
+    if (session.egress.pendingBytes < UNREAD_BYTES_MAX)
+      this.#pauseSource(this.#waitMillis(windowMillis, now));
+    return this.#end();
+  }
+
+  /** The time until the bucket has a token. */
+  #waitMillis(windowMillis: Millis, now: Millis): Millis {
+    const tokenAt = this.#refilledAt - (BURST_WRITES - 1) * windowMillis;
+    return Math.floor(Math.min(tokenAt - now, windowMillis));
+  }
+
+  /** If all messages come from one socket, the next ones gather there, and this process sleeps meanwhile. */
+  #pauseSource(millis: Millis): void {
+    if (millis >= WAIT_MILLIS_MIN) this.session.egress.soleSource?.rest(millis, this.#rested);
+  }
+
+  readonly #rested = (): void => {
+    this.#hasWaited = true;
+  };
+
+  /** Opens the window until the next token, unless the bucket has one. */
+  #begin(windowMillis: Millis, now: Millis): void {
+    const millis = this.#waitMillis(windowMillis, now);
+    if (millis < WAIT_MILLIS_MIN) return;
+    this.#endsAt = now + millis;
+    this.#cancel = after(this.clock, millis, this.#expired);
+  }
+
+  readonly #expired = (): void => {
+    // A timer may fire slightly early by our clock.
+    this.#endsAt = Number.NEGATIVE_INFINITY;
+    this.session.egress.mark();
+    this.driver.planTurn();
+  };
+
+  #end(): false {
+    if (this.#endsAt !== NEVER) this.#cancel();
+    this.#endsAt = NEVER;
+    return false;
+  }
+}
+
+/** Returns 0 until a PING is answered. A backlog can delay even the first PING, and the kernel forgets its
+ *  shortest round trip after minutes, so the smaller of the two counts. */
+function windowMillisOf({ keepalive, progress }: Sender): Millis {
+  const rttMillis = Math.min(keepalive.shortestMillis, progress.tcp?.shortestRttMillis ?? NEVER);
+  return Math.min(rttMillis * WINDOW_SHARE, WINDOW_MILLIS_MAX);
+}
+
+/** Protocol lines and a close never wait. Neither does a backlog, which has waited for the link already. */
+function hasOnlyMessages({ egress, closing, blockedSince }: Sender): boolean {
+  const hasBacklog = blockedSince !== NEVER || (egress.queue?.bytes ?? 0) > 0;
+  return egress.pendingBytes > 0 && egress.areLinesSent && closing === null && !hasBacklog;
+}

@@ -1,0 +1,142 @@
+// The figures that decide when a message is sent, in the order of the steps in README.md.
+
+import type { Millis } from "../../lib/clock.ts";
+import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
+
+// ---- 1. When output is flushed (output-budget.ts) ----
+
+/** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
+ *  write. */
+export const LARGE_OUTPUT_BYTES = 256 * 1024;
+/** The time that one turn may spend on slow flushes. Postponed ones have a separate budget of the same size
+ *  in each turn, so that neither kind starves the other. */
+export const OUTPUT_MILLIS: Millis = 2;
+/** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
+ *  limit is for compressed output and resumable links, the second for all other output. */
+export const QUICK_COMPRESSED_BYTES = 256;
+export const QUICK_BYTES = 512 * 1024;
+/** If more connections than this have output in a turn, even small flushes are charged to the output budget,
+ *  and may be postponed. A write takes 10 to 30 µs, so writing to all of them at once would make the turn too
+ *  long. */
+export const QUICK_LINKS_MAX = 1_024;
+/** Once a turn has spent this time on flushes, as can happen under a CPU limit, even small flushes are
+ *  charged to the output budget. They can then be postponed, so that heartbeats do not wait for all of
+ *  them. */
+export const QUICK_MILLIS: Millis = 30;
+
+// ---- 2. How long a busy link gathers messages (batch-window.ts) ----
+
+/** The window is this part of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
+export const WINDOW_SHARE = 1 / 20;
+export const WINDOW_MILLIS_MAX: Millis = 4;
+/** The resolution of timers. A shorter wait is left out, so a round trip below 20 ms has no window. */
+export const WAIT_MILLIS_MIN: Millis = 1;
+/** The size of the token bucket: a quiet link makes this many writes at once, and gains one in each window.
+ *  So a request does not wait because another message has just left. */
+export const BURST_WRITES = 8;
+/** This many bytes are sent at once, because a larger write saves nothing more. */
+export const BATCH_BYTES = 64 * 1024;
+/** A source that has brought this many at once is not paused, because its socket might fill. */
+export const UNREAD_BYTES_MAX = 128 * 1024;
+
+// ---- 3. How much the socket takes (unsent-limit.ts, rate-shares.ts) ----
+
+/** Target length of the kernel's queue, as the time that the link needs to send it. */
+export const UNSENT_MILLIS = 20;
+/** The smallest limit. The kernel asks for more when half of the queue is sent. At 1 Mbit/s, the other half
+ *  keeps the link busy for 50 ms, in case this process is late. With a third of this value, such a link was
+ *  often idle on a busy machine. */
+export const UNSENT_BYTES_MIN = 12 * 1024;
+/** The largest limit: the kernel's default maximum for a send buffer. */
+export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
+/** For its share of `max_rate`, a connection is expected to need this multiple of its recent rate. */
+export const RATE_HEADROOM = 1.5;
+/** A connection's recent rate is an average over about this time. */
+export const RATE_AVERAGE_MILLIS: Millis = 1_000;
+/** After this time, the connections of other tunnels still count for the equal share, but lend nothing. */
+export const DEMAND_FRESH_MILLIS: Millis = 3_000;
+
+// ---- 4. Which waiting message goes next (egress.ts, flow-queue.ts) ----
+
+/** Messages that wait longer than this move to the queue. So a link that keeps up seldom pays its cost. */
+export const UNSORTED_MILLIS = 20;
+/** A larger message moves to the queue at once if it can cross in parts. Once begun, it would hold the
+ *  link. */
+export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
+/** Bytes that a flow, or an account of weight 1, may send in one round. */
+export const QUANTUM_BYTES = 4 * 1024;
+/** While both wait, live traffic sends this many bytes for each byte of catch-up traffic. So live traffic can
+ *  use seven eighths of the link, and catch-up traffic is guaranteed one eighth. */
+export const LIVE_WEIGHT = 7;
+/** A consumer is catching up if its stream has more messages for it, and it delivers one that was stored
+ *  longer ago than this. */
+export const CATCH_UP_MILLIS: Millis = 1_000;
+/** The queue gives out as many bytes at once as the link sends in this time, within these bounds. An urgent
+ *  message waits behind them. With less, a fast link would make a system call for every few messages. */
+export const DEQUEUE_MILLIS: Millis = 5;
+export const DEQUEUE_BYTES_MIN = 4 * 1024;
+export const DEQUEUE_BYTES_MAX = 32 * 1024;
+/** A larger message in the queue crosses in parts, if the peer takes parts and the link needs more than
+ *  UNSORTED_MILLIS for it. */
+export const WHOLE_BYTES_MAX = 32 * 1024;
+/** An account begins a further large message only while its begun ones take at most this part of what the
+ *  peer holds. */
+export const ACCOUNT_PART = 1 / 4;
+/** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few
+ *  milliseconds. A message takes one step for each STEP_BYTES that it has begun. */
+export const SLICE_STEPS = 8_192;
+export const STEP_BYTES = 512;
+/** Meanwhile, each byte that arrives causes this many further steps, so that sorting outruns any sender. */
+export const STEPS_PER_NEW_BYTE = 1 / 8;
+/** For each account and lane: the most flows, and subjects whose order is tracked. Further messages share one
+ *  flow. */
+export const FLOWS_MAX = 1_024;
+export const SUBJECTS_MAX = 4_096;
+/** An account waits behind an unproven call in its name only if at most this much, and its own backlog, is
+ *  ahead: a tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */
+export const CLAIMED_BYTES_MAX = 256 * 1024;
+/** The most flows that are visited to add up what is ahead. */
+export const CLAIM_STEPS_MAX = 256;
+/** The meta group's log does not wait for a backlog that is older than this. A gateway would have closed the
+ *  connection and lost that backlog, because by default it allows two unanswered PINGs. Source:
+ *  processPingTimer in client.go of nats-server. */
+export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
+
+// ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
+
+/** A link may hold this multiple of what is still free of `max_backlog`. So one link gets four fifths of it,
+ *  and several full ones get equal parts. Source: Choudhury and Hahne, "Dynamic
+ *  queue length thresholds for shared-memory packet switches", 1998. */
+export const FREE_MULTIPLE = 4;
+/** A link may always hold this much, so that an ordinary burst passes while other links are full. */
+export const LINK_BYTES_MIN = 256 * 1024;
+/** A tunnel pauses its nats-server only if the link sends this much within that server's write deadline,
+ *  which is 6.7 MB per second by default. A paused server still reads up to 64 KB from each publisher every
+ *  10 ms, so on a slower link even one publisher makes its buffer grow until its PINGs or a write time out.
+ *  This is also the most that it writes under one deadline: 1,024 buffers, which hold far less if messages
+ *  are small. Source: stalledWait and flushOutbound in client.go of nats-server. */
+export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
+/** The rate of a link is an average over about the first of these times, and is known after the second. */
+export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;
+export const DRAIN_MEASURED_MILLIS_MIN: Millis = 3_000;
+/** A longer time in which the transport takes nothing is a stall. */
+export const STALL_MILLIS: Millis = 2_000;
+/** A router begins to drop this far above the limit, and ends at the limit. Below it, queue groups choose
+ *  other members and sources are paused. */
+export const SURPLUS = 0.25;
+/** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
+ *  is over the limit. */
+export const SMALL_PART = 1 / 16;
+/** Many small backlogs can add up. When the total exceeds this multiple of the limit, an account may keep
+ *  sending only if its backlog is also below SMALL_BYTES. */
+export const CROWDED = 1.5;
+export const SMALL_BYTES = 64 * 1024;
+/** While more bytes than this wait outside the queue of its dialed socket, a tunnel does not read the
+ *  accepted one, except in a failover. Messages then wait at their sender, which can still prioritize
+ *  them. */
+export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
+/** When one socket of a tunnel's connection has closed, the other has this time to send its output. Inbound,
+ *  only a few MiB can wait for our server. Outbound, it is as long as a stopping nats-server flushes a
+ *  gateway: its clients go on at another server, so a longer backlog would arrive far behind their newer
+ *  messages. */
+export const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;

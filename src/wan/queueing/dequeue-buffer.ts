@@ -1,0 +1,40 @@
+// The buffer in which the queue collects the next bytes for the transport. Its size follows the link's rate.
+
+import { freeBytes } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { DEQUEUE_BYTES_MAX, DEQUEUE_BYTES_MIN, DEQUEUE_MILLIS } from "./constants.ts";
+
+/** How often the size is adjusted to the rate of the link. */
+const RATE_MILLIS: Millis = 20;
+
+export class DequeueBuffer {
+  buf = new Uint8Array(0);
+  /** The usual size of the buffer, and that of a part of a large message. */
+  bytes = DEQUEUE_BYTES_MIN;
+  /** Bytes given to the transport since `#rateSince`. */
+  #rateBytes = 0;
+  #rateSince: Millis = 0;
+
+  /** Whether `size` more bytes fit behind `to`. A message that is larger than the buffer is sent alone. */
+  hasRoom(to: number, size: number): boolean {
+    const wanted = Math.max(this.bytes, size);
+    if (to === 0 && this.buf.length !== wanted) {
+      if (this.buf.length > DEQUEUE_BYTES_MAX) freeBytes(this.buf);
+      this.buf = new Uint8Array(wanted);
+    }
+    return to + size <= this.buf.length;
+  }
+
+  /** Records that the transport gets this many bytes, and adjusts the size to the rate. */
+  followRate(bytes: number, now: Millis): void {
+    const millis = now - this.#rateSince;
+    if (millis >= RATE_MILLIS) {
+      const wanted = (this.#rateBytes / millis) * DEQUEUE_MILLIS;
+      if (wanted >= this.bytes * 2) this.bytes = Math.min(this.bytes * 2, DEQUEUE_BYTES_MAX);
+      else if (wanted < this.bytes) this.bytes = Math.max(this.bytes / 2, DEQUEUE_BYTES_MIN);
+      this.#rateBytes = 0;
+      this.#rateSince = now;
+    }
+    this.#rateBytes += bytes;
+  }
+}

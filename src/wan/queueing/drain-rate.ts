@@ -1,0 +1,28 @@
+// The rate at which a link sends its backlog. Outages and stalls are left out, so that a fast link does not
+// look slow because of one.
+
+import type { Millis } from "../../lib/clock.ts";
+import { DRAIN_AVERAGE_MILLIS, DRAIN_MEASURED_MILLIS_MIN, STALL_MILLIS } from "./constants.ts";
+
+export class DrainRate {
+  /** Sums in which older samples count less. */
+  #bytes = 0;
+  #millis: Millis = 0;
+  #lastAt: Millis = Number.NEGATIVE_INFINITY;
+
+  /** @hot */
+  sent(bytes: number, now: Millis): void {
+    const millis = now - this.#lastAt;
+    this.#lastAt = now;
+    if (millis > STALL_MILLIS) return;
+    const kept = 1 - millis / DRAIN_AVERAGE_MILLIS;
+    this.#bytes = this.#bytes * kept + bytes;
+    this.#millis = this.#millis * kept + millis;
+  }
+
+  /** Returns how many bytes the link sends in this time; Infinity until it has been measured long enough. */
+  bytesIn(millis: Millis): number {
+    if (this.#millis < DRAIN_MEASURED_MILLIS_MIN) return Number.POSITIVE_INFINITY;
+    return (this.#bytes / this.#millis) * millis;
+  }
+}

@@ -1,0 +1,103 @@
+// Removes messages from the queue of a link without sending them, and counts them: as losses of the link, in
+// the counters of its connection, and for a link to another region by subject in the traffic meter.
+
+import { Crossing, MessageRanges, type MeteredMessage } from "../../access/border/traffic-meter.ts";
+import { Count, makeCounters } from "../../lib/counters.ts";
+import type { Backlog } from "./backlog.ts";
+import { type BegunMessage, Flow } from "./flow.ts";
+import type { FlowHost } from "./host.ts";
+import { type LossCause, Losses, LossPeriod } from "./losses.ts";
+import type { WaitingMessages } from "./waiting-messages.ts";
+import { WrittenLine } from "./written-line.ts";
+
+/** When a whole flow is dropped, at most this many evenly spaced messages are metered, as a sample. */
+const SAMPLES_MAX = 8_192;
+
+export class Drops {
+  readonly losses = new Losses();
+  readonly lossPeriod = new LossPeriod(this.losses);
+  /** Waiting messages that were removed because a new rule denies them. They do not count as losses. */
+  deniedMessages = 0;
+  /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
+  redundantMessages = 0;
+  /** How many of `losses` were sent and may have arrived. The connection does not count them as dropped. */
+  unconfirmedMessages = 0;
+  /** The counters of the connection. */
+  counters = makeCounters();
+  /** The gateway to which the link leads; "" for a link to a leaf node or a route, which is not metered. */
+  gateway = "";
+  readonly #line = new WrittenLine();
+  readonly #message = new MessageRanges();
+
+  constructor(private readonly host: FlowHost) {}
+
+  /** Messages that were lost, denied or redundant. */
+  get messages(): number {
+    return this.losses.messages + this.deniedMessages + this.redundantMessages;
+  }
+
+  /** Drops one message of the flow, and returns its bytes. */
+  one(flow: Flow, which: "oldest" | "newest", cause: LossCause): number {
+    const { buf, at } = flow.locate(which);
+    const bytes = which === "oldest" ? flow.nextBytes : flow.newestBytes;
+    this.#meter(buf, at, 1);
+    this.#count(flow.backlog, cause, 1, bytes);
+    if (which === "oldest") flow.dropOldest();
+    else flow.dropNewest();
+    return bytes;
+  }
+
+  /** Drops all messages of the list, because the connection has closed. */
+  all(list: WaitingMessages): void {
+    const { count, bytes } = list;
+    const distance = Math.ceil(count / SAMPLES_MAX);
+    list.forEvery(distance, (buf, at, index) => this.#meter(buf, at, Math.min(distance, count - index)));
+    this.#count(list instanceof Flow ? list.backlog : null, "closed", count, bytes);
+    list.dropAll();
+  }
+
+  /** Counts a message whose last part was not sent when the connection closed. */
+  begun({ flow, message, sentBytes }: BegunMessage): void {
+    this.#meter(message, 0, 1);
+    this.#count(flow.backlog, "closed", 1, message.length - sentBytes);
+  }
+
+  /** Counts messages that were sent, but not yet acknowledged when their peer was given up. Their lanes,
+   *  accounts and sizes are no longer known. */
+  unconfirmed(messages: number): void {
+    if (messages <= 0) return;
+    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
+    this.unconfirmedMessages += messages;
+  }
+
+  /** Meters a waiting message that a new rule denies. The meter has already counted it as written, so that
+   *  count is reversed. */
+  denied(account: number, message: MeteredMessage): void {
+    this.host.meter?.count(Crossing.Written, this.gateway, account, message, -1);
+    this.host.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
+  }
+
+  /** `backlog` is null for messages that were not sorted yet, whose lanes and accounts are not known. */
+  #count(backlog: Backlog | null, cause: LossCause, messages: number, bytes: number): void {
+    if (backlog !== null && backlog.loss?.cause !== cause)
+      backlog.loss = this.losses.of(backlog.lane.options.name, backlog.account.name, cause);
+    this.losses.add(backlog?.loss ?? this.losses.of("", "", cause), messages, bytes, this.host.now());
+    this.counters[Count.Dropped]! += messages;
+  }
+
+  #meter(buf: Uint8Array, at: number, weight: number): void {
+    const { meter, accounts } = this.host;
+    if (meter === null || this.gateway === "") return;
+    const line = this.#line;
+    const message = this.#message;
+    line.read(buf, at, true);
+    message.buf = buf;
+    message.subjectFrom = line.subjectFrom;
+    message.subjectTo = line.subjectTo;
+    message.replyFrom = line.replyFrom;
+    message.replyTo = line.replyEnd(buf);
+    message.size = line.size;
+    const account = accounts.find(buf, line.accountFrom, line.accountTo);
+    meter.count(Crossing.Dropped, this.gateway, account, message, weight);
+  }
+}

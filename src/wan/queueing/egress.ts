@@ -1,0 +1,426 @@
+// The output buffer of one peer: messages are written once, in order, into blocks of the arena. The socket
+// gets them in as few and as large chunks as possible. Between servers, the backlog of a slow link moves to
+// a fair queue (flow-queue.ts), which sends protocol lines first. Otherwise a PONG would wait
+// behind the backlog, and the peer would close the connection as stale.
+
+import type { Arena, ArenaBlock } from "../../lib/arena.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { Encoder } from "../../lib/encoder.ts";
+import { UNSORTED_MESSAGE_BYTES, UNSORTED_MILLIS } from "./constants.ts";
+import { EncodedOutput } from "./encoded-output.ts";
+import type { FlowQueue } from "./flow-queue.ts";
+import type { PartWriter } from "./part.ts";
+import type { MessageSource } from "./source.ts";
+
+const NOTHING = new Uint8Array(0);
+/** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
+const GROWTH = 8;
+/** After a partial write, a TLS socket may already have encrypted up to this many further bytes of the block.
+ *  The next write must offer it the same bytes again. */
+export const OFFERED_BYTES_MAX = 64 * 1024;
+
+/** The rate of a link is measured over at least this time. */
+const RATE_MILLIS: Millis = 200;
+
+/** The peers that have bytes to flush in this turn, without duplicates. */
+export class DirtyList {
+  readonly list: Egress[] = [];
+}
+
+export class Egress implements ArenaBlock {
+  /** The open block: buf[from, to) is to be sent, and there is room up to `limit`. Writers advance
+   *  `to`. */
+  buf: Uint8Array = NOTHING;
+  base = -1;
+  from = 0;
+  to = 0;
+  limit = 0;
+
+  /** Bytes in closed blocks. */
+  #sealedBytes = 0;
+  readonly #sealed: ArenaBlock[] = [];
+  /** The first closed block must stay as it is: the transport may have taken a part of it. */
+  #isFirstFixed = false;
+  /** How many bytes after a partial write must be offered to the transport again; see OFFERED_BYTES_MAX. */
+  begunBytesMax = OFFERED_BYTES_MAX;
+  /** The stream position at which the last protocol line ends. */
+  #lineEnd = 0;
+  /** Measures how long output waits: all bytes before `#seenPosition` were written by `#seenAt`. */
+  #seenPosition = 0;
+  #seenAt: Millis = 0;
+  #unconfirmedBytes = 0;
+  /** The size of the largest message that was written since the queue was last considered. */
+  #largestBytes = 0;
+  /** What the link has recently sent in UNSORTED_MILLIS. So much may be given to it at once without holding
+   *  up an urgent message. It is counted on the wire, because the next bytes may not compress. */
+  promptBytes = 0;
+  #measuredAt: Millis = 0;
+  #measuredWireBytes = 0;
+  /** Bytes that the transport has taken, before encoding. */
+  sentBytes = 0;
+  /** Bytes that the transport has taken, as they were on the wire. */
+  wireBytes = 0;
+  dirty = false;
+  /** The connection from which all messages come, if it has no other receiver. */
+  soleSource: MessageSource | null = null;
+  /** True if more than `pendingMax` bytes are pending, or more than the link's part of `max_backlog`. The
+   *  session decides what to do then. */
+  full = false;
+  /** Size of the largest block so far. Pending bytes may exceed `pendingMax` by two blocks: the block that
+   *  crosses the limit, and the block that is opened when the excess is noticed. */
+  blockBytesMax = 0;
+
+  /** The stream position when the buffer was last empty, and the size of the burst before it. */
+  #quietAt = 0;
+  #burstBytes = 0;
+
+  /** null without an encoder. */
+  #encoded: EncodedOutput | null = null;
+
+  /** Gets whole lines with their payloads as they are written, before encoding; null for none. */
+  #observer: ((lines: Uint8Array) => void) | null = null;
+  /** The observer has seen the lines in `buf` up to this position. */
+  #observedTo = 0;
+
+  constructor(
+    private readonly arena: Arena,
+    private readonly dirties: DirtyList,
+    public pendingMax: number,
+    /** Where messages wait for a slow link; null: they are sent in the order in which they were written. Only
+     *  for connections between servers: clients use PING and PONG to learn that they have received all
+     *  earlier messages. */
+    readonly queue: FlowQueue | null = null,
+  ) {}
+
+  /** Whether new messages are dropped instead of written. Never with a queue: backpressure decides then. */
+  get refuses(): boolean {
+    return this.full && this.queue === null;
+  }
+
+  get pendingBytes(): number {
+    return this.#unsortedBytes + (this.queue?.bytes ?? 0);
+  }
+
+  /** The number of pending bytes that a protocol line would have to wait for if it were written now. */
+  get bytesBeforeLines(): number {
+    return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
+  }
+
+  /** The pending bytes, without the messages that are held. */
+  get sendableBytes(): number {
+    return this.queue?.isHeld ? this.bytesBeforeLines : this.pendingBytes;
+  }
+
+  /** While messages are held, only protocol lines are sent, and what the transport may have begun. */
+  holdMessages(isHeld: boolean): void {
+    this.sort(this.queue!);
+    this.queue!.hold(isHeld);
+    this.mark();
+  }
+
+  /** Drops the pending output that the transport has not begun to take, and counts its messages as lost. */
+  dropQueued(): void {
+    this.sort(this.queue!);
+    this.queue!.close();
+  }
+
+  /** Removes the output that is not in the queue, and returns it from the start of a line. The transport has
+   *  taken or may have taken its first `begunBytes`. Not for encoded output. */
+  takeUnsorted(): { readonly lines: Uint8Array; readonly begunBytes: number } {
+    this.#seal();
+    const blocks = this.#sealed.splice(0);
+    const lines = Buffer.concat(blocks.map((block) => block.buf.subarray(startOf(block), block.to)));
+    const begunBytes = lines.length - this.#sealedBytes + this.begunBytesMax;
+    for (const block of blocks) this.arena.release(block);
+    this.#sealedBytes = this.#lineEnd = 0;
+    this.#isFirstFixed = false;
+    return { lines, begunBytes };
+  }
+
+  /** Whether the transport has taken all output, except what waits in the queue. */
+  get isTakenUpToQueue(): boolean {
+    return this.#unsortedBytes === 0;
+  }
+
+  get #unsortedBytes(): number {
+    return (this.#encoded?.plainBytes ?? 0) + this.#sealedBytes + (this.to - this.from);
+  }
+
+  /** The number of bytes ever written, which is the position in the stream. */
+  get position(): number {
+    return this.sentBytes + this.pendingBytes;
+  }
+
+  /** @hot Makes room for `size` bytes at `to`. */
+  reserve(size: number): number {
+    if (this.limit - this.to < size) this.#grow(size);
+    if (size > this.#largestBytes) this.#largestBytes = size;
+    return this.to;
+  }
+
+  /** @hot Commits what was written up to `to`. It is flushed at the end of the turn. */
+  mark(): void {
+    if (this.#observer !== null) this.#observe(this.#observer);
+    if (!this.dirty) {
+      this.dirty = true;
+      this.dirties.list.push(this);
+    }
+  }
+
+  /** Passes everything that is written from now on to `observer`; null ends it. The bytes are valid only
+   *  until the observer returns. */
+  observe(observer: ((lines: Uint8Array) => void) | null): void {
+    this.#observer = observer;
+    this.#observedTo = this.to;
+  }
+
+  #observe(observer: (lines: Uint8Array) => void): void {
+    const lines = this.buf.subarray(this.#observedTo, this.to);
+    this.#observedTo = this.to;
+    if (lines.length > 0) observer(lines);
+  }
+
+  /** Writes protocol lines, as UTF-8 text. Not for the data path. */
+  text(line: string): void {
+    this.bytes(bytesOf(line));
+  }
+
+  /** Writes whole protocol lines. Not for the data path. */
+  bytes(chunk: Uint8Array): void {
+    const at = this.reserve(chunk.length);
+    this.buf.set(chunk, at);
+    this.commitLines(at + chunk.length);
+  }
+
+  /** Commits protocol lines that the caller wrote into reserved room, up to `end`. */
+  commitLines(end: number): void {
+    this.to = end;
+    this.#lineEnd = this.position;
+    this.mark();
+  }
+
+  /** Whether the transport has taken all protocol lines. */
+  get areLinesSent(): boolean {
+    return this.sentBytes >= this.#lineEnd;
+  }
+
+  get isEncoded(): boolean {
+    return this.#encoded !== null;
+  }
+
+  /** Encodes everything that is written from now on. Pending bytes are sent unchanged. */
+  encodeWith(encoder: Encoder): void {
+    this.#seal();
+    this.#encoded = new EncodedOutput(this.arena, encoder, this.#sealed.splice(0), this.#sealedBytes);
+    this.#sealedBytes = 0;
+  }
+
+  /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
+   *  (`isReady`), nothing is taken from the queue, because a more urgent message may still arrive. */
+  head(isReady = true): ArenaBlock | null {
+    if (this.queue !== null) this.#useQueue(this.queue, isReady);
+    if (this.#encoded !== null) return this.#encodedHead(this.#encoded);
+    const sealed = this.#sealed[0];
+    if (sealed !== undefined) return sealed;
+    return this.to > this.from ? this : null;
+  }
+
+  /** The transport took `count` bytes of the head. */
+  consumed(count: number): void {
+    this.wireBytes += count;
+    if (this.queue !== null && this.queue.bytes > 0) this.queue.moves(count);
+    if (this.#encoded !== null) {
+      this.sentBytes += this.#encoded.consumed(count);
+      return this.#updateFull();
+    }
+    this.sentBytes += count;
+    const sealed = this.#sealed[0];
+    const block = sealed ?? this;
+    block.from += count;
+    if (sealed !== undefined) this.#sealedBytes -= count;
+    if (block.from === block.to) {
+      this.arena.release(block);
+      if (sealed !== undefined) this.#unseal();
+      else this.#close();
+    }
+    this.#updateFull();
+  }
+
+  /** Sends the next part of a large message; returns false if none is due. Call it only when head() has just
+   *  returned null for a transport that is ready. */
+  sendPart(transport: PartWriter): boolean {
+    const bytes = this.queue?.sendPart(transport) ?? 0;
+    this.sentBytes += bytes;
+    if (bytes > 0) this.#updateFull();
+    return bytes > 0;
+  }
+
+  /** Updates `full` and the size of bursts after bytes were taken. */
+  #updateFull(): void {
+    const { queue, pendingBytes: waiting } = this;
+    this.full = waiting > this.pendingMax || queue?.isFull(this.#unsortedBytes, this.pendingMax) === true;
+    if (queue !== null && !this.full) queue.unpausedBytes = 0;
+    if (waiting > 0) return;
+    this.#burstBytes = this.sentBytes - this.#quietAt;
+    this.#quietAt = this.sentBytes;
+  }
+
+  /** Drops all pending bytes, because the connection is closed. */
+  clear(): void {
+    if (this.queue !== null && this.pendingBytes > 0) {
+      this.sort(this.queue);
+      const [first] = this.#sealed;
+      if (first !== undefined && this.#encoded === null)
+        this.queue.add(first.buf, this.queue.lineFrom(first.buf, startOf(first), first.from), first.to);
+    }
+    this.queue?.close();
+    for (const block of this.#sealed) this.arena.release(block);
+    this.#encoded?.clear();
+    this.#sealed.length = this.#sealedBytes = 0;
+    this.arena.release(this);
+    this.#close();
+  }
+
+  #close(): void {
+    this.buf = NOTHING;
+    this.base = -1;
+    this.from = this.to = this.limit = 0;
+  }
+
+  /** Takes the next bytes from the queue. Once any output has waited for UNSORTED_MILLIS, all messages go
+   *  through the queue until it is empty again. */
+  #useQueue(queue: FlowQueue, isReady: boolean): void {
+    const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.begun.isLarge(this.#largestBytes);
+    this.#largestBytes = 0;
+    if (queue.bytes === 0 && !isLarge && !queue.isHeld) {
+      if (this.#unsortedBytes === 0) return;
+      this.#updateFull();
+      const now = queue.host.now();
+      if (this.sentBytes >= this.#seenPosition) {
+        this.#seenPosition = this.position;
+        this.#seenAt = now;
+      }
+      if (now - this.#seenAt < UNSORTED_MILLIS) return;
+    }
+    queue.sortOn();
+    this.sort(queue);
+    if (queue.isSorting) this.mark();
+    if (this.#sealed.length + (this.#encoded?.blocks.length ?? 0) > 0 || !isReady) return;
+    const buf = queue.next();
+    if (buf === null) return;
+    this.#sealed.push({ buf, base: -1, from: 0, to: buf.length, limit: buf.length });
+    this.#sealedBytes = buf.length;
+    this.#isFirstFixed = true;
+  }
+
+  /** Expires old messages even while nothing is written or flushed. Call it at each tick with the bytes that
+   *  the peer has not acknowledged: if they decrease, the link makes progress although the socket is full. */
+  age(now: Millis, unconfirmedBytes: number): void {
+    if (this.queue === null) return;
+    this.#measureRate(this.queue, now);
+    if (this.pendingBytes === 0) return;
+    if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.moves();
+    this.#unconfirmedBytes = unconfirmedBytes;
+    this.#useQueue(this.queue, false);
+    this.queue.expire(now);
+    this.#updateFull();
+  }
+
+  #measureRate({ begun }: FlowQueue, now: Millis): void {
+    const millis = now - this.#measuredAt;
+    if (millis < RATE_MILLIS) return;
+    this.promptBytes = ((this.wireBytes - this.#measuredWireBytes) * UNSORTED_MILLIS) / millis;
+    begun.promptBytes = this.promptBytes;
+    this.#measuredAt = now;
+    this.#measuredWireBytes = this.wireBytes;
+  }
+
+  /** Moves all pending output to the queue, except bytes that the transport may have begun to send. */
+  sort(queue: FlowQueue): void {
+    if (this.to > this.from) this.#seal();
+    // While messages wait in the queue, the transport is offered nothing else.
+    const isOffered = this.#sealed.length > 0 && this.#encoded === null && queue.bytes === 0;
+    if (isOffered && !queue.isHeld) this.#fixFirst(queue, this.#sealed[0]!);
+    const kept = this.#isFirstFixed ? 1 : 0;
+    for (let i = kept; i < this.#sealed.length; i++) {
+      const block = this.#sealed[i]!;
+      queue.add(block.buf, block.from, block.to);
+      this.#sealedBytes -= block.to - block.from;
+      this.arena.release(block);
+    }
+    this.#sealed.length = kept;
+    queue.trim();
+    queue.shed();
+    this.#updateFull();
+    const lineEnd = this.sentBytes + this.#unsortedBytes + queue.lineBytes;
+    this.#lineEnd = Math.min(this.#lineEnd, lineEnd);
+  }
+
+  /** Splits the first block: lines that the transport may have begun to send stay in it, and the later lines
+   *  move to the queue. */
+  #fixFirst(queue: FlowQueue, first: ArenaBlock): void {
+    if (this.#isFirstFixed) return;
+    const end = queue.lineFrom(
+      first.buf,
+      startOf(first),
+      Math.min(first.to, first.from + this.begunBytesMax),
+    );
+    this.#isFirstFixed = end > first.from;
+    if (end >= first.to || !this.#isFirstFixed) return;
+    queue.add(first.buf, end, first.to);
+    this.#sealedBytes -= first.to - end;
+    first.to = end;
+  }
+
+  /** Closes the open block and queues it for sending. */
+  #seal(): void {
+    if (this.#observer !== null) this.#observe(this.#observer);
+    const { buf, base, from, to, limit } = this;
+    if (to > from) this.#sealed.push({ buf, base, from, to, limit });
+    else this.arena.release(this);
+    this.#sealedBytes += to - from;
+    this.#close();
+  }
+
+  /** Removes the first closed block. */
+  #unseal(): ArenaBlock {
+    this.#isFirstFixed = false;
+    return this.#sealed.shift()!;
+  }
+
+  /** Encodes the next block only after the previous one is sent. The open block grows meanwhile, and larger
+   *  chunks compress better; also, protocol lines can still overtake output that is not encoded yet. */
+  #encodedHead(encoded: EncodedOutput): ArenaBlock | null {
+    const waiting = encoded.blocks[0];
+    if (waiting !== undefined) return waiting;
+    if (this.#sealed.length === 0) {
+      if (this.to === this.from) return null;
+      this.#seal();
+    }
+    const block = this.#sealed[0]!;
+    const out = encoded.encode(block);
+    if (block.from < block.to) this.#isFirstFixed = true;
+    else this.arena.release(this.#unseal());
+    this.#sealedBytes -= encoded.plainBytes;
+    return out;
+  }
+
+  #grow(size: number): void {
+    // Output that fills one block will probably fill more: size the next for this burst or the last one.
+    const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH);
+    if (this.to > this.from) {
+      this.#seal();
+      this.#updateFull();
+      if (this.queue !== null && this.full) this.sort(this.queue);
+    } else if (this.limit > 0) this.arena.release(this);
+    this.arena.acquire(this, size, wanted);
+    this.#observedTo = this.to;
+    this.blockBytesMax = Math.max(this.blockBytesMax, this.limit - this.to);
+  }
+}
+
+/** Where the first line of a block begins. */
+function startOf({ base }: ArenaBlock): number {
+  return Math.max(base, 0);
+}

@@ -1,0 +1,45 @@
+// One lane: which messages belong to it, and how many of them wait.
+
+import { SubjectList } from "../../access/permissions/subject-list.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { Backlog } from "./backlog.ts";
+import type { LaneOptions } from "./options.ts";
+
+export class Lane {
+  bytes = 0;
+  messages = 0;
+  /** The backlogs in which messages wait. */
+  readonly backlogs = new Set<Backlog>();
+  readonly #subjects: SubjectList | null;
+
+  constructor(readonly options: LaneOptions) {
+    this.#subjects = options.subjects === null ? null : new SubjectList(options.subjects);
+  }
+
+  takesAccount(account: string): boolean {
+    return this.options.accounts?.includes(account) ?? true;
+  }
+
+  /** @hot */
+  takesSubject(buf: Uint8Array, from: number, to: number): boolean {
+    return this.#subjects === null || this.#subjects.has(buf, from, to);
+  }
+
+  /** Returns the age of the oldest waiting message; 0 if there is none. */
+  ageMillis(now: Millis): Millis {
+    let since = now;
+    for (const backlog of this.backlogs) since = Math.min(since, backlog.oldestSince(now));
+    return now - since;
+  }
+}
+
+/** Returns the largest of the items, of which there must be one, and the size of the second largest. */
+export function largestOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): [largest: T, second: number] {
+  let [largest, most, second]: [T | null, number, number] = [null, -1, 0];
+  for (const item of items) {
+    const size = sizeOf(item);
+    second = Math.max(second, Math.min(size, most));
+    if (size > most) [largest, most] = [item, size];
+  }
+  return [largest!, second];
+}

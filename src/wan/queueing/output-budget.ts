@@ -1,0 +1,76 @@
+// Limits the time that a turn spends on slow output, for all connections together: compression, snapshots of
+// interest, large backlogs, and answers to handshakes. Each piece of such work, usually the flush of one
+// link, is a *job*. When the turn's time is used up, further jobs wait in a queue for later turns.
+// README.md explains turns.
+
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import {
+  OUTPUT_MILLIS,
+  QUICK_BYTES,
+  QUICK_COMPRESSED_BYTES,
+  QUICK_LINKS_MAX,
+  QUICK_MILLIS,
+} from "./constants.ts";
+import { TurnQueue } from "./turn-queue.ts";
+
+/** Whether a flush takes long enough to be charged to the budget. */
+export function isSlowFlush(bytes: number, isCompressed: boolean): boolean {
+  return bytes > (isCompressed ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
+}
+
+export class OutputBudget {
+  /** The waiting jobs. Each is queued only once, however often run() is called for it. */
+  readonly #queue = new TurnQueue<() => void>();
+  #leftMillis = OUTPUT_MILLIS;
+  /** When the time of the running job ends; NEVER between jobs. */
+  #until = NEVER;
+
+  constructor(private readonly clock: Clock) {}
+
+  get isIdle(): boolean {
+    return this.#queue.size === 0;
+  }
+
+  /** Whether the running job should stop, and queue() the rest. */
+  get isOver(): boolean {
+    return this.#until !== NEVER && this.clock.now() >= this.#until;
+  }
+
+  /** Whether even a small flush is charged: that of number `index` of `count`, in a turn that began then. */
+  isCrowded(index: number, count: number, begunAt: Millis): boolean {
+    return count > QUICK_LINKS_MAX || (index > 0 && this.clock.now() - begunAt > QUICK_MILLIS);
+  }
+
+  /** Runs the job now if this turn has time left or the job `isUrgent`; otherwise in a later turn. `region`
+   *  is the region of the job's session. */
+  run(job: () => void, isUrgent = false, region: string | null = null): void {
+    if (this.#leftMillis <= 0 && !isUrgent) return this.queue(job, region);
+    this.#queue.served(job);
+    // A job within a job uses the time of the outer one.
+    if (this.#until !== NEVER) return job();
+    this.#until = this.clock.now() + this.#leftMillis;
+    try {
+      job();
+    } finally {
+      this.#leftMillis = this.#until - this.clock.now();
+      this.#until = NEVER;
+    }
+  }
+
+  queue(job: () => void, region: string | null = null): void {
+    this.#queue.add(job, region);
+  }
+
+  isQueued(job: () => void): boolean {
+    return this.#queue.has(job);
+  }
+
+  /** Runs queued jobs for up to OUTPUT_MILLIS, the longest-waiting first. Then restores the budget for the
+   *  new jobs of the next turn. */
+  turn(): void {
+    this.#leftMillis = OUTPUT_MILLIS;
+    if (this.isIdle) return;
+    while (!this.isIdle && this.#leftMillis > 0) this.run(this.#queue.first!);
+    this.#leftMillis = OUTPUT_MILLIS;
+  }
+}

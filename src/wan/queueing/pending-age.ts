@@ -1,0 +1,62 @@
+// The age of the oldest pending byte for one peer. Stream positions are recorded from time to time while
+// bytes are pending, so that bytes need no timestamps.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { FlowQueue } from "./flow-queue.ts";
+
+/** Maximum number of recorded positions. With this many, the error of an age is about a sixteenth of the
+ *  oldest age. */
+const MARKS_MAX = 32;
+
+/** The byte counts of an output buffer: sent, and written. */
+interface Stream {
+  readonly sentBytes: number;
+  readonly position: number;
+  /** The queue tracks the age of its messages itself. */
+  readonly queue?: Pick<FlowQueue, "bytes" | "ageMillis"> | null;
+}
+
+interface Mark {
+  readonly position: number;
+  readonly at: Millis;
+}
+
+export class PendingAge {
+  /** Each mark says that all bytes before its `position` had been written by the time `at`. The marks are
+   *  sorted by both fields. */
+  #marks: Mark[] = [];
+
+  /** Records the current position. More frequent calls give more exact ages. */
+  record({ sentBytes, position }: Stream, now: Millis): void {
+    if (position === sentBytes) {
+      if (this.#marks.length > 0) this.#marks = [];
+      return;
+    }
+    // A mark can lie beyond `position`, because the position goes back when the queue drops messages.
+    const marks = this.#marks.filter((mark) => mark.position > sentBytes && mark.position <= position);
+    if (position > (marks.at(-1)?.position ?? sentBytes)) marks.push({ position, at: now });
+    if (marks.length > MARKS_MAX) marks.splice(leastUseful(marks), 1);
+    this.#marks = marks;
+  }
+
+  /** Returns the age in milliseconds; 0 if nothing is pending, or if nothing was pending at the last call of
+   *  record(). */
+  millis({ sentBytes, queue = null }: Omit<Stream, "position">, now: Millis): Millis {
+    if (queue !== null && queue.bytes > 0) return queue.ageMillis();
+    const oldest = this.#marks.find(({ position }) => position > sentBytes);
+    return oldest === undefined ? 0 : now - oldest.at;
+  }
+}
+
+/** Returns the mark, neither first nor last, whose neighbours are closest to each other in time. */
+function leastUseful(marks: readonly Mark[]): number {
+  let least = 1;
+  let shortest = Number.POSITIVE_INFINITY;
+  for (let i = 1; i < marks.length - 1; i++) {
+    const gap = marks[i + 1]!.at - marks[i - 1]!.at;
+    if (gap >= shortest) continue;
+    shortest = gap;
+    least = i;
+  }
+  return least;
+}

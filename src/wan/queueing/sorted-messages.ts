@@ -1,0 +1,143 @@
+// The messages that wait for a link, by lane, account and flow. The queue starts with a new
+// instance when it gets new options, and whenever it has become empty.
+
+import { bytesOf, startsWith } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { printableName } from "../../lib/printable.ts";
+import { isJetStreamAck } from "../../protocol/subject/reserved.ts";
+import { Backlog } from "./backlog.ts";
+import type { Tables } from "./backlog-bound.ts";
+import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
+import type { Flow } from "./flow.ts";
+import type { Lane } from "./lane.ts";
+import type { LinkOptions } from "./options.ts";
+import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
+import { Scheduler, type WaitingAccount } from "./scheduler.ts";
+
+const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
+const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);
+
+/** Logs a peculiarity of an account's messages. `text` is called only the first time for each `kind`. */
+export type Warn = (kind: "claim" | "flows" | "redeliveries", text: () => string) => void;
+
+export class SortedMessages {
+  readonly accounts = new Map<string, WaitingAccount>();
+  readonly scheduler: Scheduler;
+  readonly tables: Tables = { bytes: 0 };
+  /** The meta group's log, once it has followed a caller. */
+  #heldMetaLog: Flow | null = null;
+
+  constructor(
+    options: LinkOptions,
+    private readonly lanes: readonly Lane[],
+    private readonly warn: Warn,
+  ) {
+    this.scheduler = new Scheduler(options);
+  }
+
+  /** Records the message that `publisher` has just read, and returns its flow. The caller must copy its bytes
+   *  there. */
+  add(publisher: Publisher, buf: Uint8Array, size: number, number: number, since: Millis): Flow {
+    const account = this.#accountOf(publisher.account, publisher.isSystem);
+    const lane = laneOf(account.lanes, publisher, buf);
+    const backlog = this.#backlogOf(account, lane);
+    const flow = backlog.flowFor(publisher, number);
+    flow.note(size, number, since);
+    if (publisher.isCatchUp(buf, since)) flow.lastCatchUp = number;
+    this.scheduler.update(flow);
+    this.count(backlog, size);
+    if (flow === backlog.overflow) this.warn("flows", () => tooManyFlows(account.name));
+    if (flow === backlog.clients) this.#keepOrderOfClients(publisher, buf, backlog, number);
+    return flow;
+  }
+
+  /** Some of what clients cause waits outside their flow. This keeps it in order with that flow. */
+  #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
+    const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
+    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
+    backlog.lastPublished = number;
+    if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
+    if (publisher.wireAccount !== publisher.account)
+      this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.lane)?.confirmClaims(backlog);
+  }
+
+  /** If the caller's own nats-server is the meta leader, it decides a call at once, and sends its decision in
+   *  the meta group's log. A deletion or a seal would then destroy the messages that it has passed. So the
+   *  log waits for those, as it does on a gateway. On any other connection there is no such log. */
+  #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
+    const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
+    if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
+    const { metaLog } = this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!);
+    metaLog.follow(caller.clients, is(CONSUMER_DELETE) ? caller.lastAcknowledged : caller.lastPublished);
+    this.#heldMetaLog = metaLog;
+  }
+
+  /** Call it before messages are sent. The limit applies to the age of a caller's backlog, not to that of its
+   *  call, so further calls cannot renew the wait. */
+  releaseMetaLog(now: Millis): void {
+    this.#heldMetaLog?.forgetLeadersOlderThan(now - META_HOLD_MILLIS_MAX);
+  }
+
+  /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */
+  count(backlog: Backlog, bytes: number): void {
+    const { lane, account } = backlog;
+    if (backlog.bytes === 0) lane.backlogs.add(backlog);
+    backlog.bytes += bytes;
+    account.bytes += bytes;
+    account.messages += Math.sign(bytes);
+    lane.bytes += bytes;
+    lane.messages += Math.sign(bytes);
+    if (backlog.bytes === 0) lane.backlogs.delete(backlog);
+  }
+
+  /** Returns the backlog of the claimed caller; null if the message cannot be its call. */
+  #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
+    this.warn("claim", () => unprovenCaller(account, claimedCaller));
+    if (!mayBeCall) return null;
+    const caller = this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.lane);
+    backlog.claim(caller, number);
+    return caller;
+  }
+
+  #accountOf(name: string, isSystem: boolean): WaitingAccount {
+    const known = this.accounts.get(name);
+    if (known !== undefined) return known;
+    const isExempt = isSystem || name === ALL_ACCOUNTS;
+    const lanes = isExempt ? this.lanes.slice(-1) : this.lanes.filter((lane) => lane.takesAccount(name));
+    const counts = { bytes: 0, messages: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
+    const account = { name, isSystem, lanes, backlogs: new Map(), ...counts };
+    this.accounts.set(name, account);
+    return account;
+  }
+
+  #backlogOf(account: WaitingAccount, lane: Lane): Backlog {
+    const known = account.backlogs.get(lane);
+    if (known !== undefined) return known;
+    const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane), this.tables);
+    account.backlogs.set(lane, backlog);
+    // The account may have made calls before its name was known.
+    const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(lane);
+    const earlierCalls = unknown?.find(callerKeyOf(account.name));
+    if (earlierCalls !== undefined) backlog.clients.follow(earlierCalls);
+    return backlog;
+  }
+}
+
+/** @hot Returns the first of an account's lanes that takes the message. Raft takes the last one, the default
+ *  lane, so that no setting can drop it or divide a group. */
+function laneOf(lanes: readonly Lane[], publisher: Publisher, buf: Uint8Array): Lane {
+  let at = publisher.kind === FlowKind.Raft ? lanes.length - 1 : 0;
+  while (!lanes[at]!.takesSubject(buf, publisher.subjectFrom, publisher.subjectTo)) at++;
+  return lanes[at]!;
+}
+
+function tooManyFlows(account: string): string {
+  const what = `more consumers or subjects than are kept apart (${FLOWS_MAX} flows)`;
+  return `Account "${printableName(account)}" has messages waiting for ${what}; the further ones wait together`;
+}
+
+function unprovenCaller(account: string, caller: string): string {
+  const [own, other] = [account, caller].map(printableName);
+  const what = `a message whose Nats-Request-Info names "${other}" without proof`;
+  return `Account "${own}" has ${what}; it waits in the share of "${own}"`;
+}

@@ -1,0 +1,58 @@
+// Keeps the kernel's queue of one socket at about 20 ms of sending time, so that the backlog of a slow link
+// stays in the connection's fair queue, where other flows and protocol lines overtake it. A fast link has a
+// long queue, which saves system calls.
+
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { UNSENT_BYTES_MAX, UNSENT_BYTES_MIN, UNSENT_MILLIS } from "./constants.ts";
+
+/** Lower bound for a measured interval; anything shorter is an error of the clock. */
+const MEASURED_MILLIS_MIN = 0.01;
+
+/** What can limit the unsent bytes of a socket. */
+export interface UnsentLimiter {
+  limitUnsent(fd: number, bytes: number): void;
+}
+
+export class UnsentLimit {
+  #bytes = UNSENT_BYTES_MIN;
+  /** Since when the queue is full, and how many bytes it took since then. */
+  #fullSince: Millis = NEVER;
+  #taken = 0;
+
+  constructor(
+    private readonly limiter: UnsentLimiter,
+    private readonly fd: number,
+    private readonly clock: Clock,
+  ) {
+    limiter.limitUnsent(fd, UNSENT_BYTES_MIN);
+  }
+
+  /** The socket took `taken` of `offered` bytes. */
+  wrote(taken: number, offered: number): void {
+    if (this.#fullSince !== NEVER) {
+      this.#taken += Math.max(0, taken);
+      if (this.clock.now() - this.#fullSince >= UNSENT_MILLIS) this.#adapt(this.#taken);
+    }
+    if (taken >= offered || this.#fullSince !== NEVER) return;
+    this.#fullSince = this.clock.now();
+    this.#taken = 0;
+  }
+
+  /** The socket has room again, because half of the queue was sent. */
+  drained(): void {
+    if (this.#fullSince !== NEVER) this.#adapt(this.#taken + this.#bytes / 2);
+  }
+
+  /** Adjusts the limit to the link's rate. The link has sent `sent` bytes since the queue became full. */
+  #adapt(sent: number): void {
+    const millis = Math.max(this.clock.now() - this.#fullSince, MEASURED_MILLIS_MIN);
+    this.#fullSince = NEVER;
+    // At most double the limit in one step: after being idle, a link takes its first bytes unusually fast.
+    const wanted = Math.min((sent * UNSENT_MILLIS) / millis, this.#bytes * 2, UNSENT_BYTES_MAX);
+    const bytes = Math.max(UNSENT_BYTES_MIN, Math.round(wanted));
+    // Small changes are not worth a system call.
+    if (bytes > this.#bytes / 2 && bytes < this.#bytes * 1.5) return;
+    this.#bytes = bytes;
+    this.limiter.limitUnsent(this.fd, bytes);
+  }
+}

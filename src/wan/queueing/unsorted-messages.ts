@@ -1,0 +1,95 @@
+// Messages that must be sorted into flows again, after a reload or a failover. A backlog can hold millions,
+// so the queue takes them from here in slices, in order of arrival. Newer messages wait behind them.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { WaitingMessages } from "./waiting-messages.ts";
+
+/** Whether a new rule denies the message that begins at buf[at]. */
+export type IsDenied = (buf: Uint8Array, at: number) => boolean;
+
+/** Gets a message, whose bytes are valid only during the call. */
+export type Visit = (buf: Uint8Array, at: number, size: number, since: Millis, isDenied: boolean) => void;
+
+/** Messages whose sequence numbers can be compared. */
+interface Batch {
+  /** A binary heap by the number of the oldest message. */
+  readonly heap: WaitingMessages[];
+  /** The changes of rules that these messages have not been checked against yet. */
+  readonly checks: IsDenied[];
+}
+
+export class UnsortedMessages {
+  count = 0;
+  /** The oldest first. */
+  readonly #batches: Batch[] = [];
+  #newest = new WaitingMessages();
+
+  /** The lists in which messages wait. */
+  get all(): WaitingMessages[] {
+    return [...this.#batches.flatMap(({ heap }) => heap), this.#newest].filter(({ count }) => count > 0);
+  }
+
+  /** The arrival time of the oldest message; NEVER without one. */
+  get oldestSince(): Millis {
+    return this.all.reduce((least, { nextSince }) => Math.min(least, nextSince), NEVER);
+  }
+
+  /** Takes over messages that are older than all that wait here. */
+  prepend(lists: readonly WaitingMessages[]): void {
+    const heap = lists.filter(({ count }) => count > 0).sort((a, b) => a.nextNumber - b.nextNumber);
+    if (heap.length > 0) this.#batches.unshift({ heap, checks: [] });
+    for (const { count } of heap) this.count += count;
+  }
+
+  /** Records a new message, and returns the list to which the caller must copy its bytes. */
+  append(size: number, since: Millis): WaitingMessages {
+    this.count++;
+    this.#newest.note(size, 0, since);
+    return this.#newest;
+  }
+
+  /** Applies a change of rules to the messages that wait here now. Later ones have passed the new rules. */
+  deny(isDenied: IsDenied): void {
+    this.#closeNewest();
+    for (const { checks } of this.#batches) checks.push(isDenied);
+  }
+
+  #closeNewest(): void {
+    if (this.#newest.count === 0) return;
+    this.#batches.push({ heap: [this.#newest], checks: [] });
+    this.#newest = new WaitingMessages();
+  }
+
+  /** Passes the oldest message to `visit`, removes it, and returns its size. There must be one. */
+  shift(visit: Visit): number {
+    if (this.#batches.length === 0) this.#closeNewest();
+    const { heap, checks } = this.#batches[0]!;
+    const oldest = heap[0]!;
+    const { nextBytes, nextSince } = oldest;
+    const { buf, at } = oldest.locate("oldest");
+    const isDenied = checks.some((check) => check(buf, at));
+    visit(buf, at, nextBytes, nextSince, isDenied);
+    oldest.dropOldest();
+    this.count--;
+    if (oldest.count === 0) {
+      heap[0] = heap.at(-1)!;
+      heap.pop();
+    }
+    if (heap.length === 0) this.#batches.shift();
+    else siftDown(heap);
+    return nextBytes;
+  }
+}
+
+/** Moves the first list down to its place in the heap. */
+function siftDown(heap: WaitingMessages[]): void {
+  const moved = heap[0]!;
+  let at = 0;
+  for (let child = 1; child < heap.length; child = 2 * at + 1) {
+    if (child + 1 < heap.length && heap[child + 1]!.nextNumber < heap[child]!.nextNumber) child++;
+    if (moved.nextNumber <= heap[child]!.nextNumber) break;
+    heap[at] = heap[child]!;
+    at = child;
+  }
+  heap[at] = moved;
+}

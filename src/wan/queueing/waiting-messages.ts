@@ -1,0 +1,181 @@
+// Messages that wait for a slow link, oldest first, each with its size, sequence number and arrival time.
+
+import { copyBytes, freeBytes } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+
+/** Size of the first buffer, and of the largest one that holds several messages. The buffers do not come from
+ *  the shared arena, so that a backlog cannot use up the blocks that other links need. */
+const BUFFER_BYTES_MIN = 512;
+const BUFFER_BYTES_MAX = 256 * 1024;
+
+/** `max_backlog` does not count the unused end of a buffer, so a larger part than this is freed, and a new
+ *  buffer adds at most this part to what waits. */
+const UNUSED_PART = 1 / 8;
+
+/** Number of messages for which the rings have room at first. */
+const RING_MIN = 4;
+/** Longer rings are halved when only a quarter of them is used. */
+const RING_KEPT_MAX = 64;
+
+/** buf[from, to) is waiting. */
+interface Buffer {
+  buf: Uint8Array;
+  from: number;
+  to: number;
+}
+
+export class WaitingMessages {
+  count = 0;
+  bytes = 0;
+  /** The sequence number of the message that was added last; 0 before the first one. */
+  lastNumber = 0;
+  /** Messages are never split between buffers. */
+  readonly #buffers: Buffer[] = [];
+  /** Rings with one entry for each message. Their length is a power of two. */
+  #sizes = new Uint32Array(RING_MIN);
+  #numbers = new Float64Array(RING_MIN);
+  #times = new Float64Array(RING_MIN);
+  /** Where in the rings the oldest message is. */
+  #first = 0;
+
+  /** Size of the oldest message in bytes. */
+  get nextBytes(): number {
+    return this.#sizes[this.#first]!;
+  }
+
+  /** Size of the newest message in bytes. */
+  get newestBytes(): number {
+    return this.#sizes[this.#ringAt(this.count - 1)]!;
+  }
+
+  /** Arrival time of the oldest message. */
+  get nextSince(): Millis {
+    return this.#times[this.#first]!;
+  }
+
+  /** The sequence number of the oldest message. */
+  get nextNumber(): number {
+    return this.#numbers[this.#first]!;
+  }
+
+  /** Returns where the message begins. */
+  locate(which: "oldest" | "newest"): { buf: Uint8Array; at: number } {
+    const { buf, from, to } = this.#buffers.at(which === "oldest" ? 0 : -1)!;
+    return { buf, at: which === "oldest" ? from : to - this.newestBytes };
+  }
+
+  /** Calls `visit` with the position of every `distance`-th message, starting with the oldest. */
+  forEvery(distance: number, visit: (buf: Uint8Array, at: number, index: number) => void): void {
+    let index = 0;
+    for (const { buf, from, to } of this.#buffers) {
+      for (let at = from; at < to; at += this.#sizes[this.#ringAt(index++)]!)
+        if (index % distance === 0) visit(buf, at, index);
+    }
+  }
+
+  /** Returns up to `count` evenly spaced ranges of whole messages. */
+  sampleRanges(count: number): readonly Readonly<Buffer>[] {
+    const distance = Math.ceil(this.#buffers.length / count);
+    return this.#buffers.filter((_, index) => index % distance === 0);
+  }
+
+  /** Appends the bytes of messages that note() has recorded. The two steps are separate because it is cheaper
+   *  to copy many messages at once. */
+  copy(buf: Uint8Array, from: number, to: number): void {
+    const last = this.#bufferFor(to - from);
+    last.to = copyBytes(buf, from, to, last.buf, last.to);
+  }
+
+  /** Records a message's size, sequence number and arrival time. copy() must add its bytes afterwards. */
+  note(size: number, number: number, since: Millis): void {
+    if (this.count === this.#sizes.length) this.#resizeRings(this.count * 2);
+    const at = this.#ringAt(this.count);
+    this.#sizes[at] = size;
+    this.#numbers[at] = this.lastNumber = number;
+    this.#times[at] = since;
+    this.count++;
+    this.bytes += size;
+  }
+
+  /** Adds one whole message. */
+  push(message: Uint8Array, since: Millis): void {
+    this.note(message.length, 0, since);
+    this.copy(message, 0, message.length);
+  }
+
+  /** Moves the oldest message to `target` at `at`, and returns its end there. */
+  take(target: Uint8Array, at: number): number {
+    const { buf, from } = this.#buffers[0]!;
+    const size = this.nextBytes;
+    const end = copyBytes(buf, from, from + size, target, at);
+    this.dropOldest();
+    return end;
+  }
+
+  dropOldest(): void {
+    const size = this.nextBytes;
+    this.#first = this.#ringAt(1);
+    const buffer = this.#buffers[0]!;
+    buffer.from += size;
+    this.#removed(size);
+    if (buffer.from === buffer.to) freeBytes(this.#buffers.shift()!.buf);
+  }
+
+  dropNewest(): void {
+    const size = this.newestBytes;
+    const buffer = this.#buffers.at(-1)!;
+    buffer.to -= size;
+    this.#removed(size);
+    if (buffer.from === buffer.to) freeBytes(this.#buffers.pop()!.buf);
+  }
+
+  dropAll(): void {
+    for (const { buf } of this.#buffers.splice(0)) freeBytes(buf);
+    this.count = this.bytes = 0;
+    this.#resizeRings(RING_MIN);
+  }
+
+  #removed(size: number): void {
+    this.count--;
+    this.bytes -= size;
+    const { length } = this.#sizes;
+    if (length > RING_KEPT_MAX && this.count <= length / 4) this.#resizeRings(length / 2);
+  }
+
+  #ringAt(index: number): number {
+    return (this.#first + index) & (this.#sizes.length - 1);
+  }
+
+  #resizeRings(length: number): void {
+    this.#sizes = this.#copyRing(this.#sizes, new Uint32Array(length));
+    this.#numbers = this.#copyRing(this.#numbers, new Float64Array(length));
+    this.#times = this.#copyRing(this.#times, new Float64Array(length));
+    this.#first = 0;
+  }
+
+  /** Copies the entries of a ring to the front of `target`, oldest first. */
+  #copyRing<Ring extends Uint32Array | Float64Array>(ring: Ring, target: Ring): Ring {
+    const beforeWrap = ring.subarray(this.#first, this.#first + this.count);
+    target.set(beforeWrap);
+    target.set(ring.subarray(0, this.count - beforeWrap.length), beforeWrap.length);
+    return target;
+  }
+
+  #bufferFor(size: number): Buffer {
+    const last = this.#buffers.at(-1);
+    if (last !== undefined && last.buf.length - last.to >= size) return last;
+    if (last !== undefined && last.buf.length - last.to > last.buf.length * UNUSED_PART) shrink(last);
+    // Buffers grow with the backlog, so that a short one takes little memory.
+    const part = Math.floor(this.bytes * UNUSED_PART);
+    const wanted = Math.min(Math.max(part, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
+    const buffer = { buf: new Uint8Array(Math.max(size, wanted)), from: 0, to: 0 };
+    this.#buffers.push(buffer);
+    return buffer;
+  }
+}
+
+function shrink(buffer: Buffer): void {
+  const { buf, from, to } = buffer;
+  Object.assign(buffer, { buf: buf.slice(from, to), from: 0, to: to - from });
+  freeBytes(buf);
+}

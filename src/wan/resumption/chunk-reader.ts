@@ -1,0 +1,122 @@
+// Turns the frames that a resumable link receives into the byte stream of its session: decompresses chunks,
+// and collects the parts of large messages.
+
+import { freeBytes } from "../../lib/bytes.ts";
+import { Decompression } from "../compression/decompression.ts";
+import { PLAIN_BYTES_MAX } from "../compression/zstd.ts";
+import { type ChunkFrame, FrameType, LEAST_LIMITS, type Limits, readLimits, readPart } from "../frame.ts";
+import type { Ending } from "./resumable-link.ts";
+
+const NOTHING = new Uint8Array(0);
+
+/** A message, and how many of its bytes have arrived, or were passed on. */
+interface Progress {
+  readonly message: Uint8Array;
+  at: number;
+}
+
+export class ChunkReader {
+  /** What the peer has announced. */
+  peerLimits = LEAST_LIMITS;
+  readonly #decompression: Decompression;
+  /** By channel. */
+  readonly #unfinished = new Map<number, Progress>();
+  /** The sizes of the unfinished messages and of `#complete`. */
+  #messageBytes = 0;
+  /** The channel to which the next chunk belongs; -1: the byte stream. */
+  #channel = -1;
+  /** A complete message, of which the session has not taken everything. */
+  #complete: Progress | null = null;
+  #isPassingOn = false;
+
+  constructor(
+    private readonly limits: Limits,
+    /** Gets the byte stream. The bytes are valid only during the call. */
+    private readonly data: (bytes: Uint8Array) => void,
+    private readonly isPaused: () => boolean,
+  ) {
+    this.#decompression = new Decompression(limits.contextsMax);
+  }
+
+  get heldBytes(): number {
+    return this.#messageBytes + this.#decompression.heldBytes;
+  }
+
+  /** Whether passOn() has more to do. Until it is done, read() must not be called. */
+  get hasUnread(): boolean {
+    return this.#complete !== null;
+  }
+
+  /** Returns what is wrong with the frame; null if nothing is. */
+  read(frame: ChunkFrame, body: Uint8Array): Ending | null {
+    if (frame === FrameType.Limits) return this.#readLimits(body);
+    if (frame === FrameType.Part) return this.#readPart(body);
+    const plain = this.#decompression.decode(frame, body);
+    if (plain === null) return "chunk";
+    if (this.#channel >= 0) return this.#collect(plain);
+    this.data(plain);
+    return null;
+  }
+
+  #readLimits(body: Uint8Array): Ending | null {
+    const limits = readLimits(body);
+    if (limits === null || this.peerLimits !== LEAST_LIMITS) return "frame";
+    this.peerLimits = limits;
+    return null;
+  }
+
+  #readPart(body: Uint8Array): Ending | null {
+    const part = readPart(body);
+    if (part === null || this.#channel >= 0) return "frame";
+    const { channel, size } = part;
+    if (this.#unfinished.has(channel) === size > 0) return "channel";
+    if (this.#messageBytes + size > this.limits.unfinishedBytesMax) return "unfinished";
+    if (size > 0) this.#unfinished.set(channel, { message: new Uint8Array(size), at: 0 });
+    this.#messageBytes += size;
+    this.#channel = channel;
+    return null;
+  }
+
+  #collect(plain: Uint8Array): Ending | null {
+    const channel = this.#channel;
+    const progress = this.#unfinished.get(channel)!;
+    const { message } = progress;
+    this.#channel = -1;
+    if (plain.length === 0 || progress.at + plain.length > message.length) return "part";
+    message.set(plain, progress.at);
+    progress.at += plain.length;
+    // The session gets no bytes yet, but must be able to pause the link when its time in this turn is over.
+    if (progress.at < message.length) this.data(NOTHING);
+    else {
+      this.#unfinished.delete(channel);
+      this.#complete = { message, at: 0 };
+      this.passOn();
+    }
+    return null;
+  }
+
+  /** Gives the complete message to the session, until that pauses: it would have to copy the rest. */
+  passOn(): void {
+    const complete = this.#complete;
+    if (complete === null || this.#isPassingOn) return;
+    const { message } = complete;
+    this.#isPassingOn = true;
+    for (; complete.at < message.length && !this.isPaused(); complete.at += PLAIN_BYTES_MAX)
+      this.data(message.subarray(complete.at, complete.at + PLAIN_BYTES_MAX));
+    this.#isPassingOn = false;
+    if (complete.at < message.length || this.#complete === null) return;
+    this.#complete = null;
+    this.#messageBytes -= message.length;
+    freeBytes(message);
+  }
+
+  close(): void {
+    this.#decompression.close();
+    for (const { message } of this.#unfinished.values()) freeBytes(message);
+    this.#unfinished.clear();
+    // Not freed, because the session may be reading it.
+    if (this.#complete !== null) this.#complete.at = Number.POSITIVE_INFINITY;
+    this.#complete = null;
+    this.#messageBytes = 0;
+  }
+}

@@ -1,0 +1,64 @@
+// Turns the output of a session into the frames of its resumable link: a chunk for each run of lines with one
+// owner, compressed if that is worth it.
+
+import { Compression, type EncoderPool } from "../compression/compression.ts";
+import { type Carries, LineOwners } from "../compression/line-owners.ts";
+import { FrameType, partBody } from "../frame.ts";
+import type { MessagePart } from "../queueing/part.ts";
+import type { ResumableLink } from "./resumable-link.ts";
+
+export class ChunkWriter {
+  readonly compression: Compression;
+  readonly #owners: LineOwners;
+  /** By channel: the owner of the message that crosses in parts. Finding it takes time in proportion to the
+   *  message's headers, so it is done only for the first part. */
+  readonly #partOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
+  /** False if the next bytes may be the middle of a line that `#owners` has not read. */
+  #knowsLines = true;
+
+  constructor(
+    private readonly link: Pick<ResumableLink, "write">,
+    carries: Carries,
+    pool: EncoderPool,
+  ) {
+    this.compression = new Compression(pool);
+    this.#owners = new LineOwners(carries);
+  }
+
+  /** Writes buf[from, to), at most PLAIN_BYTES_MAX. `buf` holds whole lines; if `to` cuts one, the next call
+   *  begins with its rest. At `level` 0 the lines are not even read, so compression can begin
+   *  again only after endOfLine(). */
+  write(buf: Uint8Array, from: number, to: number, level: number): void {
+    if (level === 0) this.#knowsLines = false;
+    if (!this.#knowsLines) return this.link.write(FrameType.Plain, buf.subarray(from, to));
+    // Runs that stay plain share a chunk.
+    let plainFrom = from;
+    for (let at = from, end = from; at < to; at = end) {
+      end = this.#owners.readRun(buf, at, to);
+      const encoded = this.compression.encode(buf.subarray(at, end), level, this.#owners);
+      if (encoded === null) continue;
+      if (plainFrom < at) this.link.write(FrameType.Plain, buf.subarray(plainFrom, at));
+      this.link.write(this.compression.frame, encoded);
+      plainFrom = end;
+    }
+    if (plainFrom < to) this.link.write(FrameType.Plain, buf.subarray(plainFrom, to));
+  }
+
+  /** Call it when the bytes written so far end with a whole line. */
+  endOfLine(): void {
+    this.#knowsLines = true;
+    this.#owners.restart();
+  }
+
+  writePart(part: MessagePart, level: number): void {
+    const chunk = part.message.subarray(part.from, part.to);
+    if (part.from === 0) {
+      this.#owners.readLine(part.message, 0);
+      this.#partOwners.set(part.channel, { owner: this.#owners.owner, isSystem: this.#owners.isSystem });
+    }
+    const owner = this.#partOwners.get(part.channel)!;
+    const encoded = level === 0 ? null : this.compression.encode(chunk, level, owner);
+    this.link.write(FrameType.Part, partBody(part));
+    this.link.write(encoded === null ? FrameType.Plain : this.compression.frame, encoded ?? chunk);
+  }
+}

@@ -1,0 +1,353 @@
+// One end of a resumable link. It keeps the chunks that it has sent until the peer acknowledges them, so that
+// it can continue over a new connection when the current one breaks. It uses no sockets and no clock.
+// Specification: docs/develop/protocol/resumable-link.md.
+
+import {
+  acknowledgeFrame,
+  CHUNK_BYTES_MAX,
+  CHUNK_HEAD_BYTES,
+  type ChunkFrame,
+  End,
+  endFrame,
+  FrameType,
+  HEAD_BYTES,
+  openFrame,
+  readCount,
+} from "../frame.ts";
+import { KeptBytes } from "./kept-bytes.ts";
+
+/** An acknowledgement is sent at once when this many bytes have arrived, and otherwise at a later tick. */
+const ACKNOWLEDGED_BYTES = 131_072;
+
+/** Maximum acknowledgements in one read that confirm nothing new. A peer sends one a second at most. */
+const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
+
+/** Room for the largest frame and a few small ones. */
+const OUT_BYTES = CHUNK_BYTES_MAX + 64;
+
+const NOTHING = new Uint8Array(0);
+
+/** What ended a connection or the whole link. */
+export const ENDINGS = {
+  closed: "the peer closed the session",
+  unknown: "the peer does not have the link anymore",
+  refused: "the peer found a violation of the link's protocol",
+  frame: "the peer sent an unexpected frame",
+  count: "the peer acknowledged bytes that were not sent, or fewer than before",
+  flood: "the peer repeats an acknowledgement without end",
+  chunk: "the peer sent a damaged chunk",
+  channel: "the peer continued a message that it had not begun, or began two on one channel",
+  part: "the peer sent an empty part of a message, or more bytes than it had declared",
+  unfinished: "the peer began more messages than this server holds",
+} as const;
+
+export type Ending = keyof typeof ENDINGS;
+
+const ENDING_OF_CODE: Readonly<Record<number, Ending>> = { [End.Closed]: "closed", [End.Unknown]: "unknown" };
+
+/** closed: there is no connection. awaitingPosition: the dialer waits for the peer to say at which position
+ *  to resume. open: chunks may be sent. */
+type State = "closed" | "awaitingPosition" | "open";
+
+/** Takes a whole chunk and copies what it keeps. Returns what is wrong with it; null if nothing is. */
+export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => Ending | null;
+
+/** Positions are byte offsets from the start of the link. Only chunk frames count towards them, heads
+ *  included. */
+export class ResumableLink {
+  readonly #kept = new KeptBytes();
+  #state: State = "closed";
+  /** The position of the next frame for this connection. */
+  #next = 0;
+  /** The highest `#next` on any connection so far: the peer cannot have received more. */
+  #sent = 0;
+  /** The session is closed: End follows the last chunk. */
+  #isEnding = false;
+  /** The position up to which everything was received, and the position last acknowledged to the peer. */
+  #received = 0;
+  #told = 0;
+  /** Frames for the connection are #out[#outFrom, #outTo). */
+  readonly #out = new Uint8Array(OUT_BYTES);
+  #outFrom = 0;
+  #outTo = 0;
+  /** The start of a frame that has not arrived completely. */
+  readonly #part = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
+  #partBytes = 0;
+  readonly #chunkHead = new Uint8Array(CHUNK_HEAD_BYTES);
+  /** The receiver takes no more chunks for now. */
+  isPaused = false;
+  /** Input that has arrived, but is not processed yet because of a pause. It does not count in
+   *  `#received`. */
+  #unread: Uint8Array = NOTHING;
+  /** Incremented whenever the connection changes, so that #read() can stop reading the input of the old
+   *  one. */
+  #connection = 0;
+  /** The position from which the peer was asked to resume on a new connection; null if it was not asked. */
+  #asked: number | null = null;
+  /** Bytes that arrived on the previous connection, and that the peer will repeat on this one. */
+  #repeated = 0;
+  #idleAcknowledgements = 0;
+
+  /** `id`: 32 hexadecimal digits. */
+  constructor(
+    readonly id: string,
+    /** Maximum bytes to keep. At this limit, nothing more may be written. */
+    public keptBytesMax: number,
+  ) {}
+
+  /** Bytes that the peer has not acknowledged. */
+  get keptBytes(): number {
+    return this.#kept.length;
+  }
+
+  /** Bytes of the buffers for frames and unread input. */
+  get heldBytes(): number {
+    return this.#out.length + this.#part.length + this.#unread.buffer.byteLength;
+  }
+
+  /** The position up to which the peer has acknowledged. */
+  get acknowledged(): number {
+    return this.#kept.from;
+  }
+
+  get isOpen(): boolean {
+    return this.#state === "open";
+  }
+
+  /** Whether the next chunk would be sent at once. */
+  get isIdle(): boolean {
+    return this.isOpen && this.#outFrom === this.#outTo && this.#next === this.#kept.to;
+  }
+
+  get isFull(): boolean {
+    return this.#kept.length >= this.keptBytesMax;
+  }
+
+  /** Adds a chunk of 1 to 65,535 bytes. It is copied. */
+  write(frame: ChunkFrame, chunk: Uint8Array): void {
+    const head = this.#chunkHead;
+    head[0] = frame;
+    head[1] = chunk.length >> 8;
+    head[2] = chunk.length & 0xff;
+    this.#kept.push(head);
+    this.#kept.push(chunk);
+  }
+
+  /** Frees unused memory. Must be called now and then. */
+  trim(): void {
+    this.#kept.trim();
+  }
+
+  // ---- connections ----
+
+  /** Dialer only. Begins the link on its first connection. */
+  dialed(): void {
+    this.#connect("open");
+    this.#put(openFrame({ id: this.id, exists: false, received: 0 }));
+  }
+
+  /** Returns the frame that asks the peer to resume on a new connection. The old connection can be used until
+   *  the peer answers. */
+  ask(): Uint8Array {
+    this.#asked = this.#received;
+    return openFrame({ id: this.id, exists: true, received: this.#received });
+  }
+
+  /** The peer has answered on the new connection, so the old one is no longer used. */
+  answered(): void {
+    const asked = this.#asked!;
+    this.#connect("awaitingPosition");
+    this.#repeated = this.#received - asked;
+    this.#told = asked;
+    this.#asked = null;
+  }
+
+  /** The new connection failed before the peer answered ask(). */
+  refused(): void {
+    this.#asked = null;
+  }
+
+  /** Acceptor only. Continues the link on a new connection. `received` is the position up to which the dialer
+   *  has received. Returns false, and changes nothing, if the link cannot resume from that position. */
+  accepted(received: number): boolean {
+    if (!this.#isEndOfFrame(received)) return false;
+    this.#connect("open");
+    this.#goOnFrom(received);
+    this.acknowledge();
+    return true;
+  }
+
+  /** The connection is lost. */
+  disconnected(): void {
+    this.#connect("closed");
+  }
+
+  #connect(state: State): void {
+    this.#connection++;
+    this.#state = state;
+    this.#outFrom = this.#outTo = this.#partBytes = this.#repeated = 0;
+    this.#unread = NOTHING;
+  }
+
+  #goOnFrom(position: number): void {
+    this.#kept.release(position);
+    this.#next = position;
+  }
+
+  /** Whether `position` is the end of a frame that was sent, and so a valid count for the peer to report.
+   *  Each frame is scanned only once, since acknowledged frames are released. */
+  #isEndOfFrame(position: number): boolean {
+    if (position > this.#sent) return false;
+    let end = this.#kept.from;
+    for (const head = new Uint8Array(CHUNK_HEAD_BYTES); end < position; end += frameBytes(head, head.length))
+      this.#kept.copy(end, head, 0, CHUNK_HEAD_BYTES);
+    return end === position;
+  }
+
+  // ---- output ----
+
+  /** The next bytes for the connection; null if there are none. Valid until the next call. */
+  head(): Uint8Array | null {
+    if (this.#outFrom === this.#outTo && this.isOpen) this.#fill();
+    return this.#outFrom === this.#outTo ? null : this.#out.subarray(this.#outFrom, this.#outTo);
+  }
+
+  /** The connection took this many of the bytes that head() returned. */
+  consumed(count: number): void {
+    this.#outFrom += count;
+  }
+
+  /** Tells the peer how much arrived. */
+  acknowledge(): void {
+    // Send no acknowledgement during a resumption. It would make the peer discard bytes that we have asked it
+    // to resend.
+    if (!this.isOpen || this.#asked !== null || this.#repeated > 0) return;
+    if (this.#put(acknowledgeFrame(this.#received))) this.#told = this.#received;
+  }
+
+  /** Whether the peer waits for an acknowledgement. While a frame arrives slowly, or the receiver is paused,
+   *  the last acknowledgement is repeated, to show that the connection works. */
+  get owesAcknowledgement(): boolean {
+    return this.#told < this.#received || this.#partBytes > 0 || this.isPaused;
+  }
+
+  /** Marks the session as closed. The End frame is sent after all remaining chunks. */
+  end(): void {
+    this.#isEnding = true;
+  }
+
+  /** Appends a frame to the output. Returns false if there is no room now; a later call will find room. */
+  #put(frame: Uint8Array): boolean {
+    if (this.#outFrom === this.#outTo) this.#outFrom = this.#outTo = 0;
+    if (this.#outTo + frame.length > OUT_BYTES) return false;
+    this.#out.set(frame, this.#outTo);
+    this.#outTo += frame.length;
+    return true;
+  }
+
+  /** Refills the output with as many whole frames as fit, and never with part of one, so that an
+   *  acknowledgement can be appended without cutting a frame. */
+  #fill(): void {
+    this.#outFrom = this.#outTo = 0;
+    while (this.#next < this.#kept.to) {
+      this.#kept.copy(this.#next, this.#out, this.#outTo, CHUNK_HEAD_BYTES);
+      const bytes = CHUNK_HEAD_BYTES + this.#out[this.#outTo + 1]! * 256 + this.#out[this.#outTo + 2]!;
+      if (this.#outTo + bytes + CHUNK_HEAD_BYTES > OUT_BYTES) break;
+      this.#kept.copy(this.#next, this.#out, this.#outTo, bytes);
+      this.#outTo += bytes;
+      this.#next += bytes;
+    }
+    this.#sent = Math.max(this.#sent, this.#next);
+    if (this.#outTo > 0 || !this.#isEnding) return;
+    this.#isEnding = false;
+    // Acknowledge before End, so that the peer knows which of its bytes were never read.
+    this.acknowledge();
+    this.#put(endFrame(End.Closed));
+  }
+
+  // ---- input ----
+
+  /** Whether there is input for readOn(). */
+  get hasUnread(): boolean {
+    return this.#unread.length > 0;
+  }
+
+  /** Reads bytes of the connection until the receiver pauses. Returns what ended the connection or the
+   *  link; null while both go on. */
+  feed(input: Uint8Array, deliver: Deliver): Ending | null {
+    if (!this.isPaused) return this.#read(input, deliver);
+    this.#unread = Buffer.concat([this.#unread, input]);
+    return null;
+  }
+
+  /** Reads what arrived before the pause. */
+  readOn(deliver: Deliver): Ending | null {
+    const unread = this.#unread;
+    this.#unread = NOTHING;
+    return this.#read(unread, deliver, true);
+  }
+
+  /** `isOwn`: `input` is our own buffer, so its unread part can be kept without a copy. */
+  #read(input: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
+    const connection = this.#connection;
+    this.#idleAcknowledgements = 0;
+    for (let at = 0; at < input.length && connection === this.#connection; ) {
+      // Stop at a pause, and keep the rest compressed: a few bytes can decompress to many.
+      if (this.isPaused) {
+        this.#unread = isOwn ? input.subarray(at) : input.slice(at);
+        break;
+      }
+      const isWhole = this.#partBytes === 0;
+      const head = isWhole ? input.subarray(at) : this.#part;
+      const bytes = frameBytes(head, isWhole ? head.length : this.#partBytes);
+      if (bytes < 0) return "frame";
+      const missing = bytes - this.#partBytes;
+      if (!isWhole || missing > input.length - at) {
+        const part = input.subarray(at, at + missing);
+        this.#part.set(part, this.#partBytes);
+        this.#partBytes += part.length;
+        at += part.length;
+        if (this.#partBytes < bytes || frameBytes(this.#part, this.#partBytes) > bytes) continue;
+        this.#partBytes = 0;
+      } else at += bytes;
+      const ending = this.#frame(head.subarray(0, bytes), deliver);
+      if (ending !== null) return ending;
+    }
+    if (this.#received - this.#told >= ACKNOWLEDGED_BYTES) this.acknowledge();
+    return null;
+  }
+
+  #frame(frame: Uint8Array, deliver: Deliver): Ending | null {
+    const kind = frame[0]!;
+    if (kind === FrameType.End) return ENDING_OF_CODE[frame[1]!] ?? "refused";
+    if (kind === FrameType.Acknowledge) return this.#acknowledged(readCount(frame, 1));
+    // No chunk is valid before the acceptor has answered the request to resume; nor is a second Open.
+    if (kind === FrameType.Open || !this.isOpen) return "frame";
+    if (this.#repeated > 0) {
+      this.#repeated -= frame.length;
+      return this.#repeated < 0 ? "frame" : null;
+    }
+    this.#received += frame.length;
+    return deliver(kind, frame.subarray(CHUNK_HEAD_BYTES));
+  }
+
+  #acknowledged(count: number): Ending | null {
+    // A count beyond #next is invalid, even if an earlier connection has sent those bytes: after a
+    // resumption, the peer can only have received what this connection has sent.
+    if (!this.#isEndOfFrame(count) || (this.isOpen && count > this.#next)) return "count";
+    if (count === this.#kept.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX) return "flood";
+    if (this.#state === "awaitingPosition") this.#goOnFrom(count);
+    else this.#kept.release(count);
+    this.#state = "open";
+    return null;
+  }
+}
+
+/** The length of the frame that begins with these bytes. While the frame's head is incomplete, returns the
+ *  length of the head; -1 for an unknown frame type. */
+function frameBytes(head: Uint8Array, known: number): number {
+  const headBytes = HEAD_BYTES[head[0]!];
+  if (headBytes === undefined) return -1;
+  if (headBytes !== CHUNK_HEAD_BYTES || known < CHUNK_HEAD_BYTES) return headBytes;
+  return CHUNK_HEAD_BYTES + head[1]! * 256 + head[2]!;
+}

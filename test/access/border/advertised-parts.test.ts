@@ -1,0 +1,90 @@
+// Of a subscription that is wider than its allow list, a region learns only the parts within the list.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import fc from "fast-check";
+import { intersection } from "../../../src/protocol/subject/match.ts";
+import { readable, TestServer } from "../../support/test-server.ts";
+
+setDefaultTimeout(60_000);
+
+const ALLOW = ["public.>", "*.news"];
+const PATTERNS = [
+  "*.patients.bob",
+  "public.patients.bob",
+  ">",
+  "*.>",
+  "public.>",
+  "*.*",
+  "public.*",
+  "*.news",
+];
+const QUEUES = ["", "workers"];
+
+function serverOf(interestOnlyThreshold = 0, allow = ALLOW): TestServer {
+  const rules = [{ name: "rule", permission: { allow, deny: [] } }];
+  const others = { in: rules, out: [], accounts: null, accountsName: "" };
+  return new TestServer({ gateway: { rules: { others, remotes: new Map() }, interestOnlyThreshold } });
+}
+
+/** Applies the lines of $G to the interest that a region knows, which is kept as "subject queue". */
+function learn(known: Set<string>, lines: string[]): string[] {
+  for (const [verb, account, subject = "", queue = ""] of readable(lines).map((line) => line.split(" "))) {
+    if (account !== "$G" || /^_(INBOX|R_)\._I/.test(subject)) continue;
+    if (verb === "RS+") known.add(`${subject} ${queue}`);
+    if (verb === "RS-") known.delete(`${subject} ${queue}`);
+  }
+  return [...known].sort();
+}
+
+function partsOf(pattern: string): string[] {
+  const parts = ALLOW.flatMap((entry) => intersection(pattern, entry) ?? []);
+  return parts.includes(pattern) ? [pattern] : parts;
+}
+
+const toggles = fc.array(fc.tuple(fc.constantFrom(...PATTERNS), fc.constantFrom(...QUEUES)), {
+  maxLength: 30,
+  size: "max",
+});
+
+test("a region knows exactly the allowed parts of the present subscriptions", () => {
+  const property = fc.property(toggles, toggles, (before, after) => {
+    const server = serverOf();
+    const client = server.client();
+    const subscribed = new Map<string, string[]>();
+    const toggle = ([pattern, queue]: [string, string]): void => {
+      const sid = `${pattern}/${queue}`;
+      if (subscribed.delete(sid)) return void client.send(`UNSUB ${sid}`);
+      subscribed.set(
+        sid,
+        partsOf(pattern).map((part) => `${part} ${queue}`),
+      );
+      client.send(`SUB ${pattern} ${queue} ${sid}`);
+    };
+    before.forEach(toggle);
+    const [region, known] = [server.inbound("B"), new Set<string>()];
+    for (const step of [null, ...after]) {
+      if (step !== null) toggle(step);
+      expect(learn(known, region.received())).toEqual([...new Set([...subscribed.values()].flat())].sort());
+    }
+  });
+  fc.assert(property, { numRuns: 20 });
+});
+
+test("so does a region in optimistic mode", () => {
+  const server = serverOf(1_000);
+  const region = server.inbound("B", { gateway_iom: false });
+  region.received();
+  region.send("RMSG $G public.patients.bob 0\r\n");
+  server.client().send("SUB *.patients.bob 1");
+  expect(region.received()).toEqual(["RS- $G public.patients.bob", "RS+ $G public.patients.bob"]);
+});
+
+test("a pattern whose parts would be too long gets its messages, as the entries that it overlaps", () => {
+  const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
+  const server = serverOf(0, [...entries, "other.>"]);
+  const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];
+  client.send(`SUB device.*.${"telemetry.".repeat(14)}> 1`);
+  expect(learn(known, region.received())).toEqual(entries.map((entry) => `${entry} `).sort());
+  client.send("UNSUB 1");
+  expect(learn(known, region.received())).toEqual([]);
+});

@@ -1,0 +1,45 @@
+// Finds subjects that cover each other, without comparing every pair.
+
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { isContained, localPattern, overlap, subjectFaults } from "../../../src/access/jwt/subject-rules.ts";
+import { processorMillis } from "../../support/processor-time.ts";
+import { PATTERN } from "../permissions/naive-subjects.ts";
+
+test.each([" ", "\t", "\r", "\n"])(
+  "a subject with %j would split a protocol line, and is refused",
+  (blank) => {
+    expect(subjectFaults(`a${blank}b`)).toEqual([expect.stringContaining("cannot have spaces")]);
+  },
+);
+
+test("an overlap is found if and only if one subject contains another", () => {
+  fc.assert(
+    fc.property(fc.array(PATTERN, { maxLength: 6 }), (subjects) => {
+      const found = overlap(subjects);
+      const exists = subjects.some((inner, i) =>
+        subjects.some((outer, j) => i !== j && isContained(inner, outer)),
+      );
+      expect(found !== null).toBe(exists);
+      if (found !== null) expect(isContained(found.inner, found.outer)).toBe(true);
+    }),
+    { numRuns: 5_000 },
+  );
+});
+
+test("thousands of subjects that almost contain each other are compared within a second", () => {
+  const bits = (n: number): string => [...n.toString(2).padStart(11, "0")].map((bit) => "a*"[+bit]).join(".");
+  const subjects = Array.from({ length: 2_048 }, (_, i) => `${bits(i)}.${i}`);
+  const before = processorMillis();
+  expect(overlap(subjects)).toBeNull();
+  expect(processorMillis() - before).toBeLessThan(1_000);
+});
+
+test("references in a local subject are converted to wildcards", () => {
+  expect(localPattern("a.$1.b.$22.$x.$")).toBe("a.*.b.*.$x.$");
+});
+
+test("a subject that would not fit in a line has too many tokens", () => {
+  expect(subjectFaults("a.".repeat(2_048))).toContainEqual(expect.stringContaining("too many tokens"));
+  expect(subjectFaults("a.".repeat(2_047).concat("a"))).toEqual([]);
+});

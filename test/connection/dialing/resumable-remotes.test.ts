@@ -1,0 +1,97 @@
+// A resumable link has lost its connection, and the remote is dialed again. Whatever ends first, there is
+// exactly one dial or session afterwards. Regions stand for hubs too: they share the code.
+
+import { expect, test } from "bun:test";
+import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
+import { resumableField } from "../../../src/protocol/resumable-field.ts";
+import { PLAIN_LINK } from "../../../src/wan/options.ts";
+import { infoOf, TestServer, url } from "../../support/test-server.ts";
+
+/** A server whose resumable link to region B was just cut. Its first dial is under way. */
+function cut() {
+  const resumable = { others: { ...PLAIN_LINK, resumeMillisMax: 30_000 }, remotes: new Map() };
+  const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], resumable } });
+  const disconnected = server.outbound("B");
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
+  server.wait(1);
+  /** The dial reaches the same process, and hands its connection to the resumable link, as the network
+   *  does. */
+  const transfer = (): void => {
+    const next = server.rawOutbound("B");
+    next.send(infoOf("B", resumableField(true)));
+    expect(next.session.resumable?.request).toHaveProperty("earlier.id", disconnected.session.id);
+    next.session.isReplaced = true;
+    next.disconnect();
+  };
+  return { server, disconnected, transfer, remote: server.core.remotes!.all.get("B")! };
+}
+
+test("a failed handshake and a refused resumption are failed dials, and the link continues after them", () => {
+  const { server, disconnected, transfer, remote } = cut();
+  server.rawOutbound("B").disconnect();
+  server.wait(250);
+  transfer();
+  disconnected.session.resumable ??= new ResumableState();
+  disconnected.session.linkPaused("Read Error", server.now);
+  expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
+  server.wait(250);
+  transfer();
+  disconnected.session.linkResumed(server.now);
+  expect([remote.state, remote.resumptions, remote.reconnects]).toEqual(["connected", 1, 0]);
+});
+
+test("a resumable link that ends during the dial causes no second dial", () => {
+  const { server, disconnected, remote } = cut();
+  disconnected.disconnect();
+  server.wait(1_500);
+  expect(server.dials).toHaveLength(1);
+  server.outbound("B");
+  expect([remote.state, remote.reconnects]).toEqual(["connected", 1]);
+});
+
+test("a resumable link that ends during the handshake leaves its place to the new session", () => {
+  const { server, disconnected, remote } = cut();
+  const next = server.rawOutbound("B");
+  disconnected.disconnect();
+  next.send(infoOf("B"), "PING");
+  expect([next.ended, remote.state, remote.reconnects]).toEqual([null, "connected", 1]);
+});
+
+test("a resumable link that ends while it waits for the peer's answer is followed by a new dial", () => {
+  const { server, disconnected, transfer } = cut();
+  transfer();
+  disconnected.disconnect();
+  server.wait(1_100);
+  expect(server.dials).toHaveLength(1);
+});
+
+test("another server at the same address is accepted at once, and the resumable link ends", () => {
+  const { server, disconnected } = cut();
+  expect(server.outbound("B", { server_id: "N2", server_name: "second" }).ended).toBeNull();
+  expect([disconnected.ended, server.dials]).toEqual(["Not Resumed", []]);
+});
+
+test("a refused login is a failed attempt, also if the connection ends before the session", () => {
+  const { server, disconnected, remote } = cut();
+  disconnected.disconnect();
+  const refused = server.rawOutbound("B");
+  refused.send(infoOf("B"));
+  refused.session.resumable ??= new ResumableState();
+  refused.session.receive(Buffer.from("-ERR 'Authorization Violation'\r\n"), server.now);
+  refused.session.linkPaused("Client Closed", server.now);
+  server.wait(900);
+  expect([server.dials, remote.reason, remote.outage.attempts]).toEqual([[], "Authentication Failure", 1]);
+  server.wait(200);
+  expect(server.dials).toHaveLength(1);
+});
+
+test.each(["Authorization Violation", "any other text"])(
+  "a resumable link refused with '%s' waits a second",
+  (text) => {
+    const { server, disconnected, transfer, remote } = cut();
+    transfer();
+    disconnected.session.linkPaused(`-ERR '${text}'`, server.now);
+    expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
+  },
+);

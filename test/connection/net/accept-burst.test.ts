@@ -1,0 +1,93 @@
+// Connections that arrive together get their sessions over several turns, and lose nothing meanwhile.
+
+import { afterAll, expect, spyOn, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
+import { Driver } from "../../../src/connection/net/driver.ts";
+import { TlsContext } from "../../../src/connection/tls/context.ts";
+import type { ListenerTls } from "../../../src/connection/tls/settings.ts";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { until } from "../../lab/wait.ts";
+import { TestServer } from "../../support/test-server.ts";
+import { ALL_CLEAR } from "./fake-core.ts";
+import { tlsOf } from "./scripts.ts";
+
+const CLIENTS = 40;
+const LINES = 'CONNECT {"verbose":false}\r\nPUB s 0\r\n\r\n';
+
+/** A client listener at which the start of a connection takes a millisecond. */
+function listen(clients: ListenerTls = ALL_CLEAR.clients) {
+  const server = new TestServer();
+  const { core } = server;
+  const driver = new Driver({ now: () => server.now }, { ...ALL_CLEAR, clients });
+  driver.core = core;
+  const turns = spyOn(driver, "turn");
+  const published = spyOn(core.forwarder, "fromClient");
+  const turnOfStart: number[] = [];
+  const started = (): void => {
+    server.now++;
+    turnOfStart.push(turns.mock.calls.length);
+  };
+  const { context } = clients;
+  const accept = core.acceptClient.bind(core);
+  core.acceptClient = (...args) => {
+    if (context === null || clients.allowClear) started();
+    return accept(...args);
+  };
+  const port = driver.listeners.listen("client", "127.0.0.1", 0);
+  driver.start();
+  return {
+    port,
+    started,
+    messages: () => published.mock.calls.length,
+    turnsWithStarts: () => new Set(turnOfStart).size,
+    [Symbol.asyncDispose]: () => driver.stop(100),
+  };
+}
+
+async function expectBurstInClear(clients?: ListenerTls): Promise<void> {
+  await using listener = listen(clients);
+  for (let i = 0; i < CLIENTS; i++) connect(listener.port, "127.0.0.1").resume().end(LINES);
+  await until("all messages are read", () => listener.messages() === CLIENTS);
+  expect(listener.turnsWithStarts()).toBeGreaterThanOrEqual(CLIENTS / 4);
+}
+
+test("a burst of connections shares the output time, also with peers that send and close at once", () =>
+  expectBurstInClear());
+
+describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-burst-"));
+  afterAll(() => rmSync(dir, { recursive: true }));
+  const contextOf = async (name: string) =>
+    new TlsContext({ ...(await tlsOf(new Authority(dir, name).tls(`${name}-own`))), timeoutMillis: 30_000 });
+
+  test("a burst of handshakes shares the output time, and all of them succeed", async () => {
+    const context = await contextOf("first");
+    await using listener = listen({ context, handshakeFirst: true });
+    const { server } = context;
+    // Each handshake reads these options when it begins.
+    Object.defineProperty(context, "server", {
+      get() {
+        listener.started();
+        return server;
+      },
+    });
+    const options = { host: "127.0.0.1", port: listener.port, rejectUnauthorized: false };
+    const sockets = Array.from({ length: CLIENTS }, () =>
+      connectTls(options)
+        .on("error", () => {})
+        .resume(),
+    );
+    for (const socket of sockets) socket.write(LINES);
+    await until("all messages are read", () => listener.messages() === CLIENTS);
+    for (const socket of sockets) socket.destroy();
+    expect(listener.turnsWithStarts()).toBeGreaterThanOrEqual(CLIENTS / 4);
+  });
+
+  test("that allows clients without it, those lose nothing", async () =>
+    expectBurstInClear({ context: await contextOf("either"), handshakeFirst: false, allowClear: true }));
+});

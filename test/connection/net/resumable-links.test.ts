@@ -1,0 +1,75 @@
+// What all resumable links of a server may take together.
+
+import { heapStats } from "bun:jsc";
+import { expect, spyOn, test } from "bun:test";
+import * as bytes from "../../../src/lib/bytes.ts";
+import { FrameType } from "../../../src/wan/frame.ts";
+import type { LinkCompression } from "../../../src/wan/options.ts";
+import { DrivenServer } from "./driven-server.ts";
+
+function hubWith(compression: LinkCompression): DrivenServer {
+  const resumable = { resumeMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
+  return new DrivenServer({ leaf: { resumable } });
+}
+
+test("leaf nodes that all got the offer before one logged in begin no more than 1,000 links", () => {
+  const hub = hubWith("off");
+  const leafs = Array.from({ length: 1_005 }, () => hub.leaf());
+  for (const leaf of leafs) hub.resumable("PING\r\n", {}, leaf);
+  expect(leafs.filter(({ session }) => session.closing === null).length).toBe(1_000);
+  const again = hub.leaf();
+  hub.settle();
+  expect(again.take()).toMatch(/^INFO (?!.*isthmus_link)/);
+});
+
+test("links that are disconnected hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
+  const hub = hubWith("off");
+  const otherLogin = { user: "a", pass: "a" };
+  const other = hub.resumable("LS+ big\r\n", otherLogin);
+  const many = Array.from({ length: 17 }, () => hub.resumable("LS+ big\r\n"));
+  for (const leaf of [other, ...many]) leaf.cut();
+  const message = `PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`;
+  hub.client(message.repeat(11), otherLogin);
+  hub.client(message.repeat(10));
+  hub.driver.resumableLinks.tick(hub.server.now);
+  const lost = many.filter(({ session }) => session.closing === "Not Resumed");
+  expect(lost.map(({ session }) => session.egress.queue!.drops.messages)).toEqual([10, 10, 10, 10]);
+  expect(other.session.closing).toBeNull();
+  expect(hub.server.log.join("\n")).toContain("Link given up: too many bytes wait");
+});
+
+test("a link that is given up releases its messages, although cached receivers name its session", () => {
+  const hub = hubWith("off");
+  const leafs = Array.from({ length: 10 }, () => hub.resumable("LS+ big\r\n"));
+  for (const leaf of leafs) leaf.cut();
+  const heldBytes = (): number => {
+    Bun.gc(true);
+    return heapStats().extraMemorySize;
+  };
+  hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(5));
+  const before = heldBytes();
+  hub.driver.resumableLinks.tick(hub.server.now + 30_000);
+  expect(before - heldBytes()).toBeGreaterThan(35_000_000);
+  expect(leafs.every(({ session }) => session.ended)).toBe(true);
+});
+
+test("the copies of waiting messages are freed without a garbage collection", () => {
+  const hub = hubWith("off");
+  hub.resumable("LS+ big\r\n").cut();
+  hub.client(`PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(3));
+  using copy = spyOn(bytes, "copyBytes");
+  hub.driver.resumableLinks.tick(hub.server.now + 30_000);
+  const large = copy.mock.calls.filter(([, from, to]) => to - from > 1_000_000);
+  expect(large.flatMap(([source, , , target]) => [source.length, target.length])).toEqual([0, 0, 0, 0, 0, 0]);
+});
+
+test.each([
+  ["a tenant", "a", FrameType.Compressed],
+  ["the system account", "s", FrameType.Plain],
+])("a small message to a leaf node of %s is sent as its rules for contexts say", (_what, user, frame) => {
+  const hub = hubWith(1);
+  const leaf = hub.resumable("LS+ a\r\n", { user, pass: user });
+  leaf.take();
+  hub.client(`PUB a 50\r\n${"x".repeat(50)}\r\n`, { user, pass: user });
+  expect(leaf.take().charCodeAt(0)).toBe(frame);
+});

@@ -1,0 +1,190 @@
+// What the driver makes of the kernel's counts for a link, with a kernel whose answers the test chooses.
+
+import { expect, mock, test } from "bun:test";
+import { requireRatesPossible } from "../../../src/appliance/core-options.ts";
+import { readConfiguration } from "../../../src/config/read/read.ts";
+import { Link } from "../../../src/connection/link/link.ts";
+import { SYSTEM_SOCKETS } from "../../../src/connection/link/sockets.ts";
+import type { TcpInfo } from "../../../src/connection/linux/socket-options.ts";
+import { ServerLinks } from "../../../src/connection/net/server-links.ts";
+import { Kind } from "../../../src/connection/session/kind.ts";
+import type { Session } from "../../../src/connection/session/session.ts";
+import type { Clock } from "../../../src/lib/clock.ts";
+import { LinkProgress } from "../../../src/wan/link-progress.ts";
+
+const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferLimitedMillis"] as const;
+
+/** Two gateway connections on a kernel that keeps this algorithm. */
+function linksWith(algorithm: string, isLongDistance = true) {
+  const counts = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0, bufferLimitedMillis: 0 };
+  const state = {
+    unacknowledgedSegments: 1,
+    rttMillis: 100,
+    smoothedRttMillis: 100,
+    unsentBytes: 0,
+    windowLimitedMillis: 0,
+    bufferBytes: 4e6,
+  };
+  const rates: number[] = [];
+  const options = {
+    limitUnsent() {},
+    limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
+    setCongestionControl() {},
+    congestionControl: () => algorithm,
+    isReset: () => false,
+    tcpInfo: mock(() => ({ ...counts, ...state })),
+  };
+  let now = 0;
+  const clock = { now: () => now } as Clock;
+  const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
+  const logged: string[] = [];
+  const queue = { bytes: 0, rateMax: 0 };
+  const egress = { queue, sentBytes: 0, pendingBytes: 0 };
+  const keepalive = { pongs: 1 };
+  const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
+    const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
+    const link = new Link(clock, socket);
+    const log = { info: (line: string) => logged.push(line) };
+    const prefersBbr = isLongDistance;
+    const session = { kind: Kind.GatewayOutbound, isLongDistance, prefersBbr, disconnectedAt: Infinity };
+    link.session = { ...session, progress, keepalive, log, egress } as unknown as Session;
+    links.add(link, link.session);
+    return progress;
+  });
+  /** Lets seconds pass in which the counts grow by this much, and messages wait or not. */
+  const pass = (seconds: number, growth: Partial<TcpInfo>, hasBacklog = true): void => {
+    queue.bytes = hasBacklog ? 1 : 0;
+    for (let i = 0; i < seconds; i++) {
+      for (const count of COUNTS) counts[count] += growth[count] ?? 0;
+      now += 1_000;
+      links.tick(now);
+    }
+  };
+  return { progress: progress!, state, keepalive, logged, queue, egress, rates, pass, options, links };
+}
+
+const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
+const LOSSY = { ...SOUND, retransmittedBytes: 2_000 };
+
+test("a system that refuses BBR gets one log line with the remedy", () => {
+  expect(linksWith("cubic").logged).toEqual([
+    expect.stringMatching(/cubic.*tcp_bbr.*tcp_allowed_congestion/),
+  ]);
+  expect(linksWith("bbr").logged).toEqual([]);
+});
+
+test.each([
+  ["lost packets slow CUBIC", "cubic", LOSSY, true, "packet loss"],
+  ["lost packets do not slow BBR", "bbr", LOSSY, true, undefined],
+  ["CUBIC keeps up", "cubic", LOSSY, false, undefined],
+  ["the link is merely full", "cubic", SOUND, true, undefined],
+  [
+    "the send buffer is in use",
+    "bbr",
+    { acknowledgedBytes: 3e7, bufferLimitedMillis: 500 },
+    true,
+    "send buffer",
+  ],
+  ["only the unsent bytes are limited", "bbr", { ...SOUND, bufferLimitedMillis: 500 }, true, undefined],
+] as const)("the bottleneck if %s", (_what, algorithm, growth, hasBacklog, cause) => {
+  const { progress, pass } = linksWith(algorithm);
+  pass(10, growth, hasBacklog);
+  expect(progress.bottleneck?.cause).toBe(cause);
+});
+
+test("one period that differs neither begins nor ends a bottleneck", () => {
+  const { progress, pass } = linksWith("cubic");
+  const found = [LOSSY, SOUND, LOSSY, LOSSY, SOUND, LOSSY, SOUND, SOUND].map((growth) => {
+    pass(5, growth);
+    return Number(progress.bottleneck !== null);
+  });
+  expect(found).toEqual([0, 0, 0, 1, 1, 1, 1, 0]);
+});
+
+test("a link is stalled while its segments stay unacknowledged, and not while it has none under way", () => {
+  const { progress, state, pass } = linksWith("bbr");
+  pass(19, {});
+  expect(progress.isStalled).toBe(false);
+  pass(1, {});
+  expect(progress.isStalled).toBe(true);
+  state.unacknowledgedSegments = 0;
+  pass(1, SOUND);
+  expect(progress.isStalled).toBe(false);
+  pass(60, {});
+  expect(progress.isStalled).toBe(false);
+});
+
+test("a stall that has ended a session is shown at once", () => {
+  const [first, second] = [linksWith("bbr"), linksWith("bbr")];
+  first.pass(10, {});
+  second.progress.inherit(first.progress.stalledSince - 10_000);
+  second.pass(1, {});
+  expect([first.progress.isStalled, second.progress.isStalled]).toEqual([false, true]);
+});
+
+test("an inherited stall lasts while nothing is sent, until the peer answers a PING", () => {
+  const { progress, state, keepalive, pass } = linksWith("bbr");
+  state.unacknowledgedSegments = keepalive.pongs = 0;
+  progress.inherit(0);
+  pass(60, {}, false);
+  expect(progress.isStalled).toBe(true);
+  keepalive.pongs = 1;
+  pass(1, {}, false);
+  expect(progress.isStalled).toBe(false);
+});
+
+test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {
+  const limited = [true, false].map((isLongDistance) => {
+    const { queue, rates, pass } = linksWith("bbr", isLongDistance);
+    queue.rateMax = 65_536;
+    pass(1, SOUND);
+    return rates;
+  });
+  expect(limited).toEqual([[65_536, 65_536], []]);
+});
+
+test("the max_rate of a reload holds before the next check of the link", () => {
+  const { queue, rates, links } = linksWith("bbr");
+  queue.rateMax = 65_536;
+  links.limitRates();
+  expect(rates).toEqual([65_536, 65_536]);
+});
+
+test("max_rate is refused for a sidecar that has no other leaf node connections than to its cluster", () => {
+  const read = (listener: string, remote: string) => () =>
+    readConfiguration(
+      `gateway: { name: a, port: 7222 }\nleafnodes: { ${listener} link: { max_rate: 1MB }, remotes: [${remote}] }`,
+      { file: "a.yaml", environment: {} },
+    );
+  expect(read("", '{ url: "nats://n:7422" }')).toThrow("own cluster; use gateway.link.max_rate");
+  expect(read("port: 7422,", '{ url: "ws://n:80" }')).not.toThrow();
+  expect(read("", '{ url: "nats://edge:7422", hub: true }')).not.toThrow();
+});
+
+test("the kernel is asked about a connection to the cluster only while bytes are written or under way", () => {
+  const { state, egress, options, pass } = linksWith("cubic", false);
+  const callsIn = (seconds: number): number => {
+    options.tcpInfo.mockClear();
+    pass(seconds, {}, false);
+    return options.tcpInfo.mock.calls.length / 2;
+  };
+  expect(callsIn(3)).toBe(3);
+  state.unacknowledgedSegments = 0;
+  expect(callsIn(10)).toBe(1);
+  egress.sentBytes += 6;
+  expect(callsIn(10)).toBe(1);
+  egress.pendingBytes = 6;
+  expect(callsIn(3)).toBe(3);
+});
+
+test("max_rate is refused where it cannot work", () => {
+  const read = (url: string) =>
+    readConfiguration(`leafnodes: { link: { max_rate: 1MB }, remotes: [{ url: "${url}" }] }`, {
+      file: "a.yaml",
+      environment: {},
+    });
+  expect(() => read("ws://hub:80")).toThrow("link.max_rate cannot limit a WebSocket");
+  const { configuration } = read("nats://hub:7422");
+  requireRatesPossible(configuration, "linux");
+  expect(() => requireRatesPossible(configuration, "darwin")).toThrow("link.max_rate needs Linux");
+});

@@ -1,0 +1,275 @@
+// Work that peers choose is divided into turns. Here the clock advances by the work itself: a millisecond for
+// each write of a socket, or for each line that a session reads.
+
+import { expect, spyOn, test } from "bun:test";
+import { constants, inflateRawSync } from "node:zlib";
+import { AcceptedWebSocket } from "../../../src/connection/websocket/transport.ts";
+import { S2Decoder } from "../../../src/protocol/s2/s2-decoder.ts";
+import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
+import { acknowledgeFrame, FrameType } from "../../../src/wan/frame.ts";
+import { complete, connectOf, start } from "../../support/test-server.ts";
+import { DrivenServer, MemorySocket } from "./driven-server.ts";
+
+const PAYLOAD = "0123456789".repeat(100_000);
+const PUBLISH = `PUB big ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
+const RESUMABLE = { resumeMillisMax: 30_000, keptBytesMax: 2 ** 26, compression: 1, isMetered: false };
+
+class SlowServer extends DrivenServer {
+  readonly #work = (): void => void this.server.now++;
+
+  constructor() {
+    super({ leaf: { resumable: RESUMABLE } });
+  }
+
+  slowWrites(socket: MemorySocket): MemorySocket {
+    socket.take();
+    socket.onWrite = this.#work;
+    return socket;
+  }
+
+  slowLines(socket: MemorySocket): MemorySocket {
+    socket.session.observe({ read: this.#work, written() {} });
+    return socket;
+  }
+
+  webSocket(): MemorySocket {
+    const socket = this.slowWrites(this.client("SUB big 1\r\n"));
+    socket.link.transport = new AcceptedWebSocket(socket, true);
+    return socket;
+  }
+
+  /** Runs `act` and all turns that follow. Returns the longest time in which no socket was read. */
+  longestTurn(act: () => void): number {
+    let [longest, since] = [0, this.server.now];
+    act();
+    for (let hasMore = true; hasMore; since = this.server.now) {
+      hasMore = this.driver.turn();
+      longest = Math.max(longest, this.server.now - since);
+    }
+    return longest;
+  }
+}
+
+function inflated(frames: readonly Buffer[]): string {
+  const payloads = frames.map((frame) => frame.subarray(frame[1] === 126 ? 4 : 2));
+  return payloads.map((one) => inflateRawSync(one, { finishFlush: constants.Z_SYNC_FLUSH })).join("");
+}
+
+test("compressed WebSockets share the output time of a turn, and get every byte", () => {
+  const hub = new SlowServer();
+  const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
+  expect(hub.longestTurn(() => publisher.send(PUBLISH))).toBe(4);
+  for (const { written } of sockets)
+    expect(inflated(written) === `MSG big 1 1000000\r\n${PAYLOAD}\r\n`).toBe(true);
+});
+
+test("so does a short message to more than a thousand connections", () => {
+  const hub = new SlowServer();
+  const sockets = Array.from({ length: 1_100 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
+  const publisher = hub.client();
+  expect(hub.longestTurn(() => publisher.send("PUB news 2\r\nhi\r\n"))).toBe(4);
+  expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
+});
+
+test("so does the rest of any output that takes long, but not the heartbeats of the election", () => {
+  const hub = new SlowServer();
+  const sockets = Array.from({ length: 200 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
+  const [publisher, urgent] = [hub.client(), hub.client()];
+  urgent.session.isUrgent = true;
+  publisher.send("PUB news 2\r\nhi\r\n");
+  urgent.send("PING\r\n");
+  const before = hub.server.now;
+  hub.driver.turn();
+  expect([hub.server.now - before < 40, urgent.take()]).toEqual([true, "PONG\r\n"]);
+  hub.settle();
+  expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
+});
+
+test("so do resumable links", () => {
+  const hub = new SlowServer();
+  const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
+  expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(4);
+  expect(leaf.session.egress.pendingBytes).toBe(0);
+});
+
+test("the greetings of 2,000 unauthenticated gateways do not hold up a connection that has logged in", () => {
+  const hub = new SlowServer();
+  const client = hub.client();
+  const idle = Array.from({ length: 2_000 }, () => hub.slowWrites(hub.gateway()));
+  client.send("PING\r\n");
+  while (client.take() === "") hub.driver.turn();
+  expect(idle.filter(({ written }) => written.length > 0).length).toBeLessThan(10);
+  hub.settle();
+  expect(idle.every((socket) => socket.take().startsWith("INFO"))).toBe(true);
+});
+
+test("S2 compresses a large message in parts, and nothing gets between them", () => {
+  const hub = new SlowServer();
+  const [publisher, leaf] = [hub.client(), hub.leaf()];
+  leaf.send(`${connectOf("S")}\r\nLS+ big\r\n`);
+  hub.settle();
+  const encoder = Object.assign(new S2Encoder("s2_fast"), { chunkBytes: 128 * 1024 });
+  hub.slowWrites(leaf).session.egress.encodeWith(encoder);
+  publisher.send(PUBLISH, PUBLISH);
+  expect(leaf.written.length).toBe(2);
+  hub.server.now += 100;
+  leaf.send("PING\r\n");
+  hub.settle();
+  let text = "";
+  new S2Decoder(2 ** 20).feed(Buffer.concat(leaf.written), (plain) => {
+    text += Buffer.from(plain);
+  });
+  expect(text.replaceAll(PAYLOAD, "…")).toBe("LMSG big 1000000\r\n…\r\nPONG\r\nLMSG big 1000000\r\n…\r\n");
+});
+
+test("a publisher waits for the compression that it causes, and other clients do not", () => {
+  const hub = new SlowServer();
+  const [publisher, other] = [hub.client(), hub.client(), hub.webSocket()];
+  publisher.send(PUBLISH);
+  other.send("PING\r\n");
+  hub.driver.turn();
+  expect([publisher.isPaused, other.isPaused, other.take()]).toEqual([true, false, "PONG\r\n"]);
+  hub.settle();
+  expect(publisher.isPaused).toBe(false);
+});
+
+test.each([
+  ["does not wait for the compression of a congested link, whose queue must get its messages", false],
+  ["waits for the compression of a link that has room", true],
+])("a tunnel's socket %s", (_, hasRoom) => {
+  const hub = new SlowServer();
+  const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
+  source.session.source.isTunneled = true;
+  leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
+  if (!hasRoom)
+    leaf.write = () => {
+      hub.server.now += 2;
+      return 0;
+    };
+  const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
+    source.send(message);
+    return source.isPaused;
+  });
+  expect(pauses).toEqual(Array(4).fill(hasRoom));
+});
+
+test("receivers cannot stop a publisher for long", () => {
+  const hub = new SlowServer();
+  const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
+  const from = hub.server.now;
+  publisher.send(PUBLISH);
+  while (publisher.isPaused) hub.driver.turn();
+  expect(hub.server.now - from).toBe(42);
+  expect(sockets.every(({ session }) => session.egress.pendingBytes > 0)).toBe(true);
+});
+
+test("slow lines end a turn early, and arrive whole and in order", () => {
+  const hub = new SlowServer();
+  const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.slowLines(hub.client())];
+  const payloads = Array.from({ length: 300 }, (_, i) => `${i}`.repeat(i % 7 === 0 ? 1_500 : 1));
+  const lines = (verb: string): string =>
+    payloads.map((one) => `${verb} ${one.length}\r\n${one}\r\n`).join("");
+  expect(hub.longestTurn(() => publisher.send(lines("PUB a")))).toBeLessThanOrEqual(10);
+  expect(subscriber.take()).toBe(lines("MSG a 1"));
+});
+
+test("however many connections have deferred input, each reads one slow line beyond the time of a turn", () => {
+  const hub = new SlowServer();
+  const other = hub.slowLines(hub.client());
+  const clients = Array.from({ length: 110 }, () => hub.slowLines(hub.client()));
+  const from = hub.server.now;
+  for (const client of clients) client.send("PING\r\n".repeat(300));
+  expect(hub.server.now - from).toBe(5 + 109);
+  other.send("PING\r\nPING\r\n");
+  for (let i = 0; i < 2; i++) hub.driver.turn();
+  expect(other.take()).toBe("PONG\r\nPONG\r\n");
+});
+
+test("heartbeats that have queued up are read together, although the turn has no time left", () => {
+  const hub = new SlowServer();
+  const [busy, urgent] = [hub.slowLines(hub.client()), hub.slowLines(hub.client())];
+  urgent.session.isUrgent = true;
+  busy.send("PING\r\n".repeat(300));
+  urgent.send("PING\r\n".repeat(4));
+  expect([busy.isPaused, urgent.isPaused]).toEqual([true, false]);
+});
+
+test("logins wait for a turn that has time, and their resumable links miss nothing", () => {
+  const hub = new SlowServer();
+  const leafs = Array.from({ length: 60 }, () => hub.slowLines(hub.leaf()));
+  const subject = "a".repeat(3_000);
+  const logIn = (): void => {
+    for (const leaf of leafs) leaf.send(hub.resumableLogin(`LS+ ${subject}\r\n`));
+  };
+  const rows = hub.server.core.store.rows();
+  expect(hub.longestTurn(logIn)).toBeLessThanOrEqual(20);
+  expect(hub.server.core.store.rows() - rows).toBe(60);
+  expect(leafs.filter(({ isPaused }) => isPaused).length).toBe(0);
+});
+
+test("a login that arrived in time does not time out while it waits for its turn", () => {
+  const hub = new SlowServer();
+  const leafs = Array.from({ length: 40 }, () => hub.slowWrites(hub.slowLines(hub.leaf())));
+  const chatty = hub.leaf();
+  for (const leaf of leafs) leaf.send(hub.resumableLogin("PING\r\n"));
+  hub.server.now += 3_000;
+  chatty.send("PING\r\n");
+  hub.server.core.tick(hub.server.now);
+  expect(chatty.session.closing).toBe("Authentication Timeout");
+  while (hub.driver.turn()) hub.server.core.tick(hub.server.now);
+  expect(leafs.filter(({ session }) => session.closing === null && !session.isUnauthenticated).length).toBe(
+    40,
+  );
+});
+
+test("at most 100 connections keep much input for later before they log in", () => {
+  const hub = new SlowServer();
+  const sockets = Array.from({ length: 103 }, () => hub.unauthenticated());
+  for (const unauthenticated of sockets) unauthenticated.send("PONG\r\n".repeat(20_000));
+  expect(sockets.filter(({ session }) => session.closing === null).length).toBe(100);
+});
+
+test("a resumable link ends if its peer floods it with acknowledgements of nothing", () => {
+  const leaf = new SlowServer().resumable();
+  const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));
+  for (let i = 0; i < 3; i++) leaf.send(repeated(1_000));
+  expect(leaf.session.closing).toBeNull();
+  leaf.send(repeated(2_000));
+  expect([leaf.session.closing, leaf.written.at(-1)![0]]).toEqual(["Protocol Violation", FrameType.End]);
+});
+
+test("removing the interest of a closed connection stops when it has taken 2 ms", () => {
+  const hub = new SlowServer();
+  const leaf = hub.resumable();
+  const client = hub.client(Array.from({ length: 50 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));
+  leaf.session.observe({ read() {}, written: () => void hub.server.now++ });
+  const rows = hub.server.core.store.rows();
+  expect(hub.longestTurn(() => client.cut())).toBe(4);
+  expect(rows - hub.server.core.store.rows()).toBe(50);
+});
+
+test.each(["", "workers "])("no fast path is prepared for too many subscriptions: SUB a %s", (group) => {
+  const hub = new DrivenServer({ fastPath: true });
+  hub.client(Array.from({ length: 300 }, (_, i) => `SUB a ${group}${i}\r\n`).join(""));
+  const publisher = hub.client();
+  using prefixes = spyOn(Buffer, "concat");
+  publisher.send("PUB a 0\r\n\r\n".repeat(10));
+  expect(prefixes.mock.calls.length).toBeLessThan(10);
+});
+
+test("the interest of a gateway shares the input time of a turn, also where it is read in batches", () => {
+  const hub = new SlowServer();
+  const region = hub.server.outbound("B");
+  region.send(start("B", "ACC"), "RS+ ACC first", complete("B", "ACC"));
+  const socket = new MemorySocket(hub.driver, region.session);
+  // Each further start walks through the subjects of the account.
+  const { store } = hub.server.core;
+  const cursor = store.cursor.bind(store);
+  const walks = spyOn(store, "cursor").mockImplementation((account) => {
+    hub.server.now++;
+    return cursor(account);
+  });
+  const lines = `${start("B", "ACC")}\r\nRS+ ACC a\r\n`.repeat(40);
+  expect(hub.longestTurn(() => socket.send(lines, "PING\r\n"))).toBe(10);
+  expect([walks.mock.calls.length, socket.take()]).toEqual([40, "PONG\r\n"]);
+});

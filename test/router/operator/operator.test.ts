@@ -1,0 +1,636 @@
+// Operator mode in virtual time: logins with a JWT, their expiry, and changes while a user is connected.
+
+import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
+import { createAccount, createOperator } from "@nats-io/nkeys";
+import { signNonce } from "../../../src/access/jwt/nkey.ts";
+import { operatorOf } from "../../../src/access/jwt/trust.ts";
+import type { Session } from "../../../src/connection/session/session.ts";
+import { bytesOf } from "../../../src/lib/bytes.ts";
+import { NEVER } from "../../../src/lib/clock.ts";
+import { FETCHES_MAX } from "../../../src/lib/limits.ts";
+import { granted } from "../../access/jwt/corpus.ts";
+import {
+  account,
+  accountJwt,
+  type Member,
+  NO_LIMITS,
+  NOW,
+  operator,
+  operatorJwt,
+  publicKey,
+  signed,
+  user,
+} from "../../access/jwt/identity.ts";
+import type { Peer } from "../../support/peer.ts";
+import { connectOf, readable, TestServer, type TestServerOptions } from "../../support/test-server.ts";
+
+type Account = Awaited<ReturnType<typeof account>>;
+
+const OPERATOR = granted(operatorOf(operatorJwt));
+const SYSTEM = publicKey(createAccount());
+
+// Some JWTs are issued a minute later than others, which may not depend on how long the tests take.
+beforeAll(() => void setSystemTime(NOW * 1_000));
+afterAll(() => void setSystemTime());
+
+/** Pushes an account's JWT, as `nsc push` does. Returns why it is rejected, or null. */
+function update(server: TestServer, jwt: string): string | null {
+  const answer = server.core.operator!.resolver.answerRequest("$SYS.REQ.CLAIMS.UPDATE", bytesOf(jwt));
+  return answer!.refusal?.text ?? null;
+}
+
+/** A server that trusts the operator and knows these accounts, with the current date. */
+function serverOf(
+  accounts: readonly { jwt: string }[],
+  options: TestServerOptions & { pinned?: string[]; systemAccount?: string } = {},
+): TestServer {
+  const { systemAccount = SYSTEM } = options;
+  const trust = { operators: [OPERATOR], systemAccount, pinnedAccounts: options.pinned ?? null };
+  const operator = { trust, preload: accounts.map(({ jwt }) => jwt) };
+  const names = ["$G", ...(options.accounts?.names ?? [])];
+  const server = new TestServer({
+    ...options,
+    accounts: { names, systemAccount, users: [], noAuthUser: null, operator },
+  });
+  server.now = NOW * 1_000;
+  return server;
+}
+
+function nonceOf(peer: Peer<Session>): string {
+  const info = peer.received().find((line) => line.startsWith("INFO "))!;
+  return JSON.parse(info.slice(5))["nonce"];
+}
+
+const seedOf = ({ keys }: Member): string => Buffer.from(keys.getSeed()).toString();
+
+/** A client that has sent CONNECT with the user's JWT and a valid signature. */
+function comes(server: TestServer, who: Member, more: object = {}) {
+  const peer = server.rawClient();
+  const sig = signNonce(seedOf(who), nonceOf(peer));
+  peer.send(
+    `CONNECT ${JSON.stringify({ verbose: false, pedantic: false, jwt: who.jwt, sig, ...more })}`,
+    "PING",
+  );
+  return peer;
+}
+
+/** The same for a leaf node. */
+function leafComes(server: TestServer, who: Member, more: object = {}) {
+  const peer = server.rawLeaf();
+  const sig = signNonce(seedOf(who), nonceOf(peer));
+  peer.send(connectOf("SPOKE", { jwt: who.jwt, sig, ...more }));
+  return peer;
+}
+
+const VIOLATION = "-ERR 'Authorization Violation'";
+
+async function accountAndUser(nats: object = {}, rights: object = {}): Promise<[Account, Member]> {
+  const acc = await account(nats);
+  return [acc, await user(acc.keys, { ...NO_LIMITS, ...rights })];
+}
+
+/** The JWT of an account with other claims, issued `later` seconds from now. */
+async function renewed({ keys }: Member, nats: object, later = 60, signer = operator): Promise<string> {
+  const jwt = await accountJwt(keys, nats, { signer });
+  const claims = JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString());
+  return signed(signer, { ...claims, iat: NOW + later });
+}
+
+describe("a login", () => {
+  test("fails with the same error without a JWT, with a wrong signature and for an unknown account", async () => {
+    const [[red, bob], [, foreign]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([red]);
+    const wrong = [
+      comes(server, bob, { jwt: undefined }),
+      comes(server, bob, { jwt: "", user: "bob", pass: "x" }),
+      comes(server, bob, { sig: undefined }),
+      comes(server, bob, { sig: signNonce(seedOf(bob), "another nonce") }),
+      comes(server, bob, { jwt: bob.jwt.slice(0, -4) }),
+      comes(server, foreign),
+    ];
+    for (const peer of wrong) {
+      expect(peer.received()).toEqual([VIOLATION]);
+      expect(peer.ended).toBe("Authentication Failure");
+    }
+    expect(server.logged("did not sign the nonce")).toHaveLength(2);
+    expect(server.log.some((line) => line.includes(bob.jwt))).toBe(false);
+  });
+
+  test("needs an allowed connection type and address", async () => {
+    const [red, bob] = await accountAndUser();
+    const only = (rights: object) => user(red.keys, { ...NO_LIMITS, ...rights });
+    const server = serverOf([red]);
+    expect(comes(server, bob).received()).toContain("PONG");
+    for (const rights of [{ allowed_connection_types: ["WEBSOCKET"] }, { src: ["192.0.2.0/24"] }]) {
+      expect(comes(server, await only(rights)).received()).toEqual([VIOLATION]);
+    }
+    for (const rights of [{ allowed_connection_types: ["STANDARD"] }, { src: ["10.0.0.0/8"] }]) {
+      expect(comes(server, await only(rights)).received()).toContain("PONG");
+    }
+    const leafOnly = await only({ allowed_connection_types: ["LEAFNODE"] });
+    expect(comes(server, leafOnly).received()).toEqual([VIOLATION]);
+    expect(leafComes(server, leafOnly).ended).toBeNull();
+    expect(leafComes(server, await only({ allowed_connection_types: ["LEAFNODE_WS"] })).ended).not.toBeNull();
+  });
+
+  test("with response permissions only can answer each request once", async () => {
+    const [red, bob] = await accountAndUser(
+      {},
+      { sub: { allow: ["ask"] }, resp: { max: 1, ttl: 5_000_000_000 } },
+    );
+    const server = serverOf([red]);
+    const [service, asker] = [comes(server, bob), comes(server, await user(red.keys))];
+    service.send("SUB ask 1");
+    asker.send("SUB _INBOX.> 1");
+    for (const peer of [service, asker]) peer.received();
+    const violation = (subject: string) => `-ERR 'Permissions Violation for Publish to "${subject}"'`;
+    service.send("PUB _INBOX.1 1", "x");
+    expect(service.received()).toEqual([violation("_INBOX.1")]);
+    asker.send("PUB ask _INBOX.1 1", "?");
+    expect(service.received()).toEqual(["MSG ask 1 _INBOX.1 1", "?"]);
+    service.send("PUB _INBOX.1 1", "a", "PUB _INBOX.1 1", "b", "PUB _INBOX.2 1", "c");
+    expect(asker.received()).toEqual(["MSG _INBOX.1 1 1", "a"]);
+    expect(service.received()).toEqual([violation("_INBOX.1"), violation("_INBOX.2")]);
+    asker.send("PUB ask _INBOX.3 1", "?");
+    server.wait(5_000);
+    service.received();
+    service.send("PUB _INBOX.3 4", "late");
+    expect(service.received()).toEqual([violation("_INBOX.3")]);
+  });
+
+  test("fails if the account is not pinned", async () => {
+    const [[red, bob], [blue, eve]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([red, blue], { pinned: [publicKey(red.keys)] });
+    expect(comes(server, bob).received()).toContain("PONG");
+    expect(comes(server, eve).received()).toEqual([VIOLATION]);
+  });
+});
+
+describe("limits", () => {
+  test("leaf nodes have a separate limit", async () => {
+    const [red, bob] = await accountAndUser({ limits: { leaf: 1 } });
+    const server = serverOf([red]);
+    expect(leafComes(server, bob).ended).toBeNull();
+    expect(leafComes(server, bob, { name: "OTHER", server_id: "NOTHER" }).ended).toBe(
+      "Maximum Account Connections Exceeded",
+    );
+    expect(comes(server, bob).ended).toBeNull();
+  });
+
+  test("the lower limit of user and account applies to subscriptions and payloads", async () => {
+    const [red, bob] = await accountAndUser({ limits: { subs: 3, payload: 10 } }, { subs: 1, payload: 5 });
+    const peer = comes(serverOf([red]), bob);
+    peer.received();
+    peer.send("SUB a 1", "SUB b 2");
+    expect(peer.received()).toEqual(["-ERR 'maximum subscriptions exceeded'"]);
+    peer.send("PUB a 6", "123456");
+    expect(peer.received()).toContain("-ERR 'Maximum Payload Violation'");
+  });
+});
+
+describe("expiration", () => {
+  test("closes the user's connections with the reason, and its logins fail", async () => {
+    const red = await account();
+    const bob = await user(red.keys, NO_LIMITS, { exp: NOW + 60 });
+    const server = serverOf([red]);
+    const [peer, leaf] = [comes(server, bob), leafComes(server, bob)];
+    peer.received();
+    leaf.received();
+    server.wait(59_900);
+    expect(peer.ended).toBeNull();
+    server.wait(200);
+    expect(peer.received()).toContain("-ERR 'User Authentication Expired'");
+    expect(leaf.received()).toContain("-ERR 'User Authentication Expired'");
+    expect([peer.ended, leaf.ended]).toEqual(["Authentication Expired", "Authentication Expired"]);
+    server.wait(1_000);
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
+  });
+
+  test("follows the wall clock, also after a suspend or a clock change", async () => {
+    const red = await account();
+    const bob = await user(red.keys, NO_LIMITS, { exp: NOW + 60 });
+    const server = serverOf([red]);
+    const [peer, leaf, lasting] = [
+      comes(server, bob),
+      leafComes(server, bob),
+      comes(server, await user(red.keys, NO_LIMITS)),
+    ];
+    server.dateAhead = 3_600_000;
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
+    server.wait(200);
+    expect([peer.ended, leaf.ended]).toEqual(["Authentication Expired", "Authentication Expired"]);
+    expect(lasting.ended).toBeNull();
+    server.dateAhead = -3_600_000;
+    expect(comes(server, bob).ended).toBeNull();
+  });
+
+  test("of a connection that is already closing does not keep the timer busy", async () => {
+    const red = await account();
+    const bob = await user(red.keys, NO_LIMITS, { exp: NOW + 60 });
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    server.wait(55_000);
+    peer.readableBytes = 0;
+    peer.send("PING");
+    server.wait(6_000);
+    expect(peer.session.closing).toBe("Authentication Expired");
+    server.wait(3_000);
+    expect(peer.session.deadline).toBe(NEVER);
+  });
+
+  test("of an account closes its connections", async () => {
+    const red = await account({}, { exp: NOW + 60 });
+    const bob = await user(red.keys);
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.received();
+    server.wait(60_100);
+    expect(peer.received()).toContain("-ERR 'Account Authentication Expired'");
+    expect(peer.ended).toBe("Authentication Expired");
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
+  });
+});
+
+describe("an updated account JWT", () => {
+  test("has no effect if it is older or has another operator's signature", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    const revoked = await renewed(red, { revocations: { "*": NOW + 60 } });
+    expect(update(server, await renewed(red, {}, 65))).toBeNull();
+    expect(update(server, revoked)).toMatch(/newer/);
+    expect(update(server, await renewed(red, {}, 70, createOperator()))).toMatch(/not signed/);
+    expect(peer.ended).toBeNull();
+  });
+
+  test("with a lower connection limit keeps the oldest connections", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peers = [comes(server, bob), comes(server, bob), comes(server, bob)];
+    update(server, await renewed(red, { limits: { conn: 2 } }));
+    server.settle();
+    expect(peers.map(({ ended }) => ended)).toEqual([null, null, "Maximum Account Connections Exceeded"]);
+  });
+
+  test("changes the default permissions of users without their own", async () => {
+    const [red, bob] = await accountAndUser();
+    const own = await user(red.keys, { ...NO_LIMITS, sub: { allow: ["a", "b"] } });
+    const server = serverOf([red]);
+    const [peer, other] = [comes(server, bob), comes(server, own)];
+    for (const each of [peer, other]) each.send("SUB a 1", "SUB b 2");
+    for (const each of [peer, other]) each.received();
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }));
+    expect(peer.received()).toEqual([`-ERR 'Permissions Violation for Subscription to "b" (sid "2")'`]);
+    expect(other.received()).toEqual([]);
+    peer.send("PUB b 2", "hi");
+    expect(peer.received()).toEqual([]);
+    expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
+  });
+
+  test("leaves the responses allowed that clients still owe", async () => {
+    const rights = {
+      default_permissions: { pub: { allow: ["none"] }, resp: { max: 1, ttl: 60_000_000_000 } },
+    };
+    const [red, bob] = await accountAndUser(rights);
+    const own = await user(red.keys, { ...NO_LIMITS, pub: { allow: [">"] } });
+    const server = serverOf([red]);
+    const [responder, asker] = [comes(server, bob), comes(server, own)];
+    responder.send("SUB ask 1");
+    asker.send("SUB inbox 1", "PUB ask inbox 1", "?");
+    for (const each of [responder, asker]) each.received();
+    update(server, await renewed(red, { ...rights, limits: { conn: 7 } }));
+    responder.send("PUB inbox 1", "!");
+    expect(asker.received()).toEqual(["MSG inbox 1 1", "!"]);
+  });
+
+  test("with other default permissions makes leaf nodes reconnect", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const leaf = leafComes(server, bob);
+    update(server, await renewed(red, { limits: { conn: 5 } }));
+    expect(leaf.ended).toBeNull();
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }, 61));
+    server.settle();
+    expect(leaf.ended).toBe("Authentication Failure");
+  });
+
+  test("stays in effect after a reload that adds accounts, and connections stay open", async () => {
+    const [[red, bob], [blue, eve]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    const revoked = comes(server, await user(red.keys));
+    const jwt = await renewed(red, { revocations: { [revoked.session.user]: NOW + 60 } });
+    const { options } = server.core;
+    const operator = { ...options.accounts.operator!, preload: [jwt, blue.jwt] };
+    server.core.reconfigure({ ...options, accounts: { ...options.accounts, operator } });
+    server.settle();
+    expect([peer.ended, revoked.ended]).toEqual([null, "Credentials Revoked"]);
+    expect(comes(server, eve).ended).toBeNull();
+    expect(server.core.hasAccount(peer.session.account)).toBe(true);
+    expect(comes(server, bob).ended).toBeNull();
+  });
+
+  test("of a new account sends its interest to gateways whose messages were refused before", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([]);
+    const remote = server.inbound("B");
+    remote.received();
+    const key = publicKey(red.keys);
+    remote.send(`RMSG ${key} a 2`, "hi");
+    expect(remote.received()).toEqual([`A- ${key}`]);
+    expect(update(server, red.jwt)).toBeNull();
+    expect(readable(remote.received())).toEqual([`start ${key}`, `complete ${key}`]);
+    const peer = comes(server, bob);
+    peer.send("SUB a 1");
+    expect(remote.received()).toEqual([`RS+ ${key} a`]);
+    peer.received();
+    remote.send(`RMSG ${key} a 2`, "hi");
+    expect(peer.received()).toEqual(["MSG a 1 2", "hi"]);
+  });
+});
+
+describe("an account that must be fetched", () => {
+  test("delays a login, and then the data received meanwhile is read", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([], { fetchesAccounts: true });
+    const [one, two] = [comes(server, bob), comes(server, bob)];
+    one.send("SUB a 1");
+    one.sendRaw("PI");
+    one.sendRaw("NG\r\n");
+    expect([one.received(), two.received()]).toEqual([[], []]);
+    expect(server.fetches).toEqual([publicKey(red.keys)]);
+    server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
+    expect(one.received().filter((line) => line === "PONG")).toHaveLength(2);
+    two.send("PUB a 2", "hi");
+    expect(one.received()).toEqual(["MSG a 1 2", "hi"]);
+    expect(comes(server, bob).received()).toContain("PONG");
+    expect(server.fetches).toHaveLength(1);
+  });
+
+  test("is fetched when another server of the cluster has interest in it, and regions hear of that", async () => {
+    const [red] = await accountAndUser();
+    const server = serverOf([], { fetchesAccounts: true, route: {}, gateway: {} });
+    const key = publicKey(red.keys);
+    const region = server.inbound("R");
+    region.received();
+    const peer = server.route("B");
+    peer.send(`RS+ ${key} a`, `RS+ ${key} b`);
+    expect(server.fetches).toEqual([key]);
+    server.core.operator!.fetched(key, red.jwt, "");
+    expect(region.received().filter((line) => line.startsWith("RS+"))).toEqual([
+      `RS+ ${key} a`,
+      `RS+ ${key} b`,
+    ]);
+    region.send(`RMSG ${key} a 2`, "hi");
+    expect(peer.received()).toEqual([`RMSG ${key} a 2`, "hi"]);
+  });
+
+  test("delays a leaf node too", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([], { fetchesAccounts: true });
+    const leaf = leafComes(server, bob);
+    leaf.send("PING");
+    expect(leaf.received()).toEqual([]);
+    server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
+    expect(leaf.received()).toContain("PONG");
+    expect(server.core.leafsOf(server.account(publicKey(red.keys)))).toHaveLength(1);
+  });
+
+  test("does not delay logins to other accounts", async () => {
+    const [[red, bob], [, foreign]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([red], { fetchesAccounts: true });
+    comes(server, foreign);
+    expect(comes(server, bob).received()).toContain("PONG");
+  });
+
+  test("a login fails if the account JWT is missing, unsigned or of another account, and is fetched again", async () => {
+    const [[red, bob], [blue]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([], { fetchesAccounts: true });
+    const key = publicKey(red.keys);
+    const answers = [
+      null,
+      blue.jwt,
+      "x.y.z",
+      red.jwt.slice(0, -4),
+      await renewed(red, {}, 0, createOperator()),
+    ];
+    for (const [at, answer] of answers.entries()) {
+      // The result that there is no such account is cached for a second.
+      expect(comes(server, bob).received()).toEqual(at === 0 ? [] : [VIOLATION]);
+      server.wait(1_000);
+      const peer = comes(server, bob);
+      server.core.operator!.fetched(key, answer, "404 Not Found");
+      expect(peer.received()).toEqual([VIOLATION]);
+      expect(server.fetches).toHaveLength(at + 1);
+    }
+    expect(server.logged(key, "404 Not Found")).toHaveLength(1);
+  });
+
+  test("fails the login after the authentication timeout if there is no answer", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([], { fetchesAccounts: true });
+    const peer = comes(server, bob);
+    server.wait(2_100);
+    expect(peer.received()).toEqual(["-ERR 'Authentication Timeout'"]);
+    server.wait(5_000);
+    server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
+    expect(comes(server, bob).received()).toEqual([]);
+    expect(server.fetches).toHaveLength(2);
+  });
+
+  test("closes connections that send much data before the login is complete", async () => {
+    const [, bob] = await accountAndUser();
+    const server = serverOf([], { fetchesAccounts: true });
+    const peer = comes(server, bob);
+    for (let i = 0; i < 40; i++) peer.sendRaw(new Uint8Array(2_000));
+    expect(peer.received()).toEqual([VIOLATION]);
+  });
+
+  test("is fetched again after it has expired", async () => {
+    const red = await account({}, { exp: NOW + 60 });
+    const bob = await user(red.keys);
+    const server = serverOf([red], { fetchesAccounts: true });
+    server.wait(61_000);
+    const peer = comes(server, bob);
+    expect(server.fetches).toEqual([publicKey(red.keys)]);
+    server.core.operator!.fetched(publicKey(red.keys), await renewed(red, {}), "");
+    expect(peer.received()).toContain("PONG");
+  });
+
+  test("is not fetched for a login that is invalid in any case", async () => {
+    const [, bob] = await accountAndUser({}, { subs: -1 });
+    const server = serverOf([], { fetchesAccounts: true });
+    const wrong = [{ sig: "x".repeat(86) }, { sig: undefined }, { jwt: `${bob.jwt.slice(0, -8)}AAAAAAAA` }];
+    for (const more of wrong) expect(comes(server, bob, more).received()).toEqual([VIOLATION]);
+    expect(server.fetches).toEqual([]);
+  });
+
+  test("counts towards a limit for each address, which does not affect other addresses", async () => {
+    const bob = await user((await account()).keys);
+    const server = serverOf([], { fetchesAccounts: true, maxConnections: 1_000 });
+    const foreign = (): Member => {
+      const issuer_account = publicKey(createAccount());
+      return {
+        ...bob,
+        jwt: signed(bob.keys, { sub: "U", nats: { type: "user", version: 2, issuer_account } }),
+      };
+    };
+    const most = FETCHES_MAX / 2;
+    for (let i = 0; i < most; i++) expect(comes(server, foreign()).received()).toEqual([]);
+    expect(comes(server, foreign()).received()).toEqual([VIOLATION]);
+    expect(server.fetches).toHaveLength(most);
+    server.ip = "10.0.0.2";
+    expect(comes(server, foreign()).received()).toEqual([]);
+    expect(server.fetches).toHaveLength(most + 1);
+    server.ip = "10.0.0.1";
+    server.core.operator!.fetched(server.fetches[0]!, null, "404 Not Found");
+    expect(comes(server, foreign()).received()).toEqual([]);
+  });
+});
+
+describe("imports, exports and mappings in account JWTs", () => {
+  const importOf = (from: Member, more: object) => ({ name: "i", account: publicKey(from.keys), ...more });
+
+  test("provide exported streams and services under their local names", async () => {
+    const [shop, seller] = await accountAndUser({
+      exports: [
+        { name: "s", subject: "orders.>", type: "stream" },
+        { name: "r", subject: "price.*", type: "service" },
+      ],
+    });
+    const [buyer, eve] = await accountAndUser({
+      imports: [
+        importOf(shop, { subject: "orders.eu.>", type: "stream", local_subject: "shop.eu.>" }),
+        importOf(shop, { subject: "price.*", type: "service", local_subject: "ask.*" }),
+      ],
+    });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    two.send("SUB shop.> 1", "SUB _INBOX.x 2");
+    one.send("SUB price.apple 1");
+    for (const peer of [one, two]) peer.received();
+    one.send("PUB orders.eu.1 2", "hi", "PUB orders.us.1 2", "no");
+    expect(two.received()).toEqual(["MSG shop.eu.1 1 2", "hi"]);
+    two.send("PUB ask.apple _INBOX.x 1", "?");
+    const [asked] = one.received();
+    expect(asked).toMatch(/^MSG price\.apple 1 _R_\.\S+ 1$/);
+    one.send(`PUB ${asked!.split(" ")[3]} 1`, "7");
+    expect(two.received()).toEqual(["MSG _INBOX.x 2 1", "7"]);
+  });
+
+  test("of private exports need an activation token that has not expired", async () => {
+    const [shop, seller] = await accountAndUser({
+      exports: [{ name: "s", subject: "orders.>", type: "stream", token_req: true }],
+    });
+    const buyer = createAccount();
+    const key = publicKey(buyer);
+    const nats = { subject: "orders.>", kind: "stream", type: "activation", version: 2 };
+    const token = signed(shop.keys, { sub: key, iat: NOW, exp: NOW + 60, nats });
+    const jwtWith = async (token: string) =>
+      await accountJwt(buyer, { imports: [importOf(shop, { subject: "orders.>", type: "stream", token })] });
+    const eve = await user(buyer);
+    const server = serverOf([shop, { jwt: await jwtWith(token) }]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    two.send("SUB orders.> 1");
+    two.received();
+    one.send("PUB orders.1 1", "a");
+    expect(two.received()).toEqual(["MSG orders.1 1 1", "a"]);
+    server.wait(61_000);
+    one.send("PUB orders.1 1", "b");
+    expect(two.received()).toEqual([]);
+  });
+
+  test("have no effect without an export, or after it is removed", async () => {
+    const exports = [{ name: "s", subject: "orders.>", type: "stream" }];
+    const [shop, seller] = await accountAndUser({ exports });
+    const [buyer, eve] = await accountAndUser({
+      imports: [
+        importOf(shop, { subject: "orders.>", type: "stream" }),
+        importOf(shop, { subject: "secret", type: "stream" }),
+      ],
+    });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    two.send("SUB > 1");
+    two.received();
+    one.send("PUB orders.1 1", "a", "PUB secret 1", "b");
+    expect(two.received()).toEqual(["MSG orders.1 1 1", "a"]);
+    expect(server.logged("secret", "the account does not export it").length).toBeGreaterThan(0);
+    update(server, await renewed(shop, {}));
+    one.send("PUB orders.1 1", "c");
+    expect(two.received()).toEqual([]);
+    update(server, await renewed(shop, { exports }, 61));
+    one.send("PUB orders.1 1", "d");
+    expect(two.received()).toEqual(["MSG orders.1 1 1", "d"]);
+  });
+
+  test("change the subjects of the account's messages", async () => {
+    const [red, bob] = await accountAndUser({ mappings: { "a.*": [{ subject: "b.$1" }] } });
+    const peer = comes(serverOf([red]), bob);
+    peer.send("SUB > 1");
+    peer.received();
+    peer.send("PUB a.x 1", "1");
+    expect(peer.received()).toEqual(["MSG b.x 1 1", "1"]);
+  });
+
+  test("fetch the exporting account", async () => {
+    const [shop, seller] = await accountAndUser({ exports: [{ name: "s", subject: "o", type: "stream" }] });
+    const [buyer, eve] = await accountAndUser({
+      imports: [importOf(shop, { subject: "o", type: "stream" })],
+    });
+    const server = serverOf([buyer], { fetchesAccounts: true });
+    const two = comes(server, eve);
+    two.send("SUB o 1");
+    two.received();
+    expect(server.fetches).toEqual([publicKey(shop.keys)]);
+    server.core.operator!.fetched(publicKey(shop.keys), shop.jwt, "");
+    comes(server, seller).send("PUB o 1", "1");
+    expect(two.received()).toEqual(["MSG o 1 1", "1"]);
+  });
+});
+
+describe("updating accounts by requests", () => {
+  const request = (peer: Peer<Session>, subject: string, payload: string): unknown => {
+    peer.send(`PUB ${subject} _INBOX.x ${payload.length}`, payload);
+    const [head, text] = peer.received();
+    expect(head).toMatch(/^MSG _INBOX\.x 1 \d+$/);
+    return text === "" ? "" : JSON.parse(text!);
+  };
+
+  test("works for users of the system account: they push, look up and list accounts", async () => {
+    const [[system, admin], [red, bob]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([system, red], { systemAccount: publicKey(system.keys) });
+    const [peer, cut] = [comes(server, admin), comes(server, bob)];
+    peer.send("SUB _INBOX.> 1");
+    for (const each of [peer, cut]) each.received();
+    const key = publicKey(red.keys);
+    const jwt = await renewed(red, { revocations: { "*": NOW + 60 } });
+    expect(request(peer, "$SYS.REQ.CLAIMS.UPDATE", jwt)).toMatchObject({
+      data: { account: key, code: 200, message: "jwt updated" },
+    });
+    expect(cut.received()).toEqual(["-ERR 'User Authentication Revoked'"]);
+    expect(request(peer, "$SYS.REQ.CLAIMS.LIST", "")).toMatchObject({
+      data: [key, publicKey(system.keys)].sort(),
+      server: { name: "isthmus-1" },
+    });
+    expect(request(peer, "$SYS.REQ.CLAIMS.UPDATE", "x.y.z")).toMatchObject({ error: { code: 500 } });
+    const blue = await account();
+    expect(request(peer, `$SYS.REQ.ACCOUNT.${publicKey(blue.keys)}.CLAIMS.UPDATE`, blue.jwt)).toMatchObject({
+      data: { code: 200 },
+    });
+    expect(comes(server, await user(blue.keys)).ended).toBeNull();
+    peer.send(`PUB $SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP _INBOX.x 0`, "");
+    expect(peer.received()[1]).toBe(jwt);
+  });
+
+  test("does not work for other users", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.received();
+    const jwt = await renewed(red, { revocations: { "*": NOW + 60 } });
+    peer.send(`PUB $SYS.REQ.CLAIMS.UPDATE ${jwt.length}`, jwt);
+    expect(peer.ended).toBeNull();
+    expect(comes(server, bob).ended).toBeNull();
+  });
+});

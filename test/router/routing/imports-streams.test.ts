@@ -1,0 +1,293 @@
+// Stream imports: which peers receive interest across accounts, and which receive messages, once and with the
+// right subject. Source: client-and-auth.md §2, gateway.md §7.5, leaf-imports.txt.
+
+import { describe, expect, test } from "bun:test";
+import { complete, readable, start, TestServer } from "../../support/test-server.ts";
+import { traffic } from "../../support/traffic.ts";
+
+const A = { user: "a", pass: "a" };
+const B = { user: "b", pass: "b" };
+
+/** ACC2 imports st.> of ACC as im.st.>, and price.*.* in another order. */
+const STREAMS = traffic("ACC2", {
+  streams: [
+    { account: "ACC", subject: "st.>", to: "im.st.>" },
+    { account: "ACC", subject: "price.*.*", to: "p.$2.$1" },
+    { account: "ACC", subject: "one", to: "uno" },
+    { account: "ACC", subject: "same.*", to: "same.*" },
+  ],
+});
+
+const world = () => new TestServer({ traffic: [STREAMS] });
+
+describe("a subscription to the local form of a stream import", () => {
+  test.each([
+    ["im.st.x", "st.x", "im.st.x"],
+    ["im.>", "st.x.y", "im.st.x.y"],
+    ["im.*.x", "st.x", "im.st.x"],
+    ["*.st.x", "st.x", "im.st.x"],
+    [">", "st.x", "im.st.x"],
+    ["p.eu.*", "price.gold.eu", "p.eu.gold"],
+    ["p.*.gold", "price.gold.eu", "p.eu.gold"],
+    ["uno", "one", "uno"],
+    ["*", "one", "uno"],
+    ["same.a", "same.a", "same.a"],
+    ["*.a", "same.a", "same.a"],
+  ])("%s receives %s as %s, once", (wanted, said, heard) => {
+    const server = world();
+    const client = server.client(B);
+    client.send(`SUB ${wanted} 1`);
+    server.client(A).send(`PUB ${said} 2\r\nhi`);
+    expect(client.receivedRaw()).toBe(`MSG ${heard} 1 2\r\nhi\r\n`);
+  });
+
+  test.each(["st.x", "im.other", "p.eu", "imx", "im.st", "price.gold.eu"])(
+    "%s, which does not match the local form, receives nothing",
+    (wanted) => {
+      const server = world();
+      const client = server.client(B);
+      client.send(`SUB ${wanted} 1`);
+      server.client(A).send("PUB st.x 1\r\na", "PUB price.gold.eu 1\r\na", "PUB im.other 1\r\na");
+      expect(client.received()).toEqual([]);
+      expect(server.core.traffic.shadows.count).toBe(0);
+    },
+  );
+
+  test("leaves no interest in the exporting account after it ends", () => {
+    const server = world();
+    const client = server.client(B);
+    client.send("SUB im.st.x 1", "SUB > 2", "UNSUB 1");
+    expect(server.core.traffic.shadows.count).toBe(4);
+    client.disconnect();
+    expect(server.core.traffic.shadows.count).toBe(0);
+    expect(server.core.store.rows(server.account("ACC"))).toBe(0);
+  });
+
+  test("counts imported messages towards its auto-unsubscribe maximum", () => {
+    const server = world();
+    const client = server.client(B);
+    const publisher = server.client(A);
+    client.send("SUB im.st.x 1", "UNSUB 1 2");
+    for (let i = 0; i < 3; i++) publisher.send("PUB st.x 1\r\na");
+    expect(client.received()).toEqual(["MSG im.st.x 1 1", "a", "MSG im.st.x 1 1", "a"]);
+    expect(server.core.traffic.shadows.count).toBe(0);
+  });
+
+  test("is limited by the subscriber's permissions for the local form", () => {
+    const subscribe = { allow: null, deny: ["im.st.secret"] };
+    const users = [
+      { user: "a", password: "a", account: "ACC" },
+      {
+        user: "b",
+        password: "b",
+        account: "ACC2",
+        permissions: { publish: { allow: null, deny: [] }, subscribe },
+      },
+    ];
+    const server = new TestServer({ traffic: [STREAMS], accounts: { users, noAuthUser: null } });
+    const client = server.client(B);
+    client.send("SUB im.st.* 1");
+    server.client(A).send("PUB st.secret 1\r\na", "PUB st.open 1\r\nb");
+    expect(client.received()).toEqual(["MSG im.st.open 1 1", "b"]);
+  });
+
+  test("counts as a responder for the publisher", () => {
+    const server = world();
+    server.client(B).send("SUB im.st.x 1");
+    const publisher = server.client(A);
+    publisher.send("SUB r 1", "PUB st.x r 1\r\na", "PUB st.y r 1\r\na");
+    expect(publisher.received()[0]).toStartWith("HMSG r 1 ");
+    expect(publisher.received()).toEqual([]);
+  });
+});
+
+test("members of one queue group in both accounts share its messages", () => {
+  const server = world();
+  const here = server.client(A);
+  const there = server.client(B);
+  here.send("SUB st.x q 1");
+  there.send("SUB im.st.x q 1");
+  const publisher = server.client(A);
+  for (let i = 0; i < 100; i++) publisher.send("PUB st.x 1\r\na");
+  const [mine, theirs] = [here.received().length / 2, there.received().length / 2];
+  expect(mine + theirs).toBe(100);
+  expect(Math.min(mine, theirs)).toBeGreaterThan(20);
+});
+
+test("a message in the importing account does not reach the exporting account", () => {
+  const server = world();
+  const client = server.client(A);
+  client.send("SUB > 1");
+  server.client(B).send("PUB im.st.x 1\r\na", "PUB same.a 1\r\na");
+  expect(client.received()).toEqual([]);
+});
+
+describe("over gateways", () => {
+  test("interest is sent, and removed, in both accounts", () => {
+    const server = world();
+    const remote = server.inbound("B");
+    remote.received();
+    const client = server.client(B);
+    client.send("SUB im.st.1 1");
+    expect(remote.received().sort()).toEqual(["RS+ ACC st.1", "RS+ ACC2 im.st.1"]);
+    client.send("UNSUB 1");
+    expect(remote.received().sort()).toEqual(["RS- ACC st.1", "RS- ACC2 im.st.1"]);
+  });
+
+  test("a gateway that connects later receives the interest in both accounts too", () => {
+    const server = world();
+    server.client(B).send("SUB im.st.1 1");
+    const heard = readable(server.inbound("B").received());
+    expect(heard).toContain("RS+ ACC st.1");
+    expect(heard).toContain("RS+ ACC2 im.st.1");
+  });
+
+  test("a message arrives once, in the exporting account, and is delivered under the local form", () => {
+    const server = world();
+    const client = server.client(B);
+    client.send("SUB im.st.* 1");
+    server.inbound("B").send("RMSG ACC st.1 2\r\nhi", "RMSG ACC st.1 _INBOX.a 2\r\nhi");
+    expect(client.received()).toEqual(["MSG im.st.1 1 2", "hi", "MSG im.st.1 1 _INBOX.a 2", "hi"]);
+  });
+
+  test("a queue group in the importing account receives only messages that name it", () => {
+    const server = world();
+    const client = server.client(B);
+    client.send("SUB im.st.1 q 1");
+    server.inbound("B").send("RMSG ACC st.1 | q 2\r\nhi", "RMSG ACC st.1 2\r\nno");
+    expect(client.received()).toEqual(["MSG im.st.1 1 2", "hi"]);
+  });
+
+  test("a remote's interest in the local form creates no interest in the exporting account", () => {
+    const server = world();
+    const remote = server.outbound("B");
+    remote.send(start("B", "ACC2"), "RS+ ACC2 im.st.1", complete("B", "ACC2"));
+    remote.send(start("B", "ACC"), complete("B", "ACC"));
+    server.client(A).send("PUB st.1 2\r\nhi");
+    expect(remote.received()).toEqual([]);
+  });
+});
+
+describe("over leaf nodes", () => {
+  const leafs = () => {
+    const server = world();
+    const spoke = (name: string, user: string) => server.spoke(name, { user, pass: user });
+    return { server, spoke };
+  };
+
+  test("a leaf node in the importing account receives a message once, under the local form", () => {
+    const { server, spoke } = leafs();
+    const leaf = spoke("s1", "b");
+    leaf.send("LS+ im.>");
+    server.client(A).send("PUB st.y 1\r\nz");
+    expect(leaf.received()).toEqual(["LMSG im.st.y 1", "z"]);
+    leaf.send("LS- im.>");
+    server.client(A).send("PUB st.y 1\r\nz");
+    expect(leaf.received()).toEqual([]);
+  });
+
+  test("a leaf node in the exporting account receives the interest, and its messages are delivered", () => {
+    const { server, spoke } = leafs();
+    const leaf = spoke("s1", "a");
+    const client = server.client(B);
+    client.send("SUB im.st.y 1");
+    expect(leaf.received()).toEqual(["LS+ st.y"]);
+    leaf.send("LMSG st.y 1\r\nz");
+    expect(client.received()).toEqual(["MSG im.st.y 1 1", "z"]);
+  });
+
+  test("a message passes between leaf nodes of one cluster if they are in different accounts", () => {
+    const { spoke } = leafs();
+    const importer = spoke("s1", "b");
+    const exporter = spoke("s1x", "a");
+    importer.send("LS+ im.st.y");
+    expect(exporter.received()).toEqual(["LS+ st.y"]);
+    exporter.send("LMSG st.y 1\r\nz");
+    expect(importer.received()).toEqual(["LMSG im.st.y 1", "z"]);
+  });
+
+  test.each(["leaf node", "route"])("a queue group gets what a %s of its cluster has exported", (kind) => {
+    const server = new TestServer({ traffic: [STREAMS], route: {}, leaf: {} });
+    const importer = server.spoke("e1", { ...B, cluster: "edge" });
+    const exporter = server.spoke("e2", { ...A, cluster: "edge" });
+    importer.send("LS+ same.q workers 1");
+    importer.received();
+    if (kind === "route") server.route("R").send("LMSG edge ACC same.q | workers 0 2\r\nhi");
+    else exporter.send("LMSG same.q | workers 2\r\nhi");
+    expect(importer.received()).toEqual(["LMSG same.q | workers 2", "hi"]);
+  });
+
+  test("an isolated leaf node imports the messages of clients, but not of leaf nodes", () => {
+    const { server, spoke } = leafs();
+    const importer = server.spoke("s1", { ...B, isolate: true });
+    importer.send("LS+ same.p", "LS+ same.q workers 1");
+    spoke("s2", "a").send("LMSG same.p 1\r\na", "LMSG same.q | workers 1\r\nb");
+    server.client(A).send("PUB same.p 1\r\nc");
+    expect(importer.received()).toEqual(["LMSG same.p 1", "c"]);
+  });
+
+  test("a queue group behind a leaf node in the importing account receives its share, with its name", () => {
+    const { server, spoke } = leafs();
+    const leaf = spoke("s1", "b");
+    leaf.send("LS+ im.st.y q 1");
+    server.client(A).send("PUB st.y 1\r\nz");
+    expect(leaf.received()).toEqual(["LMSG im.st.y | q 1", "z"]);
+    server.client(A).send("PUB st.y r 1\r\nz");
+    expect(leaf.received()).toEqual(["LMSG im.st.y + r q 1", "z"]);
+  });
+
+  test("a leaf node that disconnects removes its interest from the exporting account", () => {
+    const { server, spoke } = leafs();
+    const remote = server.inbound("B");
+    remote.received();
+    const leaf = spoke("s1", "b");
+    leaf.send("LS+ im.st.y", "LS+ im.st.z q 3");
+    expect(remote.received()).toContain("RS+ ACC st.y");
+    leaf.disconnect();
+    server.wait(100);
+    expect(remote.received()).toContain("RS- ACC st.y");
+    expect(server.core.traffic.shadows.count).toBe(0);
+  });
+});
+
+describe("after a reload", () => {
+  test("existing subscriptions receive new imports, and no longer receive removed ones", () => {
+    const server = new TestServer();
+    const client = server.client(B);
+    client.send("SUB im.st.x 1");
+    const publisher = server.client(A);
+    server.core.traffic.replace([STREAMS]);
+    publisher.send("PUB st.x 1\r\na");
+    expect(client.received()).toEqual(["MSG im.st.x 1 1", "a"]);
+    server.core.traffic.replace([]);
+    publisher.send("PUB st.x 1\r\na");
+    expect(client.received()).toEqual([]);
+    expect(server.core.traffic.shadows.count).toBe(0);
+  });
+});
+
+test("the server's own events reach the subscribers and groups of an importing account", () => {
+  const streams = [{ account: "$SYS", subject: "$SYS.ACCOUNT.ACC.>", to: "events.>" }];
+  const server = new TestServer({ traffic: [traffic("ACC", { streams })] });
+  const client = server.client({ user: "a", pass: "a" });
+  client.send("SUB events.> 1", "SUB events.> crew 2");
+  server.core.system.publish("$SYS.ACCOUNT.ACC.CONNECT", "{}");
+  server.settle();
+  expect(client.received()).toEqual(["MSG events.CONNECT 2 2", "{}", "MSG events.CONNECT 1 2", "{}"]);
+});
+
+test("a client with many members of a queue group closes: one line tells each account's leaf node", () => {
+  const server = world();
+  const leafs = [server.spoke("s1", A), server.spoke("s2", B)];
+  const [first, second] = [server.client(B), server.client(B)];
+  for (let sid = 0; sid < 1_000; sid++) first.send(`SUB im.st.y q ${sid}`);
+  second.send("SUB im.st.y q 1", "SUB im.st.y q 2");
+  const afterClose = (client: typeof first): string[][] => {
+    for (const leaf of leafs) leaf.received();
+    client.disconnect();
+    server.wait(100);
+    return leafs.map((leaf) => leaf.received());
+  };
+  expect(afterClose(first)).toEqual([["LS+ st.y q 2"], ["LS+ im.st.y q 2"]]);
+  expect(afterClose(second)).toEqual([["LS- st.y q"], ["LS- im.st.y q"]]);
+});

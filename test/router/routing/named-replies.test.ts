@@ -1,0 +1,70 @@
+// A peer may name any subject as its reply, behind any routing prefix. That takes no message from others.
+
+import { expect, test } from "bun:test";
+import { hash4, hash6 } from "../../../src/lib/digest.ts";
+import { complete, start, TestServer } from "../../support/test-server.ts";
+
+const prefixOf = (region: string): string => `_GR_.${hash6(region)}.dddddd.`;
+const PREFIXES = {
+  "of no cluster": prefixOf("nobody"),
+  "in the old form": `$GR.${hash4("nobody")}.`,
+  "of its own": prefixOf("B"),
+  "of another region": prefixOf("D"),
+};
+
+/** A sidecar without rules. The region C wants `subject`; B and D want nothing. */
+function regions(subject = "orders.new") {
+  const server = new TestServer({ leaf: { remotes: [{}] }, fastPath: true });
+  const hub = server.hub("east");
+  const [, toC, toD] = ["B", "C", "D"].map((name) => {
+    const peer = server.outbound(name);
+    peer.send(start(name, "$G"), ...(name === "C" ? [`RS+ $G ${subject}`] : []), complete(name, "$G"));
+    return peer;
+  });
+  hub.send("LS+ svc", "LS+ orders.new");
+  return { server, hub, toC: toC!, toD: toD!, fromB: server.inbound("B"), fromC: server.inbound("C") };
+}
+
+const messages = (peer: { received(): string[] }): string[] =>
+  peer.received().filter((line) => /^[LR]?MSG /.test(line));
+
+test.each(Object.entries(PREFIXES))("a region's reply with a prefix %s stops no subject", (_, prefix) => {
+  const { server, hub, toC, toD, fromB, fromC } = regions();
+  const client = server.client();
+  client.send("SUB orders.new 1");
+  fromB.send(`RMSG $G svc ${prefix}orders.new 0\r\n`);
+  hub.send("LMSG orders.new 0\r\n");
+  expect([messages(toC), messages(toD)]).toEqual([["RMSG $G orders.new 0"], []]);
+  expect(messages(client)).toHaveLength(1);
+  hub.received();
+  // It is not taken for the response that comes back.
+  fromC.send("RMSG $G orders.new 0\r\n");
+  expect(messages(hub)).toEqual(["LMSG orders.new 0"]);
+});
+
+test("a prefix that does not name the sender leaves no state, also for an inbox", () => {
+  const { hub, toC, toD, fromB } = regions("_INBOX.c.1");
+  hub.received();
+  fromB.send(`RMSG $G svc ${prefixOf("D")}_INBOX.c.1 0\r\n`);
+  fromB.send(`RMSG $G svc ${prefixOf("B")}${prefixOf("D")}_INBOX.c.1 0\r\n`);
+  expect(hub.received().filter(Boolean)).toEqual(Array(2).fill("LMSG svc _INBOX.c.1 0"));
+  hub.send("LMSG _INBOX.c.1 0\r\n");
+  expect([messages(toC), messages(toD)]).toEqual([["RMSG $G _INBOX.c.1 0"], []]);
+});
+
+test("a leaf node's reply with a prefix stops no subject", () => {
+  const { server, hub, toC } = regions();
+  server.spoke("edge").send(`LMSG svc ${prefixOf("nobody")}orders.new 0\r\n`);
+  hub.send("LMSG orders.new 0\r\n");
+  expect(messages(toC)).toEqual(["RMSG $G orders.new 0"]);
+});
+
+test("a route's reply with a prefix stops no subject", () => {
+  const server = new TestServer({ route: {} });
+  const [service, watcher] = [server.client(), server.client()];
+  service.send("SUB svc 1");
+  watcher.send("SUB orders.new 1");
+  server.route("other").send(`RMSG $G svc ${prefixOf("nobody")}orders.new 0\r\n`);
+  service.send("PUB orders.new 0\r\n");
+  expect(messages(watcher)).toEqual(["MSG orders.new 1 0"]);
+});

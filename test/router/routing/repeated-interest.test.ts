@@ -1,0 +1,138 @@
+// A nats-server never gets the same plain interest twice: it would keep it for ever. leafnode.md §3.
+
+import { expect, test } from "bun:test";
+import type { Session } from "../../../src/connection/session/session.ts";
+import { hash6 } from "../../../src/lib/digest.ts";
+import type { Peer } from "../../support/peer.ts";
+import { complete, leafInfoOf, routeInfoOf, start, TestServer, url } from "../../support/test-server.ts";
+
+const REPLY = `_GR_.${hash6("B")}.dddddd._INBOX.1`;
+const GATEWAY = { remotes: [{ name: "B", urls: [url("b", 7222)] }] };
+const LOGIN = { user: "a", pass: "a" };
+
+/** A server with a peer that gets requests without their prefix: a hub those of the region B, and a route
+ *  those of a leaf node. `connect` returns that peer. `tell` sends lines such as "+a" as interest of the
+ *  requester, and `ask` sends its request. */
+function world(by: "hub" | "route") {
+  const options = by === "hub" ? { leaf: { remotes: [{ account: "ACC" }] } } : { leaf: {}, route: {} };
+  const server = new TestServer({ ...options, gateway: GATEWAY });
+  server.core.start(server.now);
+  const requester = by === "hub" ? regionOf(server) : leafOf(server);
+  const connect = (readableBytes = Number.POSITIVE_INFINITY): Peer<Session> => {
+    const peer = by === "hub" ? server.rawHub() : server.rawRoute();
+    if (by === "hub") peer.send(leafInfoOf("h"));
+    peer.readableBytes = readableBytes;
+    if (by === "hub") peer.send(leafInfoOf("h", { connect_info: true, remote_account: "ACC" }));
+    // A route that knows no clusters of leaf nodes gets their interest on the same lines as a reply.
+    else
+      peer.send(
+        'CONNECT {"name":"NX","cluster":"A"}',
+        routeInfoOf("X", { lnoc: false, lnocu: false, ln: false }),
+      );
+    return peer;
+  };
+  return { server, connect, ...requester };
+}
+
+function regionOf(server: TestServer) {
+  const [outbound, inbound] = [server.outbound("B"), server.inbound("B")];
+  outbound.send(start("B", "ACC"), complete("B", "ACC"));
+  return {
+    tell: (...lines: string[]) => outbound.send(...lines.map((line) => `RS${line[0]} ACC ${line.slice(1)}`)),
+    ask: () => inbound.send(`RMSG ACC svc ${REPLY} 0\r\n`),
+  };
+}
+
+function leafOf(server: TestServer) {
+  const spoke = server.spoke("edge", LOGIN);
+  return {
+    tell: (...lines: string[]) => spoke.send(...lines.map((line) => `LS${line[0]} ${line.slice(1)}`)),
+    ask: () => spoke.send(`LMSG svc ${REPLY} 0\r\n`),
+  };
+}
+
+/** The signs of the plain lines about a subject, such as "+-". */
+function signs(peer: Peer<Session>, subject: string): string {
+  const lines = peer.received().filter((line) => /^[LR]S[+-] /.test(line) && line.endsWith(` ${subject}`));
+  return lines.map((line) => line[2]).join("");
+}
+
+for (const by of ["hub", "route"] as const) {
+  test.each(["before", "behind"])(`a ${by} gets a reply once whose interest comes %s its request`, (when) => {
+    const { server, tell, ask, connect } = world(by);
+    const peer = connect();
+    peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
+    if (when === "behind") ask();
+    tell("+_INBOX.1");
+    ask();
+    server.wait(5_000);
+    expect(signs(peer, "_INBOX.1")).toBe("+");
+    tell("-_INBOX.1");
+    expect(signs(peer, "_INBOX.1")).toBe("-");
+  });
+
+  test(`a ${by} gets a reply again whose interest ends and begins`, () => {
+    const { tell, ask, connect } = world(by);
+    const peer = connect();
+    peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
+    ask();
+    tell("+_INBOX.1", "-_INBOX.1", "+_INBOX.1");
+    expect(signs(peer, "_INBOX.1")).toBe("+-+");
+  });
+
+  test(`a ${by} gets a subject once that has several holders`, () => {
+    const { server, tell, connect } = world(by);
+    tell("+a");
+    server.client(LOGIN).send("SUB a 1", "SUB a q 2");
+    expect(signs(connect(), "a")).toBe("+");
+  });
+
+  test(`a ${by} gets a subject once that is new while its list is under way`, () => {
+    const { tell, connect } = world(by);
+    tell(...Array.from({ length: 20_000 }, (_, i) => `+subject.${i}`));
+    const peer = connect(10_000);
+    tell("+new", "+back", "-back", "+back");
+    expect(peer.session.isSnapshotSent).toBe(false);
+    peer.resumeReading();
+    expect(peer.session.isSnapshotSent).toBe(true);
+    const lines = peer.received().filter((line) => / (new|back)$/.test(line));
+    expect(lines.map((line) => line[2] + line.split(" ").at(-1)!)).toEqual([
+      "+new",
+      "+back",
+      "-back",
+      "+back",
+    ]);
+  });
+}
+
+test("a hub that gives new permissions gets only the subjects that are new to it", () => {
+  const { tell, connect } = world("hub");
+  const peer = connect();
+  const allow = (...subjects: string[]) => peer.send(leafInfoOf("h", { import: { allow: subjects } }));
+  allow("old", "gone");
+  tell("+old", "+new", "+gone");
+  peer.received();
+  allow("old", "new");
+  expect(peer.received().filter((line) => /^LS. [a-z]+$/.test(line))).toEqual(["LS+ new", "LS- gone"]);
+});
+
+test("a hub gets no subject again with the loop detection subjects of a region that is back", () => {
+  const { server, tell, connect } = world("hub");
+  tell("+a");
+  const peer = connect();
+  for (const leaf of server.core.leafs!.all) leaf.sendLoopSubjectsAgain();
+  expect(signs(peer, "a")).toBe("+");
+});
+
+test("a route's response returns to the leaf node with its prefix, and the interest in the reply ends", () => {
+  const { server, connect } = world("route");
+  const [route, spoke] = [connect(), server.spoke("asker", LOGIN)];
+  route.send("RS+ ACC svc");
+  for (const peer of [route, spoke]) peer.received();
+  spoke.send(`LMSG svc ${REPLY} 1\r\nx`);
+  expect(route.received()).toEqual(["RS+ ACC _INBOX.1", "RMSG ACC svc _INBOX.1 1", "x"]);
+  route.send("RMSG ACC _INBOX.1 1\r\ny");
+  expect(spoke.received()).toEqual([`LMSG ${REPLY} 1`, "y"]);
+  server.wait(5_000);
+  expect(signs(route, "_INBOX.1")).toBe("-");
+});

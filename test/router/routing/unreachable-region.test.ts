@@ -1,0 +1,56 @@
+// A region whose connection is disconnected and may come back: messages wait for it, requests don't.
+
+import { expect, test } from "bun:test";
+import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
+import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
+import type { Peer } from "../../support/peer.ts";
+import { complete, start, TestServer } from "../../support/test-server.ts";
+
+const STATUS = "NATS/1.0 503";
+
+function regionWith(server: TestServer, name: string, interest: string): Peer<GatewayOutbound> {
+  const region = server.outbound(name);
+  region.send(start(name, "$G"), `RS+ $G ${interest}`, complete(name, "$G"));
+  return region;
+}
+
+test("requests fail at once after a second, and messages are still written", () => {
+  const server = new TestServer({ fastPath: true });
+  const region = regionWith(server, "B", "service");
+  const client = server.client();
+  client.send("SUB inbox 1");
+  const answerTo = (line: string): boolean => {
+    region.received();
+    for (let i = 0; i < 4; i++) client.send(`${line} 2\r\nhi`);
+    const reached = region.received().filter((said) => said.startsWith("RMSG")).length;
+    const refused = client.received().filter((said) => said === STATUS).length;
+    expect([reached, refused]).toContainAllValues([0, 4]);
+    return reached === 4;
+  };
+  expect(answerTo("PUB service inbox")).toBe(true);
+  region.session.resumable ??= new ResumableState();
+  region.session.linkPaused("", server.now);
+  server.wait(900);
+  expect(answerTo("PUB service inbox")).toBe(true);
+  server.wait(200);
+  expect(answerTo("PUB service inbox")).toBe(false);
+  expect(answerTo("PUB service")).toBe(true);
+  region.session.linkResumed(server.now);
+  expect(answerTo("PUB service inbox")).toBe(true);
+});
+
+test("another region serves a queue group that both have", () => {
+  const server = new TestServer({ fastPath: true });
+  const far = regionWith(server, "FAR", "jobs workers 1");
+  const near = regionWith(server, "NEAR", "jobs workers 1");
+  const client = server.client();
+  const served = (): number[] => {
+    for (let i = 0; i < 4; i++) client.send("PUB jobs 2\r\nhi");
+    return [near, far].map((region) => region.received().filter((line) => line.startsWith("RMSG")).length);
+  };
+  expect(served()).toEqual([4, 0]);
+  near.session.resumable ??= new ResumableState();
+  near.session.linkPaused("", server.now);
+  server.wait(1_100);
+  expect(served()).toEqual([0, 4]);
+});

@@ -1,0 +1,123 @@
+// A yield: the active server stands down, delivers or drops what it has accepted, and only then lets the
+// standby take over.
+
+import { expect, test } from "bun:test";
+import { Count } from "../../../../src/lib/counters.ts";
+import type { PlannedCause } from "../../../../src/router/sidecar/failover/status.ts";
+import { presenceOf, Scene } from "./scene.ts";
+
+const BODY = "x".repeat(1_000);
+const STOOD_DOWN = { role: "standby", term: 1, cause: "yield", isYielding: true } as const;
+
+function yielded(scene: Scene, cause: PlannedCause = "yield"): Scene {
+  expect(scene.forget().pair.yield(cause, scene.server.now)).toBeNull();
+  return scene;
+}
+
+/** An active server in which a thousand messages wait for the region. */
+function withBacklog(): Scene {
+  const scene = Scene.active();
+  scene.toRegion.readableBytes = 0;
+  for (let i = 0; i < 1_000; i++) scene.hub.send(`LMSG there ${BODY.length}`, BODY);
+  return scene.pass(100);
+}
+
+test("the server forwards nothing from then on, and keeps its connections", () => {
+  const { hub, fromRegion, toRegion, heartbeat } = yielded(Scene.active()).pass(100).forget();
+  hub.send("LMSG there 1", "a");
+  fromRegion.send("RMSG $G here 1", "b");
+  expect([hub.received(), toRegion.received(), hub.ended, toRegion.ended]).toEqual([[], [], null, null]);
+  expect(heartbeat).toMatchObject(STOOD_DOWN);
+});
+
+test("the standby is told only when the region has read the backlog", () => {
+  const scene = yielded(withBacklog()).pass(150);
+  expect(scene.heartbeat?.role).toBe("active");
+  scene.toRegion.resumeReading();
+  expect(scene.pass(50).heartbeat).toMatchObject(STOOD_DOWN);
+  const delivered = scene.toRegion.received().filter((line) => line === BODY);
+  expect([delivered.length, scene.toRegion.ended]).toEqual([1_000, null]);
+});
+
+test("a backlog that the region does not read in time is dropped and counted first", () => {
+  const { heartbeat, toRegion } = yielded(withBacklog()).pass(300);
+  expect(heartbeat).toMatchObject(STOOD_DOWN);
+  const { abort, counters } = toRegion.session;
+  expect([toRegion.ended, abort, counters[Count.Dropped]]).toEqual(["Standby", true, 1_000]);
+});
+
+test("a region that takes the bytes but does not confirm them is reset too", () => {
+  const scene = Scene.active();
+  scene.toRegion.answersPings = false;
+  expect(yielded(scene).pass(200).heartbeat?.role).toBe("active");
+  expect([scene.pass(100).heartbeat?.role, scene.toRegion.session.abort]).toEqual(["standby", true]);
+});
+
+test.each([
+  [true, null],
+  [false, "Standby"],
+] as const)("messages that wait for the cluster are delivered if it reads them: %p", (reads, ended) => {
+  const scene = Scene.active();
+  scene.hub.readableBytes = 0;
+  scene.fromRegion.send("RMSG $G here 1", "a");
+  expect(yielded(scene).pass(150).heartbeat?.role).toBe("active");
+  if (reads) scene.hub.resumeReading();
+  expect([scene.pass(150).hub.ended, scene.hub.received().includes("a")]).toEqual([ended, reads]);
+});
+
+test("the backlog is dropped at once if the standby could take over without a heartbeat", () => {
+  const scene = yielded(withBacklog());
+  scene.says = null;
+  scene.link!.disconnect();
+  expect(scene.pass(50).toRegion.ended).toBe("Standby");
+});
+
+test.each([
+  [true, true],
+  [false, false],
+])("a stop without a direct link drops its backlog only if a standby probes: %p", (probes, isReset) => {
+  const scene = withBacklog();
+  scene.says = null;
+  scene.link!.disconnect();
+  if (probes) scene.hub.send(`LS+ ${presenceOf({ term: null })}`);
+  scene.server.core.stop();
+  expect(scene.toRegion.session.abort).toBe(isReset);
+});
+
+test("the standby takes over at once and without a fence, although it is missing more", () => {
+  const scene = Scene.standby();
+  scene.fromRegion.disconnect();
+  scene.hub.send(`LS- ${presenceOf()}`);
+  scene.says = { ...STOOD_DOWN, cause: "stop" };
+  expect([scene.pass(100).role, scene.hub.session.ready, scene.logins()]).toEqual(["active", true, []]);
+  expect(scene.pair.status.changes).toEqual({ stop: 1 });
+});
+
+test("the server is active again if the standby does not take over", () => {
+  const scene = yielded(Scene.active());
+  expect([scene.pass(2_900).role, scene.pair.isYielding]).toEqual(["standby", true]);
+  expect([scene.pass(300).role, scene.pair.isYielding]).toEqual(["active", false]);
+});
+
+test("a server that yields in order to stop does not dial the cluster again", () => {
+  const scene = yielded(Scene.active(), "stop");
+  scene.hub.disconnect();
+  expect(scene.pass(1_500).logins()).toEqual([]);
+});
+
+test("a server says why it cannot yield", () => {
+  const twoAccounts = new Scene("A/1", [], ["$G", "$SYS"]);
+  twoAccounts.accept();
+  const scenes = [
+    Scene.standby(),
+    new Scene().pass(1_200),
+    new Scene().meet({ reaches: [], missing: ["B"] }),
+    twoAccounts.meet({ accountsDown: 1 }),
+  ];
+  expect(scenes.map(({ pair, server }) => pair.yield("yield", server.now))).toEqual([
+    'this server is not active but a standby; "A/2" is active',
+    "there is no standby that is connected to this server and to the cluster",
+    'the standby "A/2" does not reach "B"',
+    'the standby "A/2" is missing an account',
+  ]);
+});

@@ -1,0 +1,113 @@
+// Whatever a tenant writes into subjects, replies and headers, the work stays linear in the bytes, and
+// `max_backlog` counts the memory. The input follows TEST_SEED.
+
+import { heapStats } from "bun:jsc";
+import { expect, spyOn, test } from "bun:test";
+import * as callers from "../../../src/protocol/caller.ts";
+import { EncoderPool } from "../../../src/wan/compression/compression.ts";
+import { carriedBy } from "../../../src/wan/compression/line-owners.ts";
+import { fillerOf } from "../../../src/wan/queueing/filler.ts";
+import { overdueIn } from "../../../src/wan/queueing/overdue.ts";
+import { ChunkWriter } from "../../../src/wan/resumption/chunk-writer.ts";
+import { seededInteger } from "../../lab/seed.ts";
+import { bytes } from "../../support/bytes.ts";
+import { blocked, type Link } from "./slow-link.ts";
+
+const pick = <T>(items: readonly T[]): T => items[seededInteger(items.length)]!;
+
+const HEADER_PIECES = [
+  "\r\n",
+  "Nats-Request-Info",
+  '\r\nNats-Request-Info: {"acc":"\xff',
+  '"acc":"\xff',
+  '"}',
+  "N",
+  "\xff",
+  "\\",
+];
+const SUBJECT_PIECES = ["_GR_.abcdef.ghijkl.", "$JS.ACK.", "$JS.API.", "$JSC.R.", "_R_.", "1.", "@"];
+
+/** A few of the pieces, each repeated up to `bytesMax` bytes. */
+function textOf(pieces: readonly string[], bytesMax: number): string {
+  const run = (piece: string) => piece.repeat(pick([1, 1, 2, Math.ceil(bytesMax / piece.length)]));
+  return Array.from({ length: 1 + seededInteger(5) }, () => run(pick(pieces))).join("");
+}
+
+test("the search for a caller reads each byte of the headers only a few times", () => {
+  for (let run = 0; run < 200; run++) {
+    const headers = bytes(`NATS/1.0${textOf(HEADER_PIECES, 1_000)}\r\n\r\n`);
+    let reads = 0;
+    const counting = new Proxy(headers, {
+      get(target, key) {
+        reads++;
+        return key === "subarray" ? target.subarray.bind(target) : Reflect.get(target, key);
+      },
+    });
+    callers.callerOf(counting, 0, headers.length);
+    expect(reads).toBeLessThan(6 * headers.length + 50);
+  }
+});
+
+test("headers are searched twice at most, however long a message waits and in however many parts it crosses", () => {
+  using search = spyOn(callers, "callerOf");
+  const link = blocked();
+  const { queue, egress } = link;
+  const writer = new ChunkWriter({ write() {} }, carriedBy(queue.host), new EncoderPool());
+  queue.begun.bytesMax = 64_000_000;
+  link.writePart = (part) => writer.writePart(part, 0);
+  let sentBytes = 0;
+  for (let id = 0; id < 60; id++) {
+    const words = `${textOf(SUBJECT_PIECES, 400)}a ${textOf(SUBJECT_PIECES, 400)}b`;
+    sentBytes += link.send(pick(["ONE", "SYS"]), words, id, 0, `\r\nX: ${textOf(HEADER_PIECES, 50_000)}`);
+  }
+  egress.sort(queue);
+  while (queue.bytes > 0) {
+    link.now += 3_000;
+    overdueIn(queue, 0, link.now);
+    fillerOf([queue])?.busiestSubject();
+    link.takeBytes(100_000);
+  }
+  const searchedBytes = search.mock.calls.reduce((sum, [, from, to]) => sum + to - from, 0);
+  expect(searchedBytes).toBeWithin(sentBytes / 4, 2 * sentBytes);
+});
+
+const call = (account: string): string => `\r\nNats-Request-Info: {"acc":"${account}"}`;
+const tenant = (): string => `T${seededInteger(900)}`;
+
+test.each<[string, number, (link: Link, id: number) => void]>([
+  ["invented callers", 10_000, (link, id) => link.send("SYS", "$JS.API.INFO _R_.a.b", id, 0, call(`X${id}`))],
+  ["forged callers", 3_000, (link, id) => link.send(tenant(), "a", id, 0, call(tenant()))],
+  ["statuses", 10_000, (link, id) => link.send(tenant(), `inbox.${id}`, id, 0, " 404 No Messages")],
+  [
+    "consumers that share inboxes",
+    20_000,
+    (link, id) => link.send("ONE", `i.${seededInteger(50)} $JS.ACK.S.c${seededInteger(2_000)}.1.1.1.1.0`, id),
+  ],
+  [
+    "many flows that have just begun a new buffer",
+    6_600,
+    (link, id) => link.send("ONE", `i.${id % 100} $JS.ACK.S.c${id % 100}.1.1.1.1.0`, id, 3_900),
+  ],
+  [
+    "messages that fill half a buffer",
+    100,
+    (link, id) => link.send("ONE", "a", id, 131_100 + seededInteger(1_000)),
+  ],
+])("max_backlog counts the memory for %s", (_, count, send) => {
+  const heapBytes = (): number => {
+    Bun.gc(true);
+    return heapStats().heapSize;
+  };
+  const link = blocked();
+  for (let at = 0; at < 900; at++) link.names.intern(`T${at}`);
+  const before = heapBytes();
+  for (let id = 0; id < count; id++) {
+    send(link, id);
+    if ((id + 1) % (count / 100) === 0) link.egress.sort(link.queue);
+  }
+  const { backlogBound } = link.queue.host;
+  // The margin is for what the JIT allocates, and for buffers that are partly filled.
+  expect(heapBytes() - before).toBeLessThan(1.25 * backlogBound.usedBytes + 1_000_000);
+  link.egress.clear();
+  expect(backlogBound.usedBytes).toBe(0);
+});
