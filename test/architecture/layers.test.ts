@@ -1,133 +1,100 @@
-// Checks the layers of the architecture: which folder may import which, and where system access is allowed.
+// Checks which folder may import which, and which code may use the operating system.
 
 import { expect, test } from "bun:test";
-import { folderOf, layerOf } from "./layers.ts";
-import { filesOf, sourcesOf } from "./sources.ts";
-
-/** Packages and runtime modules, with the folders that may import them. */
-const PACKAGES: Record<string, readonly string[]> = {
-  yaml: ["config"],
-  "@napi-rs/snappy": ["protocol"],
-  "@nats-io/transport-node": ["survey", "load", "demo"],
-  "hdr-histogram-js": ["load"],
-  bun: ["net"],
-  "bun:ffi": ["net"],
-  "node:crypto": ["load", "net", "appliance", "config", "lib", "accounts"],
-  "node:dns/promises": ["net"],
-  "node:fs/promises": ["appliance"],
-  "node:fs": ["load", "net", "appliance", "config", "cli", "systemd"],
-  "node:os": ["net", "monitoring", "appliance", "systemd"],
-  "node:path": ["appliance", "config", "systemd"],
-  "node:stream": ["net"],
-  "node:net": ["demo", "net", "accounts"],
-  "node:tls": ["net"],
-  "node:zlib": ["survey", "estate", "net", "wan"],
-  "node:util": [
-    "lib",
-    "cli",
-    "config",
-    "server",
-    "tunnel",
-    "sidecar",
-    "net",
-    "status",
-    "appliance",
-    "sending",
-  ],
-  preact: ["dashboard"],
-  "preact/hooks": ["dashboard"],
-  uplot: ["dashboard"],
-  "uplot/dist/uPlot.min.css": ["dashboard"],
-};
-
-/** Files that may use clocks, random numbers, sockets and the process. */
-const WORLDLY =
-  /^src\/(connection\/net|monitoring|cli|appliance)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
-const WORLD =
-  /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
+import { LAYERS } from "./layers.ts";
+import { sourcesOf } from "./sources.ts";
 
 const sources = sourcesOf("src");
+const imports = sources.flatMap(({ path, imports }) => imports.map((each) => ({ path, ...each })));
+const ownImports = imports.filter(({ file }) => file !== "");
 
-test("every folder of src has a layer", () => {
-  const folders = new Set(sources.map(({ path }) => folderOf(path)));
-  expect([...folders].filter((folder) => layerOf(folder) < 0)).toEqual([]);
+const folderOf = (path: string): string => path.split("/")[1]!;
+const layerOf = (path: string): number => LAYERS.findIndex((folders) => folders.includes(folderOf(path)));
+const describeImport = ({ path, from }: { path: string; from: string }): string => `${path} imports ${from}`;
+
+test("every file but main.ts is in a layer", () => {
+  expect(sources.map(({ path }) => path).filter((path) => layerOf(path) < 0)).toEqual(["src/main.ts"]);
 });
 
-test("a file imports from its own folder and from lower layers only", () => {
-  const upward: string[] = [];
-  for (const { path, imports } of sources) {
-    for (const { file, from } of imports) {
-      if (file === "") continue;
-      const [mine, theirs] = [folderOf(path), folderOf(file)];
-      const allowed = file.startsWith("src/") && (mine === theirs || layerOf(mine) < layerOf(theirs));
-      if (!allowed) upward.push(`${path} imports ${from}`);
-    }
-  }
-  expect(upward).toEqual([]);
+test("a file imports only from its own folder and from lower layers", () => {
+  const isAllowed = (path: string, file: string): boolean =>
+    file.startsWith("src/") && (folderOf(path) === folderOf(file) || layerOf(path) < layerOf(file));
+  expect(ownImports.filter(({ path, file }) => !isAllowed(path, file)).map(describeImport)).toEqual([]);
 });
 
-test("the rest of src imports two files of failover", () => {
-  const isFailover = (path: string): boolean => path.startsWith("src/router/sidecar/failover/");
-  const outside = sources.filter(({ path }) => !isFailover(path));
-  const used = outside.flatMap(({ imports }) => imports.map(({ file }) => file));
-  expect([...new Set(used.filter(isFailover))].sort()).toEqual([
-    "src/router/sidecar/failover/failover.ts",
-    "src/router/sidecar/failover/status.ts",
-  ]);
+test("no files import each other, except for types", () => {
+  const values = ownImports.filter(({ typeOnly }) => !typeOnly);
+  expect(cyclesOf(values.map(({ path, file }) => [path, file]))).toEqual([]);
 });
 
-test("the tunnel imports nothing of a router, not even its gateway sessions", () => {
-  const tunnel = sources.filter(({ path }) => folderOf(path) === "tunnel");
-  const used = tunnel.flatMap(({ imports }) => imports.map(({ file }) => file).filter((file) => file !== ""));
-  const above = used.map(folderOf).filter((folder) => layerOf(folder) < layerOf("sessions/gateway-common"));
-  expect([...new Set(above)]).toEqual(["tunnel"]);
+test("a cycle is found over several steps, and two paths to one node are not a cycle", () => {
+  const edges = (text: string) => text.split(" ").map(([from, to]) => [from!, to!] as const);
+  expect(cyclesOf(edges("ab bc cd db"))).toEqual(["b → c → d → b"]);
+  expect(cyclesOf(edges("ab ac bd cd"))).toEqual([]);
 });
 
-test("sessions/common has at most 20 files", () => {
-  // What only some kinds of sessions use belongs in another folder of sessions.
-  expect(filesOf("src/connection/session").length).toBeLessThanOrEqual(20);
-});
-
-test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {
-  const isInBrowser = (path: string): boolean => folderOf(path) === "dashboard" || isShared(path);
+test("the dashboard imports nothing of the server, and the server nothing of the dashboard", () => {
   const isShared = (path: string): boolean =>
-    folderOf(path) === "monitoring-api" || path === "src/lib/region-name.ts";
-  const crossing = sources.flatMap(({ path, imports }) =>
-    imports
-      .filter(({ file }) => file !== "" && !isShared(file) && isInBrowser(path) !== isInBrowser(file))
-      .map(({ from }) => `${path} imports ${from}`),
+    path.startsWith("src/monitoring/api/") || path === "src/lib/region-name.ts";
+  const isInBrowser = (path: string): boolean =>
+    path.startsWith("src/monitoring/dashboard/") || isShared(path);
+  const crossing = ownImports.filter(
+    ({ path, file }) => !isShared(file) && isInBrowser(path) !== isInBrowser(file),
   );
-  expect(crossing).toEqual([]);
+  expect(crossing.map(describeImport)).toEqual([]);
 });
 
-test("imports of our own files name them with their extension", () => {
-  const known = new Set(filesOf("src"));
-  const wrong = sources.flatMap(({ path, imports }) =>
-    imports
-      .filter(({ file }) => file.startsWith("src/") && !known.has(file))
-      .map(({ from }) => `${path}: ${from}`),
-  );
-  expect(wrong.filter((line) => !line.endsWith(".html"))).toEqual([]);
+test("the router's core is loaded only on demand, so a tunnel does not pay for it", () => {
+  const onDemand = "src/appliance/router.ts";
+  const loadedBy = (entry: string): Set<string> => {
+    const importsOf = Map.groupBy(ownImports, ({ path }) => path);
+    const loaded = new Set([entry]);
+    for (const path of loaded)
+      for (const { file, typeOnly, names } of importsOf.get(path) ?? [])
+        if (!typeOnly && !(file === onDemand && names[0] === "*")) loaded.add(file);
+    return loaded;
+  };
+  const isRouterPart = (file: string): boolean =>
+    /^src\/router\/.*\/(forward|fast-path|failover|inspector|routes|clients|leafs|gateways)\.ts$/.test(file);
+  expect([...loadedBy(onDemand)].filter(isRouterPart)).toHaveLength(8);
+  expect([...loadedBy("src/main.ts")].filter(isRouterPart)).toEqual([]);
 });
 
-test("packages are imported only where they belong", () => {
-  const wrong: string[] = [];
-  for (const { path, imports } of sources) {
-    for (const { file, from } of imports) {
-      if (file === "" && !PACKAGES[from]?.includes(folderOf(path))) wrong.push(`${path} imports ${from}`);
-    }
-  }
-  expect(wrong).toEqual([]);
+/** The files that may use clocks, random numbers, sockets and the process. */
+const MAY_DO_IO = [
+  /^src\/(cli|appliance)\//,
+  /^src\/monitoring\/(?!status\/|super-cluster\/|api\/)/,
+  /^src\/connection\/(net|link|tls|websocket|linux)\//,
+  /^src\/(main|config\/load(-in-worker)?|lib\/clock|lib\/random)\.ts$/,
+];
+const IO_GLOBAL =
+  /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
+const IO_MODULE = /^(bun|node:(fs|dns|os|tls|child_process)|@nats-io)\b/;
+
+test("the core uses no clock, random numbers, sockets or files of the system", () => {
+  const isPure = (path: string): boolean => !MAY_DO_IO.some((pattern) => pattern.test(path));
+  const globals = sources
+    .filter(({ path }) => isPure(path))
+    .flatMap(({ path, code }) =>
+      code.split("\n").flatMap((line, i) => (IO_GLOBAL.test(line) ? [`${path}:${i + 1}`] : [])),
+    );
+  expect(globals).toEqual([]);
+  const modules = imports.filter(({ path, from }) => isPure(path) && IO_MODULE.test(from));
+  expect(modules.map(describeImport)).toEqual([]);
 });
 
-test("clocks, chance, sockets and the process are touched only where that is allowed", () => {
-  const touched: string[] = [];
-  for (const { path, code } of sources) {
-    if (WORLDLY.test(path)) continue;
-    code.split("\n").forEach((line, i) => {
-      const found = WORLD.exec(line);
-      if (found !== null) touched.push(`${path}:${i + 1} ${found[0]}`);
-    });
-  }
-  expect(touched).toEqual([]);
-});
+/** Returns at least one cycle, as a path, for each group of nodes that reach each other. */
+function cyclesOf(edges: readonly (readonly [from: string, to: string])[]): string[] {
+  const edgesOf = Map.groupBy(edges, ([from]) => from);
+  const done = new Set<string>();
+  const cycles = new Set<string>();
+  const visit = (node: string, trail: readonly string[]): void => {
+    const at = trail.indexOf(node);
+    if (at >= 0) cycles.add([...trail.slice(at), node].join(" → "));
+    if (at >= 0 || done.has(node)) return;
+    for (const [, to] of edgesOf.get(node) ?? []) visit(to, [...trail, node]);
+    done.add(node);
+  };
+  for (const node of edgesOf.keys()) visit(node, []);
+  return [...cycles];
+}

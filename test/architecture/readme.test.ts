@@ -1,20 +1,32 @@
-// Checks that the files and functions named in the overviews of the source exist.
+// Checks that ARCHITECTURE.md and the README.md files in src describe the code as it is.
 
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { ROOT } from "./sources.ts";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { LAYERS } from "./layers.ts";
+import { filesOf, ROOT } from "./sources.ts";
 
-test.each(["src", "src/tunnel"])("every file and function that the page of %s names exists", (folder) => {
-  const page = readFileSync(join(ROOT, folder, "README.md"), "utf8");
-  const locations = [...page.matchAll(/`([\w/-]+\.(?:ts|as))`(?: `(?:\w+\.|#)?(\w+)\(\)`)?/g)];
-  expect(locations.length).toBeGreaterThan(5);
-  for (const [, path, name] of locations) {
-    const source = readFileSync(join(ROOT, folder, path!), "utf8");
-    expect([path, name, name === undefined || new RegExp(`\\b#?${name}\\b`).test(source)]).toEqual([
-      path,
-      name,
-      true,
-    ]);
-  }
+const PAGES = ["ARCHITECTURE.md", ...filesOf("src").filter((path) => path.endsWith("/README.md"))];
+
+const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
+const exists = (path: string): boolean => existsSync(join(ROOT, path));
+
+test("ARCHITECTURE.md lists the folders in the order of their layers", () => {
+  const folders = [...read("ARCHITECTURE.md").matchAll(/^\| \[?`([\w-]+)`/gm)].map(([, folder]) => folder);
+  expect(folders).toEqual(LAYERS.flat());
+});
+
+test.each(PAGES)("every file and function that %s names exists", (page) => {
+  const locations = [...read(page).matchAll(/`([\w/-]+\.(?:ts|as))`(?: `(?:\w+\.|#)?(\w+)\(\)`)?/g)];
+  expect(locations.length).toBeGreaterThan(0);
+  const missing = locations.filter(([, path, name]) => {
+    const file = [join(dirname(page), path!), join("src", path!)].find(exists);
+    return file === undefined || (name !== undefined && !new RegExp(`\\b${name}\\b`).test(read(file)));
+  });
+  expect(missing.map(([location]) => location)).toEqual([]);
+});
+
+test.each(PAGES)("every link in %s leads to a file", (page) => {
+  const targets = [...read(page).matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, target]) => target!);
+  expect(targets.filter((target) => !exists(join(dirname(page), target)))).toEqual([]);
 });

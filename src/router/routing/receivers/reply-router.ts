@@ -1,5 +1,5 @@
 // Decides which requests get a routing prefix before their reply, and where a response with such a prefix
-// goes. forward.ts then delivers it. src/README.md follows a request and its response step by step. Source:
+// goes. forward.ts then delivers it. ../README.md follows a request and its response step by step. Source:
 // gateway.md §4, leafnode.md §18.
 
 import { Crossing } from "../../../access/border/traffic-meter.ts";
