@@ -10,7 +10,6 @@ import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
 import { COST_CASE } from "./cost.ts";
 import { COUNTS_CASE } from "./counts.ts";
-import { ESTATE_CASE } from "./estate.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
@@ -20,6 +19,7 @@ import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
 import { PAUSE_CASES } from "./pauses.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
+import { SUPER_CLUSTER_CASE } from "./super-cluster.ts";
 import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { UPGRADE_CASES } from "./upgrade.ts";
@@ -44,7 +44,7 @@ const CASES: readonly Case[] = [
   COST_CASE,
   COUNTS_CASE,
   REST_CASE,
-  ESTATE_CASE,
+  SUPER_CLUSTER_CASE,
 ];
 
 type Result = Outcome & Pick<Case, "name" | "says">;

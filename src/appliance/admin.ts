@@ -137,6 +137,6 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     kick: (id) => appliance.kick(id),
     yieldRole: () => appliance.yieldRole("yield"),
     activeServer: () => appliance.core?.pair?.status.active ?? "",
-    estate: () => control.estate,
+    superCluster: () => control.superCluster,
   };
 }

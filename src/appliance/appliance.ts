@@ -155,8 +155,8 @@ export class IsthmusServer {
     const source = this.#monitorSource(core, history, incidents);
     const planTurn = () => this.#driver.planTurn();
     const losses = new LossWatch(source, incidents, planTurn);
-    Object.assign(this.control, { history, estate: losses.estate });
-    const monitor = new MonitorServer({ ...source, estate: losses.estate });
+    Object.assign(this.control, { history, superCluster: losses.superCluster });
+    const monitor = new MonitorServer({ ...source, superCluster: losses.superCluster });
     const system = isOfRouter(source)
       ? router!.startSystemAccount(source, () => monitor.listener, planTurn)
       : null;

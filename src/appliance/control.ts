@@ -11,7 +11,7 @@ import type { History } from "../monitoring/history/history.ts";
 import { TimeBudget } from "../monitoring/query/time-budget.ts";
 import { trafficOf } from "../monitoring/status/traffic/report.ts";
 import { changesRules, ruleTrialOf } from "../monitoring/status/traffic/rule-trial.ts";
-import type { Estate } from "../monitoring/super-cluster/estate.ts";
+import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import type { LocalServerInfo } from "../tunnel/base/host.ts";
 import type { Predecessors } from "./predecessors.ts";
@@ -59,7 +59,7 @@ export class Control {
   /** Gets the result of each reload; null before the start. */
   history: History | null = null;
   /** Only a tunnel has one. */
-  estate: Estate | null = null;
+  superCluster: SuperClusterMonitor | null = null;
   /** Only a tunnel beside its nats-server has these. */
   snapshot: Snapshot | null = null;
   predecessors: Predecessors | null = null;
@@ -176,7 +176,7 @@ export class Control {
       const changes = this.server.planOf(next);
       const [core, { gateway }] = [this.server.core!, next.configuration];
       if (!changesRules(core, gateway)) return { changes };
-      const hour = await (this.estate?.trafficOfRegion() ??
+      const hour = await (this.superCluster?.trafficOfRegion() ??
         this.#trials.run(() => trafficOf(core, this.history!.subjects, { period: "hour" })));
       const traffic = hour && (await this.#trials.run(() => ruleTrialOf(core, hour, gateway)));
       if (traffic === null) throw new Error("too many requests");

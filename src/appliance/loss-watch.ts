@@ -4,7 +4,7 @@ import type { Millis } from "../lib/clock.ts";
 import type { MonitorSource } from "../monitoring/query/source.ts";
 import { TimeBudget } from "../monitoring/query/time-budget.ts";
 import type { Incidents } from "../monitoring/status/incidents/incidents.ts";
-import { Estate } from "../monitoring/super-cluster/estate.ts";
+import { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
 const CHECK_MILLIS: Millis = 1_000;
@@ -13,7 +13,7 @@ const QUIET_TICKS = 5;
 
 export class LossWatch {
   /** Only a tunnel has one. */
-  readonly estate: Estate | null;
+  readonly superCluster: SuperClusterMonitor | null;
   readonly #file: StateFile | null;
   readonly #timer: Timer;
 
@@ -26,15 +26,17 @@ export class LossWatch {
     const { core } = source;
     const { configuration } = source.running();
     const share = new TimeBudget();
-    const estate = core.isTunnel ? new Estate({ ...source, core }, (work) => share.run(work), flush) : null;
-    this.estate = estate;
-    this.#file = stateFileOf(configuration, core, incidents, estate);
+    const superCluster = core.isTunnel
+      ? new SuperClusterMonitor({ ...source, core }, (work) => share.run(work), flush)
+      : null;
+    this.superCluster = superCluster;
+    this.#file = stateFileOf(configuration, core, incidents, superCluster);
     this.#file?.restore();
     let ticks = 0;
     this.#timer = setInterval(() => {
       if (++ticks % QUIET_TICKS !== 0 && core.isQuiet) return;
       this.incidents.check();
-      estate?.check();
+      superCluster?.check();
       void this.#file?.check();
     }, CHECK_MILLIS).unref();
   }
@@ -44,7 +46,7 @@ export class LossWatch {
     clearInterval(this.#timer);
     this.incidents.check();
     const { duty } = this.incidents;
-    this.estate?.stop();
+    this.superCluster?.stop();
     await closeConnections();
     await this.#file?.close(duty);
   }

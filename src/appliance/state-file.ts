@@ -8,7 +8,7 @@ import type { Configuration } from "../config/blocks/config.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Duty, Incidents } from "../monitoring/status/incidents/incidents.ts";
 import { readState, STATE_BYTES_MAX, stateText } from "../monitoring/status/incidents/saved-state.ts";
-import type { Estate } from "../monitoring/super-cluster/estate.ts";
+import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
 import type { AnyCore } from "../server/any-core.ts";
 
 const FILE_NAME = "isthmus-state.json";
@@ -26,10 +26,12 @@ export function stateFileOf(
   { stateDir, serverName }: Pick<Configuration, "stateDir" | "serverName">,
   core: AnyCore,
   incidents: Incidents,
-  estate: Estate | null = null,
+  superCluster: SuperClusterMonitor | null = null,
 ): StateFile | null {
   const owner = `${core.regions.options?.identity.gateway ?? ""} ${serverName ?? ""}`;
-  return stateDir === null ? null : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents, estate);
+  return stateDir === null
+    ? null
+    : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents, superCluster);
 }
 
 export class StateFile {
@@ -44,7 +46,7 @@ export class StateFile {
     private readonly owner: string,
     private readonly core: AnyCore,
     private readonly incidents: Incidents,
-    private readonly estate: Estate | null,
+    private readonly superCluster: SuperClusterMonitor | null,
   ) {}
 
   /** Call it once, before the server forwards. */
@@ -56,8 +58,8 @@ export class StateFile {
       incidents.log.learn(state.incidents);
       incidents.restarted({ ...state, aliveAt: modifiedAt });
       if (core.regions.options !== null) core.regions.usage.restore(state.usage);
-      this.estate?.ledgers.restore(state.ledgers, this.estate.month);
-      this.estate?.membership.restore(state.membership);
+      this.superCluster?.ledgers.restore(state.ledgers, this.superCluster.month);
+      this.superCluster?.membership.restore(state.membership);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
@@ -82,8 +84,11 @@ export class StateFile {
 
   /** Changes with what a crash should not lose. */
   get #version(): number {
-    const { incidents, estate } = this;
-    return incidents.log.version + (estate === null ? 0 : estate.ledgers.version + estate.membership.version);
+    const { incidents, superCluster } = this;
+    return (
+      incidents.log.version +
+      (superCluster === null ? 0 : superCluster.ledgers.version + superCluster.membership.version)
+    );
   }
 
   /** Writes the file for the last time. `duty` says how much the region depended on this server before the
@@ -99,7 +104,7 @@ export class StateFile {
     const { core, owner, path } = this;
     const { log } = this.incidents;
     core.regions.updateCounts();
-    this.estate?.count();
+    this.superCluster?.count();
     this.#saved = { at: core.now(), version: this.#version, duty };
     const usage = core.regions.options === null ? [] : core.regions.usage.rows();
     const text = stateText({
@@ -108,8 +113,8 @@ export class StateFile {
       hasStopped,
       incidents: log.all,
       usage,
-      ledgers: this.estate?.ledgers.saved,
-      membership: this.estate?.membership.saved,
+      ledgers: this.superCluster?.ledgers.saved,
+      membership: this.superCluster?.membership.saved,
     });
     const written = (): void => {
       if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);

@@ -4,7 +4,7 @@
 import { type AppliedPlan, planLine, yieldLine } from "../config/plan.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { namesText } from "../monitoring/api/format.ts";
-import type { Dismissal } from "../monitoring/api/shapes/estatez.ts";
+import type { Dismissal } from "../monitoring/api/shapes/superclusterz.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";

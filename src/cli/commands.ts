@@ -45,7 +45,7 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
   { names: ["--url"], ...URL, says: "Its monitoring port" },
 ];
 
-const OF_ESTATE: readonly Flag[] = [
+const OF_SUPER_CLUSTER: readonly Flag[] = [
   { names: ["--server"], takes: "name", says: "With tunnels: only this server" },
   {
     names: ["--price"],
@@ -74,7 +74,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     words: [],
     flags: [
       { names: ["--all"], says: "Show all problems, links and servers, even beyond one screen" },
-      ...OF_ESTATE,
+      ...OF_SUPER_CLUSTER,
       ...BY_SOCKET_OR_PORT,
     ],
     run: status,
@@ -158,7 +158,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", says: `By ${TRAFFIC_SORTS.join(", ")}` },
       { names: ["--limit"], ...COUNT, says: "Number of rows (default: one screen)" },
       { names: ["--all"], says: "Show all rows" },
-      ...OF_ESTATE,
+      ...OF_SUPER_CLUSTER,
       WATCH,
       ...BY_SOCKET,
       {

@@ -18,7 +18,7 @@ const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user m
 /** Time limit for a response. Unit: milliseconds. */
 const RESPONSE_MILLIS = 10_000;
 /** A tunnel waits for the other tunnels, and may learn of further ones from their answers. */
-const ESTATE_MILLIS = 20_000;
+const SUPER_CLUSTER_MILLIS = 20_000;
 
 /** The server could not be reached. */
 const EXIT_UNREACHABLE = 2;
@@ -93,8 +93,8 @@ export class ServerClient {
   }
 
   /** Like get(), for a path that only a tunnel has. Any other server is asked for `otherPath`. */
-  async getForEstate(path: string, otherPath: string): Promise<unknown> {
-    const response = await this.request(path, { timeoutMillis: ESTATE_MILLIS });
+  async getForSuperCluster(path: string, otherPath: string): Promise<unknown> {
+    const response = await this.request(path, { timeoutMillis: SUPER_CLUSTER_MILLIS });
     return response.status === 404 ? this.get(otherPath) : this.#bodyOf(response);
   }
 

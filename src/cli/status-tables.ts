@@ -1,5 +1,5 @@
 // The summary and the tables of `isthmus status`. A router shows the regions as they report themselves. A
-// tunnel shows the links and servers of the whole estate, or one server.
+// tunnel shows the links and servers of the whole super-cluster, or one server.
 
 import {
   bytes,
@@ -14,14 +14,14 @@ import {
 } from "../monitoring/api/format.ts";
 import { messagesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
-import type {
-  EstateLink,
-  EstateRegion,
-  EstateServer,
-  EstateTotals,
-  Estatez,
-} from "../monitoring/api/shapes/estatez.ts";
 import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import type {
+  SuperClusterLink,
+  SuperClusterRegion,
+  SuperClusterServer,
+  SuperClusterTotals,
+  Superclusterz,
+} from "../monitoring/api/shapes/superclusterz.ts";
 import { deliveryText, findingsText, summaryText, unreportedRegions } from "../monitoring/api/status.ts";
 import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
@@ -60,26 +60,30 @@ function regionCells(status: RegionStatus, { problems }: Statusz): string[] {
   return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
 }
 
-export function estateLines(estate: Estatez, columns: number, isWhole: boolean): string[] {
-  const { regions, links, totals, server_name: name, version } = estate;
+export function superClusterLines(superCluster: Superclusterz, columns: number, isWhole: boolean): string[] {
+  const { regions, links, totals, server_name: name, version } = superCluster;
   const servers = regions.flatMap((region) => region.servers);
   const size = `${many(regions.length, "region")} and ${many(servers.length, "server")}`;
   const byLink = isWhole || links.length <= LINKS_MAX;
   const isPart = links.some(({ uncounted }) => uncounted.length > 0);
   const tableColumns = isWhole ? Number.POSITIVE_INFINITY : columns;
   return [
-    ...wrapped(`${findingsText(estate)} in ${size}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    ...wrapped(
+      `${findingsText(superCluster)} in ${size}, as seen by isthmus ${version} at ${name}`,
+      columns,
+      "",
+    ),
     ...totalsTexts(totals, isPart).flatMap((text) => wrapped(text, columns, "")),
     "",
-    ...(byLink ? linkTable(estate, tableColumns) : regionTable(estate, columns)),
+    ...(byLink ? linkTable(superCluster, tableColumns) : regionTable(superCluster, columns)),
     ...uncountedLines(links, columns),
-    ...(isWhole ? ["", ...serverTable(estate)] : []),
+    ...(isWhole ? ["", ...serverTable(superCluster)] : []),
     ...(byLink && !isWhole ? ["", ...regions.flatMap((region) => serverLines(region, columns))] : []),
   ];
 }
 
 /** Throws an Error if no server has this name. */
-export function oneServerLines({ regions }: Estatez, name: string, columns: number): string[] {
+export function oneServerLines({ regions }: Superclusterz, name: string, columns: number): string[] {
   const region = regions.find(({ servers }) => servers.some((server) => server.name === name));
   if (region === undefined) throw new Error(`no server is named "${name}"; isthmus status --all lists them`);
   const server = region.servers.find((each) => each.name === name)!;
@@ -117,7 +121,7 @@ export function oneServerLines({ regions }: Estatez, name: string, columns: numb
 }
 
 /** Returns a line each for the bytes, the cost and the losses. `isPart`: some traffic is not counted. */
-function totalsTexts(totals: EstateTotals, isPart = false): string[] {
+function totalsTexts(totals: SuperClusterTotals, isPart = false): string[] {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const saving = `${bytes(saved)} saved by compression${share && ` (${share})`}`;
@@ -130,7 +134,7 @@ function totalsTexts(totals: EstateTotals, isPart = false): string[] {
 }
 
 /** Such as "all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents". */
-function lossTotalsText(totals: EstateTotals): string {
+function lossTotalsText(totals: SuperClusterTotals): string {
   const { lost_messages = 0, unconfirmed_messages = 0, unknown_loss_incidents: incidents = 0 } = totals;
   const unconfirmed = `${unconfirmed_messages.toLocaleString("en-US")} unconfirmed`;
   const unknown = incidents === 0 ? "" : `, unknown losses in ${many(incidents, "incident")}`;
@@ -148,7 +152,7 @@ function fittingTable(rows: readonly string[][], columns: number): string[] {
   );
 }
 
-function linkTable({ links, totals }: Estatez, columns: number): string[] {
+function linkTable({ links, totals }: Superclusterz, columns: number): string[] {
   const rows = links.map((link) => [
     ...[`${link.from} → ${link.to}`, ...deliveryCells(link)],
     ...totalCells(link.totals, totals, link.uncounted.length > 0),
@@ -156,7 +160,7 @@ function linkTable({ links, totals }: Estatez, columns: number): string[] {
   return fittingTable([["LINK", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
 
-function regionTable({ regions, links, totals }: Estatez, columns: number): string[] {
+function regionTable({ regions, links, totals }: Superclusterz, columns: number): string[] {
   const rows = regions.map(({ name, servers, totals: ofRegion }) => {
     const own = links.filter(({ from }) => from === name);
     const worst = ["stopped", "late", "in time"].flatMap((state) =>
@@ -185,7 +189,7 @@ function regionTable({ regions, links, totals }: Estatez, columns: number): stri
   return fittingTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
 
-function serverTable({ regions, totals: all }: Estatez): string[] {
+function serverTable({ regions, totals: all }: Superclusterz): string[] {
   const rows = regions.flatMap(({ name: region, servers }) =>
     servers.map(({ name, address = "", state, version, server_version = "", totals }) => {
       return [
@@ -203,13 +207,13 @@ function serverTable({ regions, totals: all }: Estatez): string[] {
 }
 
 /** Such as "7 of 9". */
-function serversText(servers: readonly EstateServer[]): string {
+function serversText(servers: readonly SuperClusterServer[]): string {
   const tunnels = servers.filter(({ state }) => state === "tunnel").length;
   return servers.length === 0 ? UNKNOWN : `${tunnels} of ${servers.length}`;
 }
 
 /** Such as "east: east-1, east-2; no tunnel: east-3". */
-function serverLines({ name, servers }: EstateRegion, columns: number): string[] {
+function serverLines({ name, servers }: SuperClusterRegion, columns: number): string[] {
   const parts = (["tunnel", "no tunnel", "bypass", "missing", "not asked"] as const).flatMap((state) => {
     const names = servers.filter((server) => server.state === state).map((server) => server.name);
     return names.length === 0 ? [] : `${state === "tunnel" ? "tunnels" : state}: ${namesText(names, 4)}`;
@@ -217,7 +221,7 @@ function serverLines({ name, servers }: EstateRegion, columns: number): string[]
   return wrapped(`${name}: ${parts.join("; ") || "this region has no gateway to it"}`, columns, "");
 }
 
-function uncountedLines(links: readonly EstateLink[], columns: number): string[] {
+function uncountedLines(links: readonly SuperClusterLink[], columns: number): string[] {
   const names = [...new Set(links.flatMap(({ uncounted }) => uncounted))];
   if (names.length === 0) return [];
   return wrapped(
@@ -227,7 +231,7 @@ function uncountedLines(links: readonly EstateLink[], columns: number): string[]
   );
 }
 
-function deliveryCells(delivery: Delivery | EstateLink): string[] {
+function deliveryCells(delivery: Delivery | SuperClusterLink): string[] {
   return [delivery.state === "unknown" ? UNKNOWN : deliveryText(delivery), millisText(delivery.delay_ms)];
 }
 
@@ -235,14 +239,21 @@ function millisText(millis: number | undefined): string {
   return millis === undefined ? UNKNOWN : duration(millis);
 }
 
-/** `estate`: the totals of all, which say whether there is a price, and any unconfirmed message. */
-function totalHeads(estate: EstateTotals): string[] {
-  const cost = estate.cost === undefined ? [] : ["COST"];
-  return ["RATE", "SENT", "SAVED", ...cost, "LOST", ...(estate.unconfirmed_messages ? ["UNCONFIRMED"] : [])];
+/** `superCluster`: the totals of all, which say whether there is a price, and any unconfirmed message. */
+function totalHeads(superCluster: SuperClusterTotals): string[] {
+  const cost = superCluster.cost === undefined ? [] : ["COST"];
+  return [
+    "RATE",
+    "SENT",
+    "SAVED",
+    ...cost,
+    "LOST",
+    ...(superCluster.unconfirmed_messages ? ["UNCONFIRMED"] : []),
+  ];
 }
 
 /** `isPart`: more than this has crossed. */
-function totalCells(totals: EstateTotals, estate: EstateTotals, isPart: boolean): string[] {
+function totalCells(totals: SuperClusterTotals, superCluster: SuperClusterTotals, isPart: boolean): string[] {
   const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost, lost_messages: lost } = totals;
   const known = (value: number | undefined, text: (value: number) => string): string =>
     value === undefined ? UNKNOWN : text(value);
@@ -250,8 +261,8 @@ function totalCells(totals: EstateTotals, estate: EstateTotals, isPart: boolean)
     known(rate, bytesPerSecond),
     known(wire_bytes, (wire) => (isPart ? "≥ " : "") + bytes(wire)),
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
-    ...(estate.cost === undefined ? [] : [known(cost, costText)]),
+    ...(superCluster.cost === undefined ? [] : [known(cost, costText)]),
     known(lost, count),
-    ...(estate.unconfirmed_messages ? [known(totals.unconfirmed_messages, count)] : []),
+    ...(superCluster.unconfirmed_messages ? [known(totals.unconfirmed_messages, count)] : []),
   ];
 }

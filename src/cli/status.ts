@@ -1,16 +1,16 @@
-// `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /estatez.
+// `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /superclusterz.
 
 import { many, namesText, timeOf } from "../monitoring/api/format.ts";
 import { lossLine } from "../monitoring/api/losses.ts";
-import type { Estatez } from "../monitoring/api/shapes/estatez.ts";
 import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import type { Superclusterz } from "../monitoring/api/shapes/superclusterz.ts";
 import { accountsText, ageText, findingsOf } from "../monitoring/api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, type Screen, screenOf, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
-import { estateLines, oneServerLines, routerLines } from "./status-tables.ts";
+import { oneServerLines, routerLines, superClusterLines } from "./status-tables.ts";
 
 /** What a tunnel and any other server both list below their tables. */
 type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> & {
@@ -29,12 +29,12 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
     return EXIT_REFUSED;
   }
   const found = await server
-    .getForEstate(`/estatez?price=${price ?? ""}`, "/statusz")
+    .getForSuperCluster(`/superclusterz?price=${price ?? ""}`, "/statusz")
     .catch((error: Error) => {
       const remedy = "check that the server runs (systemctl status 'isthmus*'), or ask another server";
       throw new Error(`${error.message}\nremedy: ${remedy}`);
     });
-  const shown = found as Statusz | Estatez;
+  const shown = found as Statusz | Superclusterz;
   if ((name ?? price) !== undefined && !("links" in shown))
     throw new Error("--server and --price need a tunnel");
   if (json === "true") out.line(JSON.stringify(shown, null, 2));
@@ -48,7 +48,7 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
  * with `isWhole`, or if the tables and one problem do not fit.
  */
 export function statusLines(
-  status: Statusz | Estatez,
+  status: Statusz | Superclusterz,
   { columns, rows }: Screen,
   isWhole = false,
   server?: string,
@@ -56,7 +56,7 @@ export function statusLines(
   const head = !("links" in status)
     ? routerLines(status, columns)
     : server === undefined
-      ? estateLines(status, columns, isWhole)
+      ? superClusterLines(status, columns, isWhole)
       : oneServerLines(status, server, columns);
   const found = server === undefined ? status : findingsAbout(server, status);
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];

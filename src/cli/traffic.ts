@@ -59,7 +59,10 @@ async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
   for (const name of ["period", ...FILTERS]) if (flags[name] !== undefined) query.set(name, flags[name]);
   const ask = async (url: string | undefined): Promise<[id: string, Trafficz]> => {
     const server = await ServerClient.find({ admin: flags["admin"], url });
-    const found = (await server.getForEstate(`/estatez/traffic?${query}`, `/trafficz?${query}`)) as Trafficz;
+    const found = (await server.getForSuperCluster(
+      `/superclusterz/traffic?${query}`,
+      `/trafficz?${query}`,
+    )) as Trafficz;
     if (!found.enabled) throw new Error(`${server.address}: ${COUNTING_IS_OFF}`);
     return [found.server_id, found];
   };

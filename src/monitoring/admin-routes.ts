@@ -7,7 +7,7 @@ import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
 import { Query } from "./query/query.ts";
 import type { Sliced } from "./query/slices.ts";
-import { type Estate, EstateBusyError } from "./super-cluster/estate.ts";
+import { SuperClusterBusyError, type SuperClusterMonitor } from "./super-cluster/super-cluster.ts";
 
 /** The operations that the admin API can run on a server. */
 export interface AdminActions {
@@ -34,7 +34,7 @@ export interface AdminActions {
   /** The gateway name of the active server of our region. */
   activeServer(): string;
   /** null unless the server is a tunnel. */
-  estate(): Pick<Estate, "dismiss" | "retire"> | null;
+  superCluster(): Pick<SuperClusterMonitor, "dismiss" | "retire"> | null;
 }
 
 export interface TapRequest {
@@ -104,7 +104,7 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
   "/-/kick": { POST: (acts, query) => kicked(acts, query.get("cid") ?? "") },
   "/-/yield": { POST: (acts, query) => yielded(acts, query) },
   "/-/dismiss": { POST: (acts, query) => dismissed(acts, query.get("name") ?? "") },
-  "/-/retire": { POST: (acts) => acts.estate()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
+  "/-/retire": { POST: (acts) => acts.superCluster()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
 };
 
 /** 422: the configuration is invalid. 409: it is valid, but cannot be applied while the server runs. */
@@ -167,13 +167,13 @@ async function yielded(acts: AdminActions, query: URLSearchParams): Promise<Admi
 }
 
 async function dismissed(acts: AdminActions, name: string): Promise<AdminResponse> {
-  const estate = acts.estate();
-  if (estate === null) return refused(409, NO_TUNNEL);
+  const superCluster = acts.superCluster();
+  if (superCluster === null) return refused(409, NO_TUNNEL);
   try {
-    const dismissal = await estate.dismiss(name);
+    const dismissal = await superCluster.dismiss(name);
     if (dismissal !== null) return done(dismissal);
   } catch (error) {
-    if (error instanceof EstateBusyError) return refused(429, "too many requests");
+    if (error instanceof SuperClusterBusyError) return refused(429, "too many requests");
     throw error;
   }
   const hint = "a configured region must be removed from the configuration instead";

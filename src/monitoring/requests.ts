@@ -6,7 +6,6 @@ import type { Accstatz } from "./api/shapes/clients.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "./endpoints/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
-import { ESTATE_TRAFFIC_OPTIONS, ESTATEZ_OPTIONS, estateTraffic, estatez } from "./endpoints/estatez.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "./endpoints/explainz.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "./endpoints/gatewayz.ts";
 import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./endpoints/healthz.ts";
@@ -15,6 +14,12 @@ import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
 import { statusz } from "./endpoints/statusz.ts";
 import { SUBSZ_OPTIONS, sublistStats, subsz } from "./endpoints/subsz.ts";
+import {
+  SUPER_CLUSTER_TRAFFIC_OPTIONS,
+  SUPERCLUSTERZ_OPTIONS,
+  superClusterTraffic,
+  superclusterz,
+} from "./endpoints/superclusterz.ts";
 import { TRAFFICZ_OPTIONS, trafficz } from "./endpoints/trafficz.ts";
 import {
   debugVars,
@@ -36,7 +41,7 @@ import { head } from "./query/response.ts";
 import type { Sliced } from "./query/slices.ts";
 import type { MonitorListener, MonitorSource } from "./query/source.ts";
 import { isOfRouter, type RouterSource } from "./query/source.ts";
-import type { Estate } from "./super-cluster/estate.ts";
+import type { SuperClusterMonitor } from "./super-cluster/super-cluster.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
 /** The ways to query an endpoint. */
@@ -48,7 +53,7 @@ interface RequestNames {
   /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
   readonly isProbe?: boolean;
   /** Only a tunnel has it. It asks other tunnels, so its answer is a promise. */
-  readonly isOfEstate?: boolean;
+  readonly isOfSuperCluster?: boolean;
   /** The subject suffix after `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
   readonly server?: string;
   /** The subject suffix after `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
@@ -93,8 +98,8 @@ const NO_LEAFS = { leafnodes: 0, leafs: [], remotes: [] };
 export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
   row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
-  ofEstate("/estatez", ESTATEZ_OPTIONS, estatez),
-  ofEstate("/estatez/traffic", ESTATE_TRAFFIC_OPTIONS, estateTraffic),
+  ofSuperCluster("/superclusterz", SUPERCLUSTERZ_OPTIONS, superclusterz),
+  ofSuperCluster("/superclusterz/traffic", SUPER_CLUSTER_TRAFFIC_OPTIONS, superClusterTraffic),
   row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
     varz(source, listener),
   ),
@@ -195,12 +200,12 @@ function ofRouter<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
     isOfRouter(source) ? show(source, options, context) : { ...head(source), ...empty };
 }
 
-function ofEstate<T>(
+function ofSuperCluster<T>(
   path: string,
   options: Option<T> & BodyShape,
-  ask: (estate: Estate, options: T) => Promise<object>,
+  ask: (superCluster: SuperClusterMonitor, options: T) => Promise<object>,
 ): MonitorRequest {
-  return row({ path, isOfEstate: true }, options, ({ estate }, read) => ask(estate!, read));
+  return row({ path, isOfSuperCluster: true }, options, ({ superCluster }, read) => ask(superCluster!, read));
 }
 
 function probe<T>(

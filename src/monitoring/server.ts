@@ -13,7 +13,7 @@ import type { MonitorListener, MonitorSource } from "./query/source.ts";
 import { type BudgetClock, TimeBudget } from "./query/time-budget.ts";
 import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
-import { EstateBusyError } from "./super-cluster/estate.ts";
+import { SuperClusterBusyError } from "./super-cluster/super-cluster.ts";
 import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
 
 /** Maximum URL length in bytes: enough for any filter, and a bound for what is parsed and echoed. */
@@ -140,10 +140,10 @@ export class MonitorServer {
     const path = withoutBase(parsed.pathname, basePath);
     if (path !== null && Dashboard.owns(path)) return this.#answerDashboard(path, request.headers);
     const endpoint = path === null ? undefined : requestAt(path);
-    if (endpoint?.path === undefined || (endpoint.isOfEstate && !this.source.estate))
+    if (endpoint?.path === undefined || (endpoint.isOfSuperCluster && !this.source.superCluster))
       return errorResponse(404, "404 page not found\n");
     this.#count(endpoint.path);
-    if (endpoint.isOfEstate) return this.#answerForEstate(endpoint, parsed.search, share);
+    if (endpoint.isOfSuperCluster) return this.#answerForSuperCluster(endpoint, parsed.search, share);
     const work = () => this.#respond(endpoint, parsed.search);
     if (endpoint.isProbe) return runAtOnce(work());
     const isCrowded = share === this.#budget && this.#hasTooManyOpen;
@@ -163,7 +163,11 @@ export class MonitorServer {
   }
 
   /** The wait for other tunnels does not hold up other requests. */
-  async #answerForEstate(endpoint: MonitorRequest, query: string, share: TimeBudget): Promise<Response> {
+  async #answerForSuperCluster(
+    endpoint: MonitorRequest,
+    query: string,
+    share: TimeBudget,
+  ): Promise<Response> {
     if (share === this.#budget && this.#hasTooManyOpen) return this.#refuse();
     try {
       const context = { listener: this.listener, account: "" };
@@ -171,7 +175,7 @@ export class MonitorServer {
       const text = await share.run(() => jsonInSlices(answer, 2));
       return text === null ? this.#refuse() : this.#reply(200, text, JSON_TYPE);
     } catch (error) {
-      return error instanceof EstateBusyError ? this.#refuse() : this.#failed(endpoint, error);
+      return error instanceof SuperClusterBusyError ? this.#refuse() : this.#failed(endpoint, error);
     }
   }
 

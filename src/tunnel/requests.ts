@@ -1,6 +1,6 @@
 // Serves the sockets on which other tunnels query this tunnel's state, so that any tunnel can report on the
 // whole super-cluster. This file authenticates and limits those sockets, and monitoring supplies the
-// responses. Specification: docs/develop/protocol/estate.md.
+// responses. Specification: docs/develop/protocol/super-cluster.md.
 
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
@@ -27,7 +27,7 @@ interface RequestsContext extends TunnelContext {
   readonly cluster: Pick<Destination, "provenLogin">;
 }
 
-export class EstateRequests {
+export class SuperClusterRequests {
   /** While this is null, any request closes its socket. */
   responder: Responder | null = null;
   /** Called after a response has been written, to send it without waiting for the next turn of the driver. */

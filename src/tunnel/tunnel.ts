@@ -31,7 +31,7 @@ import { LocalRegion } from "./dialing/local-region.ts";
 import { Departures } from "./failover/remote-end.ts";
 import { endEarlierConnections, redialAnnounced } from "./redial.ts";
 import { TunnelInterestCache } from "./relay/interest-cache.ts";
-import { EstateRequests } from "./requests.ts";
+import { SuperClusterRequests } from "./requests.ts";
 import { ServerProbe } from "./server-probe.ts";
 import { refusalAt, type TunnelLogin } from "./sockets/admission.ts";
 import { DialedSession } from "./sockets/dialed-session.ts";
@@ -69,7 +69,7 @@ export class Tunnel {
   readonly interestCache: TunnelInterestCache;
   readonly departures: Departures = new Departures(this.connections);
   readonly load = new LoadMonitor();
-  readonly requests: EstateRequests = new EstateRequests(this);
+  readonly requests: SuperClusterRequests = new SuperClusterRequests(this);
   readonly rateShares = new RateShares();
   /** Called when a connection that completed its handshake has ended, before its counters are freed. */
   onEnded: (connection: AdmittedConnection, now: Millis) => void = () => {};

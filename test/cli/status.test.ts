@@ -3,9 +3,9 @@
 import { expect, test } from "bun:test";
 import { screenOf } from "../../src/cli/screen.ts";
 import { statusLines } from "../../src/cli/status.ts";
-import { estateLines } from "../../src/cli/status-tables.ts";
-import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
+import { superClusterLines } from "../../src/cli/status-tables.ts";
 import type { RegionProblem, RegionStatus } from "../../src/monitoring/api/shapes/statusz.ts";
+import type { Superclusterz } from "../../src/monitoring/api/shapes/superclusterz.ts";
 import { REMEDIES } from "../../src/monitoring/status/problems/kinds.ts";
 
 const SCREEN = screenOf({});
@@ -52,11 +52,11 @@ test("during an outage, a tunnel's table loses optional columns instead of the e
   const sent = { wire_bytes: 2e9, saved_bytes: 6e9, cost: 0.04, saved_cost: 0.12, bytes_per_second: 118_000 };
   const totals = { ...sent, lost_messages: 7, unconfirmed_messages: 46, unknown_loss_incidents: 2 };
   const link = { from: "frankfurt", to: "virginia", state: "stopped", hop: "far server" } as const;
-  const estate: Estatez = {
+  const superCluster: Superclusterz = {
     ...{ now: "", server_name: "fra-1", region: "frankfurt", version: "1.2.3", month: "2026-01" },
     ...{ regions: [], problems: [], totals, links: [{ ...link, totals, uncounted: ["fra-2"] }] },
   };
-  expect(estateLines(estate, 80, false).slice(1).join("\n")).toBe(
+  expect(superClusterLines(superCluster, 80, false).slice(1).join("\n")).toBe(
     `this month: at least 2 GB sent, 6 GB saved by compression (75 %)
 cost: 0.040 spent and 0.12 saved, in the currency of your price per GB
 all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents
@@ -66,7 +66,7 @@ frankfurt → virginia  stopped: far server  ?      118 kB/s  7     46
 The totals leave out some traffic of fra-2, which no tunnel has reported.
 `,
   );
-  const whole = estateLines(estate, 80, true).join("\n");
+  const whole = superClusterLines(superCluster, 80, true).join("\n");
   expect(whole).toMatch(/far server +\? +118 kB\/s +≥ 2 GB +75 % +0.040 /);
 });
 

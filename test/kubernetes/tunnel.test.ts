@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { $ } from "bun";
 import type { Service } from "kubernetes-types/core/v1";
-import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../src/monitoring/api/shapes/superclusterz.ts";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
@@ -111,7 +111,7 @@ async function useTunnels(...regions: RegionName[]): Promise<void> {
     for (const pod of PODS) {
       const doesSo = async (): Promise<boolean> => {
         const { out } = await isthmusIn(region, pod, "status", "--json");
-        if ((JSON.parse(out) as Estatez).links[0]?.state !== "in time") throw new Error(out);
+        if ((JSON.parse(out) as Superclusterz).links[0]?.state !== "in time") throw new Error(out);
         return true;
       };
       await until(`${region}/${pod} uses its tunnel`, doesSo, WAIT_MILLIS);

@@ -16,7 +16,7 @@ const USAGE = `bun run lab SCENARIO [options]
   busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
-  calm      runs tunnels without a fault for an hour, and fails if the view of the estate has an alarm
+  calm      runs tunnels without a fault for an hour, and fails if the view of the super-cluster has an alarm
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
   soak      causes random faults among sidecars for an hour

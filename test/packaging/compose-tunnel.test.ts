@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import type { Estatez } from "../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../src/monitoring/api/shapes/superclusterz.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { isthmus } from "../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../lab/member.ts";
@@ -92,7 +92,7 @@ testUnless(
       await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port, ...noBypass);
       await allReach(...clients);
       await until("the link is in time", async () => {
-        const { links }: Estatez = JSON.parse((await isthmus("status", "--json", ...admin)).out);
+        const { links }: Superclusterz = JSON.parse((await isthmus("status", "--json", ...admin)).out);
         expect(links[0]).toMatchObject({ to: "west", state: "in time" });
         return true;
       });

@@ -44,7 +44,7 @@ const bootsMachines = matching("test/{kubernetes,systemd}/**");
 
 const loadsBothCores = matching(
   "test/interop/attacks/exhaustion.test.ts",
-  "test/interop/dashboard/estate-size.test.ts",
+  "test/interop/dashboard/super-cluster-size.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/scenarios/soak.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",

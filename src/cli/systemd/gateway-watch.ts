@@ -3,8 +3,8 @@
 import { networkInterfaces } from "node:os";
 import { type HttpRequest, parseJson, readText, sendRequest } from "../../connection/net/http-client.ts";
 import { authority } from "../../lib/system-error.ts";
-import type { Dismissal } from "../../monitoring/api/shapes/estatez.ts";
 import type { Statusz } from "../../monitoring/api/shapes/statusz.ts";
+import type { Dismissal } from "../../monitoring/api/shapes/superclusterz.ts";
 import type { GatewayRegions } from "./drop-ins.ts";
 import type { NatsFlags } from "./nats-flags.ts";
 

@@ -4,7 +4,7 @@
 import { duration, timeOf } from "./format.ts";
 import type { RegionLoss } from "./shapes/statusz.ts";
 
-/** The counts that are reported separately, by their names in /estatez. */
+/** The counts that are reported separately, by their names in /superclusterz. */
 export const LOSS_COUNTS = ["lost_messages", "unconfirmed_messages", "unknown_loss_incidents"] as const;
 export type LossCount = (typeof LOSS_COUNTS)[number];
 

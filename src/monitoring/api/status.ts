@@ -1,9 +1,9 @@
-// Puts /statusz and /estatez into words, for `isthmus status` and the dashboard.
+// Puts /statusz and /superclusterz into words, for `isthmus status` and the dashboard.
 
 import { duration, many, timeOf } from "./format.ts";
 import { lossSummary } from "./losses.ts";
-import type { EstateLink } from "./shapes/estatez.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "./shapes/statusz.ts";
+import type { SuperClusterLink } from "./shapes/superclusterz.ts";
 
 type Findings = Pick<Statusz, "problems" | "notices" | "losses">;
 
@@ -25,7 +25,7 @@ export function summaryText(findings: Findings, none?: string): string {
 }
 
 /** Such as "late: WAN". */
-export function deliveryText({ state, hop }: Pick<EstateLink, "state" | "hop">): string {
+export function deliveryText({ state, hop }: Pick<SuperClusterLink, "state" | "hop">): string {
   return hop === undefined ? state : `${state}: ${hop}`;
 }
 

@@ -119,7 +119,7 @@ export function periodText({ seconds }: { readonly seconds: number }): string {
   return `the last ${duration(1_000 * Math.max(1, Math.round(seconds)))}`;
 }
 
-/** Such as "to west", or for the estate "east → west". */
+/** Such as "to west", or for the super-cluster "east → west". */
 export function linkText({ from, region, direction }: Link): string {
   if (from !== undefined) return `${from} → ${region}`;
   return `${direction === "outbound" ? "to" : "from"} ${region}`;

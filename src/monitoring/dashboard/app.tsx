@@ -5,7 +5,6 @@ import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { count, duration, millisOf, timeOf } from "../api/format.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
-import { EstatePage } from "./estate-page.tsx";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { ExplainPage, InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
@@ -13,6 +12,7 @@ import { LinksPage } from "./link-page.tsx";
 import { MapPage } from "./map.tsx";
 import { Name, StateIcon } from "./state.tsx";
 import { Losses, Problems, Summary } from "./status.tsx";
+import { SuperClusterPage } from "./super-cluster-page.tsx";
 import { applyTheme, chosenTheme, THEMES } from "./theme.ts";
 import { TimelinePage } from "./timeline.tsx";
 import { TrafficPage } from "./traffic.tsx";
@@ -35,7 +35,7 @@ const TABS: readonly Tab[] = [
 
 /** The tabs for a tunnel, which has no leaf nodes or clients, and stores no interest. */
 const TUNNEL_TABS: readonly Tab[] = [
-  { id: "estate", title: "Estate", page: EstatePage },
+  { id: "super-cluster", title: "Overview", page: SuperClusterPage },
   { id: "traffic", title: "Traffic", page: TrafficPage },
   { id: "links", title: "This tunnel", page: LinksPage },
   { id: "timeline", title: "Timeline", page: TimelinePage },

@@ -4,7 +4,7 @@ import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { Trafficz } from "../api/shapes/trafficz.ts";
 import { ask, type Params, urlOf } from "./api.ts";
-import { ESTATE_POLL_MILLIS, type Live, POLL_MILLIS } from "./live.ts";
+import { type Live, POLL_MILLIS, SUPER_CLUSTER_POLL_MILLIS } from "./live.ts";
 
 export const LiveContext = createContext<Live | null>(null);
 
@@ -59,12 +59,12 @@ export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): 
   return state.url === url ? state : { answer: null, error: "" };
 }
 
-/** Polls the traffic by subject: that of the estate on a tunnel, else that of this server. */
+/** Polls the traffic by subject: that of the super-cluster on a tunnel, else that of this server. */
 export function useTraffic(params: Params): Asked<Trafficz> {
   const { picture, isTunnel, price } = useLive();
   const url =
-    picture === null ? null : urlOf(isTunnel ? "estatez/traffic" : "trafficz", { ...params, price });
-  return useAsked(url, isTunnel ? 2 * ESTATE_POLL_MILLIS : undefined);
+    picture === null ? null : urlOf(isTunnel ? "superclusterz/traffic" : "trafficz", { ...params, price });
+  return useAsked(url, isTunnel ? 2 * SUPER_CLUSTER_POLL_MILLIS : undefined);
 }
 
 /**

@@ -2,19 +2,20 @@
 
 import { timeOf } from "../api/format.ts";
 import { type LinkSummary, linksOf, routeLinks } from "../api/links.ts";
-import type { Estatez } from "../api/shapes/estatez.ts";
 import type { Gatewayz, OwnRegion } from "../api/shapes/gatewayz.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import type { Leafz } from "../api/shapes/leafz.ts";
 import type { Routez } from "../api/shapes/routez.ts";
 import type { Varz } from "../api/shapes/servers.ts";
 import type { Statusz } from "../api/shapes/statusz.ts";
+import type { Superclusterz } from "../api/shapes/superclusterz.ts";
 import { ask, type Params, urlOf } from "./api.ts";
 
 export const POLL_MILLIS = 2_000;
 
-/** The least time between two polls of the estate, for each of which a tunnel asks all other servers. */
-export const ESTATE_POLL_MILLIS = 5_000;
+/** The least time between two polls of the super-cluster, for each of which a tunnel asks all other
+ *  servers. */
+export const SUPER_CLUSTER_POLL_MILLIS = 5_000;
 
 /** A failed poll is reported only if the data is older than this, because a busy server refuses a poll now
  *  and then. */
@@ -41,13 +42,13 @@ export interface Picture {
 export class Live {
   picture: Picture | null = null;
   /** Only a tunnel has it; null before the first response. */
-  estate: Estatez | null = null;
+  superCluster: Superclusterz | null = null;
   /** The price of a gigabyte that the user has entered; "": the configured one. */
   price = "";
   #pictureError = "";
-  #estateError = "";
-  #estateAskedAt = Number.NEGATIVE_INFINITY;
-  #isAskingEstate = false;
+  #superClusterError = "";
+  #superClusterAskedAt = Number.NEGATIVE_INFINITY;
+  #isAskingSuperCluster = false;
   #readAt = Number.NEGATIVE_INFINITY;
   isPaused = false;
   readonly #listeners = new Set<() => void>();
@@ -61,12 +62,12 @@ export class Live {
 
   /** Why there is no current data; "" if there is. */
   get error(): string {
-    return this.#pictureError || this.#estateError;
+    return this.#pictureError || this.#superClusterError;
   }
 
-  /** The problems and losses to show: on a tunnel those of the estate, once it is known. */
-  get findings(): Estatez | Statusz | null {
-    return this.estate ?? this.picture?.status ?? null;
+  /** The problems and losses to show: on a tunnel those of the super-cluster, once it is known. */
+  get findings(): Superclusterz | Statusz | null {
+    return this.superCluster ?? this.picture?.status ?? null;
   }
 
   /** Polls immediately and then at a fixed rate, except while the page is hidden. */
@@ -98,8 +99,8 @@ export class Live {
   setPrice(price: string): void {
     if (this.price === price) return;
     this.price = price;
-    this.#estateAskedAt = Number.NEGATIVE_INFINITY;
-    void this.#readEstate();
+    this.#superClusterAskedAt = Number.NEGATIVE_INFINITY;
+    void this.#readSuperCluster();
   }
 
   #tick(): void {
@@ -108,7 +109,7 @@ export class Live {
     void this.#read().finally(() => {
       this.#isReading = false;
       this.#changed();
-      void this.#readEstate();
+      void this.#readSuperCluster();
     });
   }
 
@@ -140,18 +141,18 @@ export class Live {
   }
 
   /** Runs apart from the other polls, because it takes seconds if a server is silent. */
-  async #readEstate(): Promise<void> {
-    const isDue = performance.now() - this.#estateAskedAt >= ESTATE_POLL_MILLIS;
-    if (!this.isTunnel || !isDue || document.hidden || this.#isAskingEstate) return;
-    this.#isAskingEstate = true;
-    this.#estateAskedAt = performance.now();
+  async #readSuperCluster(): Promise<void> {
+    const isDue = performance.now() - this.#superClusterAskedAt >= SUPER_CLUSTER_POLL_MILLIS;
+    if (!this.isTunnel || !isDue || document.hidden || this.#isAskingSuperCluster) return;
+    this.#isAskingSuperCluster = true;
+    this.#superClusterAskedAt = performance.now();
     try {
-      this.estate = await ask<Estatez>(urlOf("estatez", { price: this.price }));
-      this.#estateError = "";
+      this.superCluster = await ask<Superclusterz>(urlOf("superclusterz", { price: this.price }));
+      this.#superClusterError = "";
     } catch (error) {
-      this.#estateError = (error as Error).message;
+      this.#superClusterError = (error as Error).message;
     }
-    this.#isAskingEstate = false;
+    this.#isAskingSuperCluster = false;
     this.#changed();
   }
 

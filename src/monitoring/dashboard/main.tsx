@@ -6,7 +6,7 @@ import "./styles/base.css";
 import "./styles/state.css";
 import "./styles/parts.css";
 import "./styles/map.css";
-import "./styles/estate.css";
+import "./styles/super-cluster.css";
 import "./styles/traffic.css";
 import { render } from "preact";
 import { App } from "./app.tsx";

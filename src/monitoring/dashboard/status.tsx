@@ -1,10 +1,10 @@
-// /statusz or /estatez as `isthmus status` shows it: a summary for the header, then problems, notices and
-// losses.
+// /statusz or /superclusterz as `isthmus status` shows it: a summary for the header, then problems, notices
+// and losses.
 
 import type { JSX } from "preact";
 import { lossLine } from "../api/losses.ts";
-import type { Estatez } from "../api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
+import type { Superclusterz } from "../api/shapes/superclusterz.ts";
 import { accountsText, ageText, findingsText, summaryText, unreportedRegions } from "../api/status.ts";
 import { useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
@@ -20,16 +20,16 @@ export function Summary(): JSX.Element {
   );
 }
 
-function summaryOf({ findings, estate, isTunnel, error }: Live): [ShownState, string] {
+function summaryOf({ findings, superCluster, isTunnel, error }: Live): [ShownState, string] {
   if (error !== "") return ["down", "State unknown"];
-  if (findings === null || (isTunnel && estate === null)) return ["off", "Loading"];
+  if (findings === null || (isTunnel && superCluster === null)) return ["off", "Loading"];
   const { problems, losses } = findings;
   if (problems.length > 0) return [worstOf(problems), findingsText(findings)];
   const none = isAllKnown(findings) ? "No problems" : "No known problems";
   return [losses === undefined ? "up" : "degraded", summaryText(findings, none)];
 }
 
-function isAllKnown(findings: Estatez | Statusz): boolean {
+function isAllKnown(findings: Superclusterz | Statusz): boolean {
   if (!("links" in findings)) return findings.regions.every(({ report }) => report !== undefined);
   return findings.regions.every(
     ({ servers }) => servers.length > 0 && servers.every(({ state }) => state === "tunnel"),
@@ -154,7 +154,7 @@ export function Losses(): JSX.Element | null {
             {i === LOSSES_MAX - 1 && more > 0 && (
               <span class="quiet">
                 {" "}
-                · {more} more in {isTunnel ? "/estatez" : "the timeline"}
+                · {more} more in {isTunnel ? "/superclusterz" : "the timeline"}
               </span>
             )}
           </p>

@@ -35,7 +35,7 @@ const PANELS = ["dropped", "denied", "sent"] as const;
 
 /** `path`: a region and, on a tunnel, the one server whose traffic is shown. */
 export function TrafficPage({ path: [region = "", server = ""] }: { path: readonly string[] }): JSX.Element {
-  const { picture, estate, isTunnel } = useLive();
+  const { picture, superCluster, isTunnel } = useLive();
   const [period, setPeriod] = useState("minute");
   const [direction, setDirection] = useState("");
   const [account, setAccount] = useState("");
@@ -44,8 +44,10 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
   const selection = { period, region, server, direction, account: useResting(account.trim()) };
   const { answer, error } = useTraffic({ ...selection, limit: 1 });
   const regions = picture === null || isTunnel ? [] : regionLinks(picture.links, picture.region);
-  const names = new Set([...(estate?.regions ?? regions).map(({ name }) => name), region]);
-  const tunnels = estate?.regions.flatMap(({ servers }) => servers.filter(({ state }) => state === "tunnel"));
+  const names = new Set([...(superCluster?.regions ?? regions).map(({ name }) => name), region]);
+  const tunnels = superCluster?.regions.flatMap(({ servers }) =>
+    servers.filter(({ state }) => state === "tunnel"),
+  );
   const servers = new Set([...(tunnels ?? []).map(({ name }) => name), server]);
   const panels = PANELS.filter((each) =>
     verdict === "" ? each === "sent" || (answer?.totals[each].rows ?? 0) > 0 : each === verdict,

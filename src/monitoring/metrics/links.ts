@@ -1,13 +1,14 @@
-// A tunnel's own share of the estate, by the link from one region to another. No other tunnel exports the
-// same bytes or losses, so sums over all tunnels are those of /estatez. A scrape asks no other server.
+// A tunnel's own share of the super-cluster, by the link from one region to another. No other tunnel exports
+// the same bytes or losses, so sums over all tunnels are those of /superclusterz. A scrape asks no other
+// server.
 
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { LOSS_COUNTS } from "../api/losses.ts";
 import type { Delivery } from "../api/shapes/delivery.ts";
 import { GB } from "../api/traffic.ts";
 import { deliveriesOf } from "../status/delivery/delivery.ts";
-import type { Estate } from "../super-cluster/estate.ts";
 import { countAt, type LedgerTotals } from "../super-cluster/ledgers.ts";
+import type { SuperClusterMonitor } from "../super-cluster/super-cluster.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
@@ -17,14 +18,18 @@ const TIMES = [
   ["isthmus_link_last_arrival_age_seconds", "last_arrival_ms"],
 ] as const;
 
-export function scrapeLinks(scrape: MetricsWriter, core: TunnelCore, estate: Estate): void {
+export function scrapeLinks(
+  scrape: MetricsWriter,
+  core: TunnelCore,
+  superCluster: SuperClusterMonitor,
+): void {
   const { own: region } = core.regions;
-  const counted = estate.count();
-  const ledger = estate.ledgers.own!;
+  const counted = superCluster.count();
+  const ledger = superCluster.ledgers.own!;
   const { server, month } = ledger;
   const host = core.tunnel.options.hop === null ? "own" : "shared";
   scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
-  for (const { region, name } of estate.membership.bypassed)
+  for (const { region, name } of superCluster.membership.bypassed)
     scrape.add("isthmus_tunnel_bypassed", labelsOf({ region, server: name }), 1);
   // The ledger can fall back to its last saved bytes after a crash, which rate() would take for a reset. So
   // the counters are those of this process.

@@ -27,7 +27,7 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   yield;
   scrapeRegions(text, core);
   yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));
-  if (core.isTunnel && source.estate) scrapeLinks(text, core, source.estate);
+  if (core.isTunnel && source.superCluster) scrapeLinks(text, core, source.superCluster);
   if (!core.isTunnel) {
     yield* scrapeLeafs(text, core, past);
     scrapeRoutes(text, core, past);

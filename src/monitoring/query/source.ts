@@ -10,7 +10,7 @@ import type { Historyz, ServerEvent } from "../api/shapes/history.ts";
 import type { IncidentLog } from "../status/incidents/incident-log.ts";
 import type { SelfCheckResults } from "../status/problems/process.ts";
 import type { TrafficPeriods } from "../status/traffic/periods.ts";
-import type { Estate } from "../super-cluster/estate.ts";
+import type { SuperClusterMonitor } from "../super-cluster/super-cluster.ts";
 
 /** Resource usage of the process. */
 export interface ProcessFigures {
@@ -59,7 +59,7 @@ export interface MonitorSource<Of extends AnyCore = AnyCore> {
   readonly lasting?: Lasting;
   readonly selfChecks?: SelfCheckResults;
   /** Only a tunnel has one. */
-  readonly estate?: Estate | null;
+  readonly superCluster?: SuperClusterMonitor | null;
   running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */

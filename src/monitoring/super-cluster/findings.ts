@@ -1,12 +1,12 @@
-// The problems and losses of the estate: those that the tunnels have found by themselves, and those that only
-// a comparison of their responses shows.
+// The problems and losses of the super-cluster: those that the tunnels have found by themselves, and those
+// that only a comparison of their responses shows.
 
 import type { Millis } from "../../lib/clock.ts";
 import { readGroup } from "../../protocol/report.ts";
 import { namesText } from "../api/format.ts";
 import { NEVER_TRIED } from "../api/links.ts";
-import type { EstateServer, Estatez } from "../api/shapes/estatez.ts";
 import type { DeniedMessages, RegionProblem } from "../api/shapes/statusz.ts";
+import type { SuperClusterServer, Superclusterz } from "../api/shapes/superclusterz.ts";
 import { joined, recentOf } from "../status/incidents/incident-log.ts";
 import { entryOfGroups } from "../status/problems/all-regions.ts";
 import type { Found } from "../status/problems/kinds.ts";
@@ -27,10 +27,10 @@ interface Sighted {
   readonly group: Finding;
 }
 
-export function findingsOfEstate(
+export function findingsOfSuperCluster(
   members: Members,
   date: Millis,
-): Pick<Estatez, "problems" | "notices" | "losses" | "denied"> {
+): Pick<Superclusterz, "problems" | "notices" | "losses" | "denied"> {
   const [own] = members.keys();
   const regions = [...members].map(([region, all]) => {
     const responses = all.flatMap((member) => ("response" in member ? member.response : []));
@@ -113,10 +113,10 @@ function bypassed(members: readonly Member<Status>[]): Finding[] {
 }
 
 /** Returns what `isthmus dismiss` would forget under this name; `server` is "" for a whole region. */
-export function dismissable({ regions, problems }: Estatez, name: string) {
+export function dismissable({ regions, problems }: Superclusterz, name: string) {
   if (problems.some(({ kind, about }) => kind === "region missing" && about === name))
     return { region: name, server: "" };
-  const isTarget = (server: EstateServer): boolean =>
+  const isTarget = (server: SuperClusterServer): boolean =>
     server.name === name && (server.state === "missing" || server.state === "bypass");
   const region = regions.find(({ servers }) => servers.some(isTarget));
   return region === undefined || name === "" ? null : { region: region.name, server: name };

@@ -41,7 +41,7 @@ import {
 } from "./responses.ts";
 import type { Roster } from "./roster.ts";
 
-export interface EstateSource extends ProblemSource {
+export interface SuperClusterSource extends ProblemSource {
   readonly core: TunnelCore;
   readonly incidents: IncidentLog;
   readonly history: { readonly subjects: TrafficPeriods | null };
@@ -75,7 +75,7 @@ export class OwnResponses {
   #samples: { readonly at: Millis; readonly counted: LedgerTotals }[];
 
   constructor(
-    private readonly source: EstateSource,
+    private readonly source: SuperClusterSource,
     private readonly roster: Roster,
     private readonly membership: Membership,
   ) {

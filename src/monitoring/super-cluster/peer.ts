@@ -1,5 +1,5 @@
-// One gateway address of the estate, and the socket on which this tunnel asks the tunnel at that address. A
-// nats-server there is never sent a line: its INFO says all that is needed.
+// One gateway address of the super-cluster, and the socket on which this tunnel asks the tunnel at that
+// address. A nats-server there is never sent a line: its INFO says all that is needed.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
@@ -37,7 +37,7 @@ export const UNASKED = {
 
 type Reply = PeerResult<Uint8Array>;
 
-export class EstatePeer {
+export class SuperClusterPeer {
   /** The name that the server at this address has last given; "" if it is not known. */
   name = "";
   /** The id of the tunnel that has last greeted; "" if a nats-server has, or nobody. */

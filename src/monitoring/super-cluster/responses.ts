@@ -1,6 +1,6 @@
 // What tunnels answer to each other, and how a response is read. A response is a peer's input: a field of the
 // wrong type counts as empty, lists are cut off, and texts are made printable. Specification:
-// docs/develop/protocol/estate.md.
+// docs/develop/protocol/super-cluster.md.
 
 import { type Incident, readIncidents } from "../../protocol/incident.ts";
 import { type ProblemGroup, readGroup } from "../../protocol/report.ts";

@@ -1,6 +1,6 @@
-// The servers of the estate that this tunnel knows of, and how all of them are asked at once. Their addresses
-// come from the gateways' gossip and from the responses of their regions. So a server that has left its
-// cluster is still asked, and shown as missing.
+// The servers of the super-cluster that this tunnel knows of, and how all of them are asked at once. Their
+// addresses come from the gateways' gossip and from the responses of their regions. So a server that has left
+// its cluster is still asked, and shown as missing.
 
 import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
 import { after, type Millis } from "../../lib/clock.ts";
@@ -8,7 +8,7 @@ import { REGION_URL_MAX } from "../../lib/limits.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
-import { EstatePeer, UNASKED } from "./peer.ts";
+import { SuperClusterPeer, UNASKED } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
 /** An address that gossip no longer names is not dialed after this time without a response. Its server is
@@ -58,7 +58,7 @@ export interface Inquiry<T extends ResponseHeader> {
 }
 
 export class Roster {
-  readonly #peers = new Map<Destination, EstatePeer[]>();
+  readonly #peers = new Map<Destination, SuperClusterPeer[]>();
   readonly #searchedAt = new WeakMap<Destination, Millis>();
 
   constructor(
@@ -79,12 +79,12 @@ export class Roster {
       .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
   }
 
-  peersOf(destination: Destination): EstatePeer[] {
+  peersOf(destination: Destination): SuperClusterPeer[] {
     const peers = this.#peers.getOrInsert(destination, []);
     for (const url of destination.urls) {
       const known = peers.filter(({ address }) => address === urlKey(url));
       for (const peer of known) peer.url = url;
-      if (known.length === 0) peers.push(new EstatePeer(this.tunnel, destination, url, this.flush));
+      if (known.length === 0) peers.push(new SuperClusterPeer(this.tunnel, destination, url, this.flush));
     }
     return peers;
   }
@@ -95,7 +95,7 @@ export class Roster {
     for (const [destination, peers] of this.#peers) {
       const listed = new Set(destination.urls.map(urlKey));
       // An address that servers share has a peer for each of them.
-      const isKept = ({ address, name, aliveAt }: EstatePeer, at: number): boolean => {
+      const isKept = ({ address, name, aliveAt }: SuperClusterPeer, at: number): boolean => {
         const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
         return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
       };
@@ -117,8 +117,8 @@ export class Roster {
     const region = destination.name;
     const { own } = inquiry;
     const isHome = destination === this.tunnel.localRegion;
-    const replies = new Map<EstatePeer, Member<T>>();
-    const asked = new Set<EstatePeer>();
+    const replies = new Map<SuperClusterPeer, Member<T>>();
+    const asked = new Set<SuperClusterPeer>();
     const decoder = new ResponseDecoder(REGION_BYTES_MAX);
     const askAll = async (): Promise<void> => {
       const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
@@ -126,7 +126,7 @@ export class Roster {
       const others = peers.filter(({ address, tunnelId }) => !isHome || !isOwn(own, address, tunnelId));
       await Promise.all(others.map(askOne));
     };
-    const askOne = async (peer: EstatePeer): Promise<void> => {
+    const askOne = async (peer: SuperClusterPeer): Promise<void> => {
       const member = this.#memberOf(peer, await this.#reply(peer, inquiry, decoder), inquiry);
       replies.set(peer, member);
       // Our login goes to these addresses, so they are trusted like gossip: not from a relay, and not on a
@@ -149,7 +149,7 @@ export class Roster {
   async #search<T extends ResponseHeader>(
     destination: Destination,
     members: () => Member<T>[],
-    askOne: (peer: EstatePeer) => Promise<void>,
+    askOne: (peer: SuperClusterPeer) => Promise<void>,
   ): Promise<void> {
     const unseen = (): number => members().filter(({ address }) => address === "").length;
     const { announced } = destination;
@@ -158,7 +158,7 @@ export class Roster {
     for (let before = unseen(); before > 0; before = unseen()) {
       const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
       const dials = Array.from({ length }, (_, at) => {
-        return new EstatePeer(this.tunnel, destination, announced[at % announced.length]!, this.flush);
+        return new SuperClusterPeer(this.tunnel, destination, announced[at % announced.length]!, this.flush);
       });
       const known = new Set(members().flatMap((member) => ("failure" in member ? [] : member.name)));
       this.#searchedAt.set(destination, now + SEARCH_MILLIS);
@@ -182,14 +182,14 @@ export class Roster {
       if (url === null || ageMs >= FORGET_MILLIS) continue;
       const known = peers.find((each) => each.address === urlKey(url));
       if (known === undefined && peers.length >= REGION_URL_MAX) continue;
-      const peer = known ?? new EstatePeer(this.tunnel, destination, url, this.flush);
+      const peer = known ?? new SuperClusterPeer(this.tunnel, destination, url, this.flush);
       if (known === undefined) peers.push(peer);
       peer.name ||= name;
       peer.aliveAt = Math.max(peer.aliveAt, now - ageMs);
     }
   }
 
-  #memberOf<T extends ResponseHeader>(peer: EstatePeer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
+  #memberOf<T extends ResponseHeader>(peer: SuperClusterPeer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
     const region = peer.destination.name;
     const result = "response" in reply ? { ...reply, response: inquiry.read(reply.response) } : reply;
     if (!("failure" in result)) {
@@ -203,7 +203,7 @@ export class Roster {
    *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
    *  request. */
   async #reply(
-    peer: EstatePeer,
+    peer: SuperClusterPeer,
     { request, isRoutine }: Inquiry<ResponseHeader>,
     decoder: ResponseDecoder,
   ): Promise<Reply> {
@@ -229,7 +229,7 @@ export class Roster {
   }
 
   /** Returns null unless a tunnel has got a reply from the peer. */
-  async #relayed(peer: EstatePeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
+  async #relayed(peer: SuperClusterPeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
     const { localRegion, regions } = this.tunnel;
     const places = peer.destination === localRegion ? [...regions.values()] : [peer.destination];
     const relays = places
@@ -299,7 +299,7 @@ function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean 
 }
 
 /** Whether a server should answer there. A configured URL alone may be out of date. */
-function isExpectedAt({ destination, address, aliveAt }: EstatePeer, now: Millis): boolean {
+function isExpectedAt({ destination, address, aliveAt }: SuperClusterPeer, now: Millis): boolean {
   const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
   return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
 }
@@ -308,7 +308,7 @@ function isExpectedAt({ destination, address, aliveAt }: EstatePeer, now: Millis
 function distinct<T extends ResponseHeader>(
   { name: region }: Destination,
   self: readonly Member<T>[],
-  replies: ReadonlyMap<EstatePeer, Member<T>>,
+  replies: ReadonlyMap<SuperClusterPeer, Member<T>>,
   now: Millis,
 ): Member<T>[] {
   const byName = new Map<string, Member<T>>();

@@ -3,7 +3,12 @@
 
 import { LOSS_COUNTS, lossCountsOf } from "../api/losses.ts";
 import { DELIVERY_STATES, type Delivery } from "../api/shapes/delivery.ts";
-import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../api/shapes/estatez.ts";
+import type {
+  SuperClusterLink,
+  SuperClusterServer,
+  SuperClusterTotals,
+  Superclusterz,
+} from "../api/shapes/superclusterz.ts";
 import { GB } from "../api/traffic.ts";
 import { countAt, type Ledger } from "./ledgers.ts";
 import { present, type Status } from "./responses.ts";
@@ -16,7 +21,7 @@ export type PriceOf = (from: string, to: string) => number;
 export type Members = ReadonlyMap<string, readonly Member<Status>[]>;
 
 /** A part of the totals of one link. `server`: the sender, or "" for servers without a tunnel. */
-interface Part extends EstateTotals {
+interface Part extends SuperClusterTotals {
   readonly from: string;
   readonly to: string;
   readonly server: string;
@@ -38,12 +43,12 @@ const FIGURES = [
 
 const NO_LOSSES = lossCountsOf([]);
 
-export function totalsOfEstate(
+export function totalsOfSuperCluster(
   members: Members,
   ledgers: readonly Ledger[],
   month: string,
   priceOf: PriceOf,
-): Pick<Estatez, "regions" | "links" | "totals"> {
+): Pick<Superclusterz, "regions" | "links" | "totals"> {
   const answered = [...members.values()].flat().filter((member) => "response" in member);
   const parts = [
     ...ledgers.flatMap((ledger) => partsOfLedger(ledger, month, priceOf)),
@@ -58,7 +63,7 @@ export function totalsOfEstate(
   const unknown = [...new Set(named)].filter((name) => !members.has(name)).slice(0, REGIONS_MAX);
   const names = [own, ...[...others, ...unknown].sort()];
   const dialers = new Set(answered.flatMap(({ response }) => response.dialers.map(dialerKey)));
-  const linkOf = (from: string, to: string): EstateLink[] => {
+  const linkOf = (from: string, to: string): SuperClusterLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
     // Of a region that we cannot ask, we know only who has a gateway to it.
@@ -130,15 +135,17 @@ function ratesOf(region: string, { name: server, sentRates, receivedRates }: Sta
   ];
 }
 
-function sumOf(parts: readonly Part[]): EstateTotals {
-  const sums: { -readonly [Name in keyof EstateTotals]: number } = {};
+function sumOf(parts: readonly Part[]): SuperClusterTotals {
+  const sums: { -readonly [Name in keyof SuperClusterTotals]: number } = {};
   for (const part of parts)
     for (const name of FIGURES) if (part[name] !== undefined) sums[name] = (sums[name] ?? 0) + part[name];
   return sums;
 }
 
 /** The delivery with the worst state, and of those the one with the longest delay. */
-function worstOf(deliveries: readonly Delivery[]): Omit<EstateLink, "from" | "to" | "totals" | "uncounted"> {
+function worstOf(
+  deliveries: readonly Delivery[],
+): Omit<SuperClusterLink, "from" | "to" | "totals" | "uncounted"> {
   const rank = ({ state }: Delivery): number => DELIVERY_STATES.indexOf(state);
   const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a) || (b.delay_ms ?? 0) - (a.delay_ms ?? 0));
   if (worst === undefined) return UNKNOWN;
@@ -146,7 +153,7 @@ function worstOf(deliveries: readonly Delivery[]): Omit<EstateLink, "from" | "to
   return figures;
 }
 
-function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServer {
+function serverOf(member: Member<Status>, ofRegion: readonly Part[]): SuperClusterServer {
   const { name, region } = member;
   const totals = sumOf(ofRegion.filter(({ server }) => server === name));
   const names = { name, ...present({ address: member.address || undefined }), totals };

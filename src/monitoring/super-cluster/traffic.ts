@@ -11,7 +11,7 @@ import type { PriceOf } from "./totals.ts";
 
 /** `region` selects the links at either end of which it is. `direction` is as seen from that region, or else
  *  from ours. */
-export interface EstateTrafficQuery extends TrafficQuery {
+export interface SuperClusterTrafficQuery extends TrafficQuery {
   /** Only what the tunnel of this server has counted. */
   readonly server?: string;
   readonly price?: number | undefined;
@@ -34,10 +34,10 @@ export function addedTraffic(members: readonly Member<Traffic>[]) {
   };
 }
 
-/** Throws a RangeError for a server that is not in the estate. */
-export function trafficOfEstate(
+/** Throws a RangeError for a server that is not in the super-cluster. */
+export function trafficOfSuperCluster(
   members: readonly Member<Traffic>[],
-  { period, server, region, direction, verdict, sort = "bytes", limit }: EstateTrafficQuery,
+  { period, server, region, direction, verdict, sort = "bytes", limit }: SuperClusterTrafficQuery,
   asker: { readonly server_name: string; readonly region: string },
   priceOf: PriceOf,
 ): Omit<Trafficz, keyof ResponseHead> {

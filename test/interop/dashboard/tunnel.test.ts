@@ -1,5 +1,5 @@
 // The dashboard of a tunnel, in a real browser with three real servers. The tests follow each other on one
-// super-cluster. estate-size.test.ts has 90 servers.
+// super-cluster. super-cluster-size.test.ts has 90 servers.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
@@ -32,7 +32,7 @@ let cluster: SuperCluster;
 let browser: Browser;
 let url: string;
 let watched: Watched;
-/** Of a second page: its requests for the estate, and when it was hidden. */
+/** Of a second page: its requests for the super-cluster, and when it was hidden. */
 const hidden = { requests: 0, since: 0, show: async () => {} };
 
 const shows = (selector: string, text: string | RegExp) => untilShown(watched.page, selector, text);
@@ -42,7 +42,7 @@ async function openHidden(): Promise<void> {
   await page.getByLabel("Sent").first().waitFor();
   await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true, configurable: true })");
   await page.waitForLoadState("networkidle");
-  page.on("request", (request) => (hidden.requests += Number(request.url().includes("/estatez"))));
+  page.on("request", (request) => (hidden.requests += Number(request.url().includes("/superclusterz"))));
   hidden.since = performance.now();
   hidden.show = () => page.evaluate("void delete document.hidden");
 }
@@ -90,7 +90,7 @@ describeInBrowser("the dashboard", () => {
       await page.getByLabel("Price per GB").fill("999999");
       await shows(".figures div", /Money saved[12],\d{3}\.\d\d/);
       const tabs = await page.getByRole("tab").allTextContents();
-      expect(tabs).toEqual(["Estate", "Traffic", "This tunnel", "Timeline", "Explain"]);
+      expect(tabs).toEqual(["Overview", "Traffic", "This tunnel", "Timeline", "Explain"]);
     });
 
     test("leads to a region, to a server, and to the subjects of one server or of all", async () => {
@@ -107,11 +107,11 @@ describeInBrowser("the dashboard", () => {
       expect(await page.locator('[aria-label="Sent"] tr', { hasText: "orders.eu" }).count()).toBe(1);
     });
 
-    test("gets the estate and the traffic of all verdicts at once, without being refused", async () => {
+    test("gets the super-cluster and the traffic of all verdicts at once, without being refused", async () => {
       const tunnel = cluster.tunnels("east")[1]!;
       const trafficOf = (verdict: string) =>
-        monitor<Trafficz>(tunnel, `estatez/traffic?period=hour&verdict=${verdict}`);
-      const all = [monitor(tunnel, "estatez"), ...["", ...VERDICTS].map(trafficOf)];
+        monitor<Trafficz>(tunnel, `superclusterz/traffic?period=hour&verdict=${verdict}`);
+      const all = [monitor(tunnel, "superclusterz"), ...["", ...VERDICTS].map(trafficOf)];
       await Promise.all(all);
       expect((await trafficOf("denied")).rows.map(({ pattern }) => pattern)).toEqual(["secret.eu"]);
     });
@@ -145,7 +145,7 @@ describeInBrowser("the dashboard", () => {
     );
 
     test("shows a region that has died as missing, with the link's hop and a remedy", async () => {
-      await watched.page.getByRole("tab", { name: "Estate" }).click();
+      await watched.page.getByRole("tab", { name: "Overview" }).click();
       await Promise.all([...cluster.tunnels("west"), ...cluster.servers("west")].map((each) => each.kill()));
       await shows(".region-card", `${HOSTILE}missing`);
       await shows('[aria-label="Links"] tr', /^eastweststopped: \w+/);
@@ -156,7 +156,7 @@ describeInBrowser("the dashboard", () => {
       expect([await lowContrasts(watched.page), watched.complaints]).toEqual([[], []]);
     });
 
-    test("does not ask for the estate while the page is hidden", async () => {
+    test("does not ask for the super-cluster while the page is hidden", async () => {
       // The slowest poll, that of the traffic, is due after 10 s.
       await Bun.sleep(Math.max(0, hidden.since + 11_000 - performance.now()));
       expect(hidden.requests).toBe(0);

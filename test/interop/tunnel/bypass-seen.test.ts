@@ -2,9 +2,9 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { announceRemoval } from "../../../src/cli/systemd/gateway-watch.ts";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import type { Member } from "../../lab/member.ts";
-import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
+import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
 import { metricsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -18,8 +18,8 @@ guardProcesses();
 
 const WAIT_MILLIS = 40_000;
 
-function untilState(tunnel: Member, name: string, state: string): Promise<Estatez> {
-  return untilEstate(tunnel, `${name} has the state ${state}`, ({ regions }) =>
+function untilState(tunnel: Member, name: string, state: string): Promise<Superclusterz> {
+  return untilSuperCluster(tunnel, `${name} has the state ${state}`, ({ regions }) =>
     regions.some(({ servers }) => servers.some((each) => each.name === name && each.state === state)),
   );
 }

@@ -6,7 +6,7 @@ import { during, freeze } from "../../lab/faults/faults.ts";
 import { blackHole, narrowPorts } from "../../lab/faults/packet-faults.ts";
 import type { Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { Estate } from "../../lab/scenarios/delivery/estate.ts";
+import { DeliveryScenario } from "../../lab/scenarios/delivery/scenario.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyNoWan } from "../../lab/wan/wan.ts";
 import { whyNoTunnels } from "./checks.ts";
@@ -15,36 +15,40 @@ setDefaultTimeout(180_000);
 guardProcesses();
 
 /** Waits until messages are stopped at this hop, and a critical problem says so. */
-function stoppedAt(estate: Estate, hop: "local server" | "WAN" | "far tunnel" | "far server", kind: string) {
-  return estate.untilShown({ state: "stopped", hop }, { hop, kind, critical: true });
+function stoppedAt(
+  scenario: DeliveryScenario,
+  hop: "local server" | "WAN" | "far tunnel" | "far server",
+  kind: string,
+) {
+  return scenario.untilShown({ state: "stopped", hop }, { hop, kind, critical: true });
 }
 
 describeUnless(whyNoTunnels() ?? whyNoWan(), "the hop at fault", () => {
   test.concurrent("a cut WAN, a frozen local server, and a local tunnel that was frozen", async () => {
-    await using estate = await Estate.up();
-    expect((await estate.view()).delivery).toMatchObject({ to: "west", to_server: "west-1" });
-    estate.publish("far", 10_000);
-    await during(blackHole(estate.sites.west), stoppedAt(estate, "WAN", "no progress"));
-    await during(freeze(estate.near.server), stoppedAt(estate, "local server", "server not responding"));
-    await during(freeze(estate.near.tunnel), 5_500);
-    await estate.untilShown({ hop: "local tunnel" }, { hop: "local tunnel", kind: "tunnel was frozen" });
+    await using scenario = await DeliveryScenario.up();
+    expect((await scenario.view()).delivery).toMatchObject({ to: "west", to_server: "west-1" });
+    scenario.publish("far", 10_000);
+    await during(blackHole(scenario.sites.west), stoppedAt(scenario, "WAN", "no progress"));
+    await during(freeze(scenario.near.server), stoppedAt(scenario, "local server", "server not responding"));
+    await during(freeze(scenario.near.tunnel), 5_500);
+    await scenario.untilShown({ hop: "local tunnel" }, { hop: "local tunnel", kind: "tunnel was frozen" });
   });
 
   test.concurrent("a frozen far server, and a frozen far tunnel", async () => {
-    await using estate = await Estate.up();
-    const far = await estate.far();
-    estate.publish("far", 10_000);
-    await during(freeze(far.server), stoppedAt(estate, "far server", "server not responding"));
-    await estate.untilCalm();
-    await during(freeze(far.tunnel), stoppedAt(estate, "far tunnel", "tunnel not responding"));
+    await using scenario = await DeliveryScenario.up();
+    const far = await scenario.far();
+    scenario.publish("far", 10_000);
+    await during(freeze(far.server), stoppedAt(scenario, "far server", "server not responding"));
+    await scenario.untilCalm();
+    await during(freeze(far.tunnel), stoppedAt(scenario, "far tunnel", "tunnel not responding"));
   });
 
   test.concurrent("routes that pass no packet, before the nats-server closes them", async () => {
-    await using estate = await Estate.up({ servers: (region) => (region === "east" ? 2 : 1) });
-    const ports = estate.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
-    estate.publish("near", 100_000);
-    const shown = estate.untilShown({}, { hop: "routes", kind: "route stalled", about: "127.0.0.1" });
-    await during(narrowPorts(estate.sites.east, ports, 0), shown);
-    expect(estate.near.server.log).not.toContain("Stale");
+    await using scenario = await DeliveryScenario.up({ servers: (region) => (region === "east" ? 2 : 1) });
+    const ports = scenario.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
+    scenario.publish("near", 100_000);
+    const shown = scenario.untilShown({}, { hop: "routes", kind: "route stalled", about: "127.0.0.1" });
+    await during(narrowPorts(scenario.sites.east, ports, 0), shown);
+    expect(scenario.near.server.log).not.toContain("Stale");
   });
 });

@@ -1,8 +1,8 @@
 // What `isthmus status` reports as lost, compared with what became of numbered messages between clients.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
-import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
+import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
@@ -42,10 +42,12 @@ async function restart(host: HostTunnel): Promise<void> {
   await cluster.linked(WITHIN_MILLIS);
 }
 
-function untilAllAnswer(isWanted: (estate: Estatez) => boolean = () => true): Promise<Estatez> {
-  return untilEstate(cluster.tunnels()[0]!, "all tunnels answer", (estate) => {
-    const servers = estate.regions.flatMap(({ servers }) => servers);
-    return servers.filter(({ state }) => state === "tunnel").length === 4 && isWanted(estate);
+function untilAllAnswer(
+  isWanted: (superCluster: Superclusterz) => boolean = () => true,
+): Promise<Superclusterz> {
+  return untilSuperCluster(cluster.tunnels()[0]!, "all tunnels answer", (superCluster) => {
+    const servers = superCluster.regions.flatMap(({ servers }) => servers);
+    return servers.filter(({ state }) => state === "tunnel").length === 4 && isWanted(superCluster);
   });
 }
 

@@ -2,7 +2,7 @@
 // servers and west one, each with a tunnel. North's server has none.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -106,9 +106,9 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("add up to the estate, each flow once, and each panel but that of faults has data", async () => {
+  test("add up to the super-cluster, each flow once, and each panel but that of faults has data", async () => {
     // The servers keep sending their statistics, so the totals are read soon after the scrape.
-    const { totals } = await monitor<Estatez>(cluster.tunnels("west")[0]!, "estatez");
+    const { totals } = await monitor<Superclusterz>(cluster.tunnels("west")[0]!, "superclusterz");
     const panels = await board(idle, healthy);
     const totalOf = (title: string): number => panels[title]![0]!.value;
     expect(Object.keys(panels).filter((title) => panels[title]!.length === 0)).toEqual(["Hop at fault"]);

@@ -6,10 +6,10 @@ import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import {
   commandAt,
-  untilEstate,
   untilNoProblem,
   untilProblem,
   untilStatus,
+  untilSuperCluster,
 } from "../../lab/monitoring/commands.ts";
 import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -74,7 +74,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("status shows the regions, the nats-servers and the saved bytes", async () => {
-    await untilEstate(
+    await untilSuperCluster(
       east,
       "all is well",
       ({ problems, regions }) => problems.length === 0 && regions[1]!.servers[0]!.state === "tunnel",
@@ -170,7 +170,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       });
       await untilProblem(east, "link too slow");
       const slow = { kind: "link too slow", reported: true, servers: ["gw-1.east"] };
-      await untilEstate(
+      await untilSuperCluster(
         west,
         "losses of east",
         ({ problems, losses }) => losses !== undefined && problems.some((each) => Bun.deepMatch(slow, each)),
@@ -197,7 +197,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await reaches(senders[0]!, receiver);
     for (const { unsubscribe } of subscriptions) unsubscribe();
     expect(await untilProblem(east, "jobs denied")).toMatchObject({ accounts: ["APP"], about: "west" });
-    await untilEstate(east, "all are counted", ({ denied }) => denied?.[0]?.jobs === 7);
+    await untilSuperCluster(east, "all are counted", ({ denied }) => denied?.[0]?.jobs === 7);
     const { out } = await commandAt(east, "status", "--all");
     expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     await reaches(senders[0]!, receiver);

@@ -1,7 +1,7 @@
 // The commands of the isthmus program, run against a member that has an admin socket.
 
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { isthmus } from "../admin.ts";
 import type { Member } from "../member.ts";
@@ -42,12 +42,16 @@ export async function untilNoProblem(members: readonly Member[], kind?: string):
  *  while a missing standby or different rules are still notices. */
 export const HEALTHY = /^no problems(?!, \d+ notice)/;
 
-/** Waits until a tunnel's /estatez satisfies `isWanted`, and returns it. */
-export function untilEstate(tunnel: Member, what: string, isWanted: (estate: Estatez) => boolean) {
-  const probe = async (): Promise<Estatez> => {
-    const estate = await monitor<Estatez>(tunnel, "estatez");
-    if (!isWanted(estate)) throw new Error(JSON.stringify(estate));
-    return estate;
+/** Waits until a tunnel's /superclusterz satisfies `isWanted`, and returns it. */
+export function untilSuperCluster(
+  tunnel: Member,
+  what: string,
+  isWanted: (superCluster: Superclusterz) => boolean,
+) {
+  const probe = async (): Promise<Superclusterz> => {
+    const superCluster = await monitor<Superclusterz>(tunnel, "superclusterz");
+    if (!isWanted(superCluster)) throw new Error(JSON.stringify(superCluster));
+    return superCluster;
   };
   return until(`${tunnel.name}: ${what}`, probe, WAIT_MILLIS);
 }

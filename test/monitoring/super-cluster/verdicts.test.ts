@@ -1,10 +1,10 @@
 // What the status concludes from the responses of all servers.
 
 import { expect, test } from "bun:test";
-import { findingsOfEstate } from "../../../src/monitoring/super-cluster/findings.ts";
+import { findingsOfSuperCluster } from "../../../src/monitoring/super-cluster/findings.ts";
 import { readStatus, type Status } from "../../../src/monitoring/super-cluster/responses.ts";
 import type { Member } from "../../../src/monitoring/super-cluster/roster.ts";
-import { totalsOfEstate } from "../../../src/monitoring/super-cluster/totals.ts";
+import { totalsOfSuperCluster } from "../../../src/monitoring/super-cluster/totals.ts";
 
 function east(fields: object): Member<Status> {
   return { region: "east", name: "east-1", address: "east-1:7222", response: readStatus(fields) };
@@ -16,12 +16,12 @@ test.each([
 ])("with one tunnel in time and one dead, each %s", (_, serverVersion, state) => {
   const dead = { region: "east", name: "east-2", address: "east-2:7222", failure: "closed", isSilent: false };
   const all = [east({ serverVersion, deliveries: [{ to: "west", state: "in time" }] }), dead];
-  const { links } = totalsOfEstate(new Map([["east", all]]), [], "2026-12", () => 0);
+  const { links } = totalsOfSuperCluster(new Map([["east", all]]), [], "2026-12", () => 0);
   expect(links[0]).toMatchObject({ from: "east", to: "west", state });
 });
 
 test("a link that has not come up yet is a problem", () => {
   const findings = [{ kind: "region down", about: "west", code: "Not Connected Yet", severity: "notice" }];
-  const { problems } = findingsOfEstate(new Map([["east", [east({ findings })]]]), 0);
+  const { problems } = findingsOfSuperCluster(new Map([["east", [east({ findings })]]]), 0);
   expect(problems).toMatchObject([{ kind: "region down", about: "west", critical: false }]);
 });

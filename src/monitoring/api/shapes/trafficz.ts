@@ -52,7 +52,7 @@ export interface TrafficVolume {
 }
 
 export interface LinkTraffic extends Readonly<Record<Verdict, TrafficVolume>> {
-  /** Only for the estate: the sending region. `region` is then the receiving one, and the direction
+  /** Only for the super-cluster: the sending region. `region` is then the receiving one, and the direction
    *  outbound. */
   readonly from?: string;
   readonly region: string;

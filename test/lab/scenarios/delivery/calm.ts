@@ -1,12 +1,13 @@
 // `bun run lab calm [MINUTES]`: a super-cluster with JetStream and tunnels, in which nothing fails. Each
-// tunnel in turn is asked for the estate. The command fails if one lists a problem, a notice, or a new loss.
+// tunnel in turn is asked for the super-cluster. The command fails if one lists a problem, a notice, or a new
+// loss.
 
-import type { Estatez } from "../../../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../../../src/monitoring/api/shapes/superclusterz.ts";
 import { findingsOf } from "../../../../src/monitoring/api/status.ts";
-import { untilEstate } from "../../monitoring/commands.ts";
+import { untilSuperCluster } from "../../monitoring/commands.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { whyNoWan } from "../../wan/wan.ts";
-import { Estate } from "./estate.ts";
+import { DeliveryScenario } from "./scenario.ts";
 
 const POLL_MILLIS = 5_000;
 
@@ -14,10 +15,10 @@ export async function calmCommand([minutes = "60"]: string[]): Promise<boolean> 
   const why = whyNoWan();
   if (why !== undefined) throw new Error(why);
   if (!(Number(minutes) > 0)) throw new Error(`calm takes a number of minutes, not "${minutes}"`);
-  await using estate = await Estate.up({ servers: 3, jetstream: true });
-  estate.publish("far", 10_000);
-  const tunnels = estate.cluster.tunnels();
-  const { now: start } = await untilEstate(
+  await using scenario = await DeliveryScenario.up({ servers: 3, jetstream: true });
+  scenario.publish("far", 10_000);
+  const tunnels = scenario.cluster.tunnels();
+  const { now: start } = await untilSuperCluster(
     tunnels[0]!,
     "no problem",
     (each) => findingsOf(each).length === 0,
@@ -25,7 +26,7 @@ export async function calmCommand([minutes = "60"]: string[]): Promise<boolean> 
   const endsAt = performance.now() + 60_000 * Number(minutes);
   let [polls, alarms] = [0, 0];
   for (; performance.now() < endsAt; await Bun.sleep(POLL_MILLIS)) {
-    const found = await monitor<Estatez>(tunnels[polls++ % tunnels.length]!, "estatez");
+    const found = await monitor<Superclusterz>(tunnels[polls++ % tunnels.length]!, "superclusterz");
     const losses = (found.losses ?? []).filter(({ end }) => Date.parse(end) > Date.parse(start));
     const entries = [...findingsOf(found), ...losses];
     if (entries.length === 0) continue;

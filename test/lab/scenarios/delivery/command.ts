@@ -5,8 +5,8 @@ import { styleText } from "node:util";
 import { whyNoCertificates } from "../../certificates.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
 import { whyNoWan } from "../../wan/wan.ts";
-import { Estate } from "./estate.ts";
 import { DELIVERY_CASES, type DeliveryCase } from "./faults.ts";
+import { DeliveryScenario } from "./scenario.ts";
 
 const WANTED_MILLIS = 15_000;
 /** Longer than a link waits to be resumed. A lasting fault must be listed all the time. */
@@ -38,15 +38,15 @@ function failed({ title }: DeliveryCase): (error: Error) => false {
 }
 
 async function tried({ title, hop, layout, isIdle, cause }: DeliveryCase): Promise<boolean> {
-  await using estate = await Estate.up(layout);
-  if (!isIdle) estate.publish("far", 10_000);
+  await using scenario = await DeliveryScenario.up(layout);
+  if (!isIdle) scenario.publish("far", 10_000);
   const startedAt = performance.now();
-  const repair = await cause(estate);
+  const repair = await cause(scenario);
   /** What was shown, each from its time on. */
   const changes: { millis: number; hops: string; kinds: string; text: string }[] = [];
   try {
     for (; performance.now() - startedAt < WATCHED_MILLIS; await Bun.sleep(POLL_MILLIS)) {
-      const { delivery, problems } = await estate.view();
+      const { delivery, problems } = await scenario.view();
       const kinds = `${delivery.state} ${problems.map(({ kind, hop }) => `${kind} ${hop}`)}`;
       if (kinds === (changes.at(-1)?.kinds ?? "in time ")) continue;
       const hops = problems.flatMap((each) => each.hop ?? []).join();

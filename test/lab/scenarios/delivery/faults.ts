@@ -7,7 +7,7 @@ import * as packets from "../../faults/packet-faults.ts";
 import type { JsonObject, Member } from "../../member.ts";
 import type { Ports } from "../../ports.ts";
 import type { SuperClusterLayout } from "../../topology/super-cluster.ts";
-import type { Estate } from "./estate.ts";
+import type { DeliveryScenario } from "./scenario.ts";
 
 export interface DeliveryCase {
   readonly title: string;
@@ -17,7 +17,7 @@ export interface DeliveryCase {
   /** No message is published, unless the fault does so. */
   readonly isIdle?: true;
   /** May return a repair, which runs before the servers are stopped. */
-  cause(estate: Estate): unknown;
+  cause(scenario: DeliveryScenario): unknown;
 }
 
 const TWO: SuperClusterLayout = { servers: 2 };
@@ -40,25 +40,28 @@ function stutter(member: Member): Repair {
   };
 }
 
-function starve(estate: Estate, member: Member): Repair {
-  estate.publish("far", 2 * MB, 1_000);
+function starve(scenario: DeliveryScenario, member: Member): Repair {
+  scenario.publish("far", 2 * MB, 1_000);
   return limitCpu(member, 0.01);
 }
 
-function fill(estate: Estate, bytesPerSecond: number): void {
-  packets.narrow(estate.sites.west, MB, 50);
-  estate.publish("far", bytesPerSecond, 2_000);
+function fill(scenario: DeliveryScenario, bytesPerSecond: number): void {
+  packets.narrow(scenario.sites.west, MB, 50);
+  scenario.publish("far", bytesPerSecond, 2_000);
 }
 
-function narrowRoutes(estate: Estate, bytesPerSecond: number): Repair {
-  estate.publish("near", bytesPerSecond * 2 || 10_000, 2_000);
-  const ports = estate.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
-  return packets.narrowPorts(estate.sites.east, ports, bytesPerSecond);
+function narrowRoutes(scenario: DeliveryScenario, bytesPerSecond: number): Repair {
+  scenario.publish("near", bytesPerSecond * 2 || 10_000, 2_000);
+  const ports = scenario.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
+  return packets.narrowPorts(scenario.sites.east, ports, bytesPerSecond);
 }
 
 /** Changes the far server's gateway block, and restarts it with its tunnel. */
-async function restartFar(estate: Estate, change: (gateway: JsonObject) => JsonObject): Promise<void> {
-  const far = await estate.far();
+async function restartFar(
+  scenario: DeliveryScenario,
+  change: (gateway: JsonObject) => JsonObject,
+): Promise<void> {
+  const far = await scenario.far();
   await far.server.edit((config) => ({ ...config, gateway: change(config["gateway"] as JsonObject) }));
   await far.enable();
 }
@@ -78,12 +81,12 @@ const OF_WAN: readonly Omit<DeliveryCase, "hop">[] = [
   { title: "30 % of the packets are lost", cause: ({ sites }) => packets.lose(sites.west, 0.3) },
   {
     title: "an MTU black hole",
-    cause(estate) {
-      estate.publish("far", 20_000, 4_000);
-      return packets.mtuBlackHole(estate.sites.west);
+    cause(scenario) {
+      scenario.publish("far", 20_000, 4_000);
+      return packets.mtuBlackHole(scenario.sites.west);
     },
   },
-  { title: "clients send twice what the link takes", cause: (estate) => fill(estate, 2 * MB) },
+  { title: "clients send twice what the link takes", cause: (scenario) => fill(scenario, 2 * MB) },
   {
     title: "a firewall closes the far gateway port",
     cause({ sites }) {
@@ -117,13 +120,13 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
     title: "max_backlog is full",
     hop: "local tunnel",
     layout: { tunnelTop: { max_backlog: "16MB" } },
-    cause: (estate) => fill(estate, 5 * MB),
+    cause: (scenario) => fill(scenario, 5 * MB),
   },
   {
     title: "max_rate is too low",
     hop: "local tunnel",
     layout: { gateway: { link: { max_rate: "100KB" } } },
-    cause: (estate) => estate.publish("far", 300_000, 2_000),
+    cause: (scenario) => scenario.publish("far", 300_000, 2_000),
   },
   ...OF_WAN.map((each) => ({ ...each, hop: "WAN" as const })),
   {
@@ -151,8 +154,8 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   {
     title: "the far tunnel refuses the login",
     hop: "far tunnel",
-    cause: (estate) =>
-      restartFar(estate, (gateway) => ({
+    cause: (scenario) =>
+      restartFar(scenario, (gateway) => ({
         ...gateway,
         authorization: { user: "gateway", password: "another" },
       })),
@@ -160,9 +163,9 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   {
     title: "the far certificate has expired",
     hop: "far tunnel",
-    cause(estate) {
-      const tls = estate.cluster.authority!.tls("expired", { names: "DNS:west.test", days: -1 });
-      return restartFar(estate, (gateway) => ({ ...gateway, tls }));
+    cause(scenario) {
+      const tls = scenario.cluster.authority!.tls("expired", { names: "DNS:west.test", days: -1 });
+      return restartFar(scenario, (gateway) => ({ ...gateway, tls }));
     },
   },
   {
@@ -190,13 +193,13 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
     title: "the routes drop all packets",
     hop: "routes",
     layout: TWO,
-    cause: (estate) => narrowRoutes(estate, 0),
+    cause: (scenario) => narrowRoutes(scenario, 0),
   },
   {
     title: "the routes are congested",
     hop: "routes",
     layout: TWO,
-    cause: (estate) => narrowRoutes(estate, 500_000),
+    cause: (scenario) => narrowRoutes(scenario, 500_000),
   },
   { title: "nothing happens", hop: null, layout: TWO, cause() {} },
   {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
+import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -79,7 +79,11 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     await other.linked();
     const [tunnel] = other.tunnels("east");
     expect(await ask("west", { topic: "status" }, "wrong", tunnel!.ports.gateway)).toMatch(/^-ERR/);
-    await untilEstate(tunnel!, "west answers", ({ regions }) => regions[1]!.servers[0]?.state === "tunnel");
+    await untilSuperCluster(
+      tunnel!,
+      "west answers",
+      ({ regions }) => regions[1]!.servers[0]?.state === "tunnel",
+    );
   });
 
   test("takes no region's password to an address that another region has announced for it", async () => {
@@ -133,7 +137,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
   test("learns no text about files", async () => {
     const { config } = east;
     await east.reload(withGateway({ secret_key: 1 }));
-    await untilEstate(east, "reload failed", ({ problems }) =>
+    await untilSuperCluster(east, "reload failed", ({ problems }) =>
       problems.some(({ kind }) => kind === "reload failed"),
     );
     const response = await ask("west", { topic: "status" });
@@ -182,7 +186,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     await host.server.edit(withEntry("north", { name: "south", urls: [`nats://${loopback(port)}`] }));
     await host.enable();
     const southIs = (state: string) =>
-      untilEstate(east, `south ${state}`, ({ regions }) => {
+      untilSuperCluster(east, `south ${state}`, ({ regions }) => {
         return regions.find(({ name }) => name === "south")?.servers[0]?.state === state;
       });
     expect((await southIs("tunnel")).totals.lost_messages).toBeLessThan(1e9);

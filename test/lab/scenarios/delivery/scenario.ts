@@ -20,7 +20,7 @@ export interface View {
   readonly problems: readonly RegionProblem[];
 }
 
-export class Estate {
+export class DeliveryScenario {
   private constructor(
     private readonly stack: AsyncDisposableStack,
     readonly cluster: SuperCluster,
@@ -29,7 +29,7 @@ export class Estate {
   ) {}
 
   /** Waits until messages are known to arrive in time. */
-  static async up(layout: SuperClusterLayout = {}): Promise<Estate> {
+  static async up(layout: SuperClusterLayout = {}): Promise<DeliveryScenario> {
     await using stack = new AsyncDisposableStack();
     const { sites } = stack.use(await Wan.open(ROUND_TRIP_MILLIS, "east", "west"));
     const cluster = stack.use(await SuperCluster.up({ tunnels: "beside", isSecure: true, sites, ...layout }));
@@ -39,14 +39,14 @@ export class Estate {
     ] as const)
       (await cluster.client(region, { index })).subscribe(subject, { callback() {} });
     const publisher = await cluster.client("east");
-    const estate = new Estate(stack.move(), cluster, sites, publisher);
+    const scenario = new DeliveryScenario(stack.move(), cluster, sites, publisher);
     try {
-      await estate.untilCalm();
+      await scenario.untilCalm();
     } catch (error) {
-      await estate[Symbol.asyncDispose]();
+      await scenario[Symbol.asyncDispose]();
       throw error;
     }
-    return estate;
+    return scenario;
   }
 
   get near(): HostTunnel {
@@ -59,7 +59,7 @@ export class Estate {
     return this.cluster.hosts("west").find(({ server }) => server.name === name)!;
   }
 
-  /** Publishes bytes that do not compress, until the returned function is called or the estate ends. far:
+  /** Publishes bytes that do not compress, until the returned function is called or the scenario ends. far:
    *  to west. near: over a route of east. */
   publish(subject: "far" | "near", bytesPerSecond: number, messageBytes = 200): () => void {
     const { publisher } = this;

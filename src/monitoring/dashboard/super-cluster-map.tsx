@@ -2,11 +2,11 @@
 
 import type { JSX } from "preact";
 import { many } from "../api/format.ts";
-import type { EstateLink, EstateRegion, Estatez } from "../api/shapes/estatez.ts";
-import { delayText, ServerIcons } from "./estate-matrix.tsx";
-import { PageLink } from "./estate-tables.tsx";
-import { DELIVERY_ICONS, linkRateText, ownStateOf, serversText } from "./estate-texts.ts";
+import type { SuperClusterLink, SuperClusterRegion, Superclusterz } from "../api/shapes/superclusterz.ts";
 import { StateIcon } from "./state.tsx";
+import { delayText, ServerIcons } from "./super-cluster-matrix.tsx";
+import { PageLink } from "./super-cluster-tables.tsx";
+import { DELIVERY_ICONS, linkRateText, ownStateOf, serversText } from "./super-cluster-texts.ts";
 
 /** The centre of a card: `x` in percent of the map's width, `y` in pixels. */
 type Place = readonly [x: number, y: number];
@@ -35,7 +35,11 @@ const NAMED_SERVERS_MAX = 3;
 /** The vertical distance of each line from the middle between the two directions, in pixels. */
 const APART = 5;
 
-export function EstateMap({ estate: { regions, links } }: { estate: Estatez }): JSX.Element {
+export function SuperClusterMap({
+  superCluster: { regions, links },
+}: {
+  superCluster: Superclusterz;
+}): JSX.Element {
   const all = PLACES[regions.length]!;
   const places = new Map(regions.map(({ name }, i) => [name, all[i]!]));
   const ys = all.map(([, y]) => y);
@@ -81,7 +85,7 @@ export function EstateMap({ estate: { regions, links } }: { estate: Estatez }): 
   );
 }
 
-function Direction({ link, arrow }: { link: EstateLink; arrow: string }): JSX.Element {
+function Direction({ link, arrow }: { link: SuperClusterLink; arrow: string }): JSX.Element {
   return (
     <>
       <span>{arrow}</span>
@@ -92,7 +96,7 @@ function Direction({ link, arrow }: { link: EstateLink; arrow: string }): JSX.El
   );
 }
 
-function RegionCard(props: { region: EstateRegion; place: Place; isOwn: boolean }): JSX.Element {
+function RegionCard(props: { region: SuperClusterRegion; place: Place; isOwn: boolean }): JSX.Element {
   const { region, place, isOwn } = props;
   const { name, servers } = region;
   return (

@@ -3,12 +3,12 @@
 
 import type { JSX } from "preact";
 import { duration } from "../api/format.ts";
-import type { EstateLink, EstateRegion, Estatez } from "../api/shapes/estatez.ts";
+import type { SuperClusterLink, SuperClusterRegion, Superclusterz } from "../api/shapes/superclusterz.ts";
 import { deliveryText } from "../api/status.ts";
-import { PageLink } from "./estate-tables.tsx";
-import { DELIVERY_ICONS, linkRateText, ownStateOf } from "./estate-texts.ts";
 import { hrefOf } from "./hooks.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
+import { PageLink } from "./super-cluster-tables.tsx";
+import { DELIVERY_ICONS, linkRateText, ownStateOf } from "./super-cluster-texts.ts";
 
 const LEGEND: readonly (readonly [ShownState, string])[] = [
   ["up", "in time, or has a tunnel"],
@@ -18,7 +18,7 @@ const LEGEND: readonly (readonly [ShownState, string])[] = [
   ["off", "no tunnel, or unknown"],
 ];
 
-export function Matrix({ estate: { regions, links } }: { estate: Estatez }): JSX.Element {
+export function Matrix({ superCluster: { regions, links } }: { superCluster: Superclusterz }): JSX.Element {
   const bySource = Map.groupBy(links, ({ from }) => from);
   return (
     <section class="panel matrix" aria-label="Links">
@@ -64,13 +64,13 @@ export function Matrix({ estate: { regions, links } }: { estate: Estatez }): JSX
   );
 }
 
-function Cell({ link }: { link: EstateLink | undefined }): JSX.Element {
+function Cell({ link }: { link: SuperClusterLink | undefined }): JSX.Element {
   if (link === undefined) return <td />;
   const { from, to, state, hop } = link;
   const icon = DELIVERY_ICONS[state];
   return (
     <td class={`cell is-${icon}`} data-label={to}>
-      <a href={hrefOf("estate", from)} title={`${from} to ${to}: ${deliveryText(link)}`}>
+      <a href={hrefOf("super-cluster", from)} title={`${from} to ${to}: ${deliveryText(link)}`}>
         <strong>
           <StateIcon state={icon} />
           {delayText(link)}
@@ -83,19 +83,24 @@ function Cell({ link }: { link: EstateLink | undefined }): JSX.Element {
 }
 
 /** The delay while messages arrive, else the state. */
-export function delayText({ state, delay_ms }: EstateLink): string {
+export function delayText({ state, delay_ms }: SuperClusterLink): string {
   return delay_ms === undefined || state === "stopped" ? state : duration(delay_ms);
 }
 
 /** One icon for each server, which links to its page. */
-export function ServerIcons({ region }: { region: EstateRegion }): JSX.Element {
+export function ServerIcons({ region }: { region: SuperClusterRegion }): JSX.Element {
   return (
     <span class="server-icons">
       {region.servers.map((server, i) => {
         const { icon, text } = ownStateOf(server);
         const title = `${server.name}: ${text}`;
         return (
-          <a key={i} href={hrefOf("estate", region.name, server.name)} title={title} aria-label={title}>
+          <a
+            key={i}
+            href={hrefOf("super-cluster", region.name, server.name)}
+            title={title}
+            aria-label={title}
+          >
             <StateIcon state={icon} />
           </a>
         );

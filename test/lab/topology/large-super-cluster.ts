@@ -5,7 +5,10 @@ import type { SuperCluster } from "./super-cluster.ts";
 
 /** Only the named servers get their tunnel and a system account. With pools of routes, statistics from each
  *  server to each other, and a tunnel beside each, they would overload the machine. */
-export async function startLargeEstate(cluster: SuperCluster, withTunnel: readonly string[]): Promise<void> {
+export async function startLargeSuperCluster(
+  cluster: SuperCluster,
+  withTunnel: readonly string[],
+): Promise<void> {
   const hosts = cluster.hosts();
   const tunneled = hosts.filter(({ server }) => withTunnel.includes(server.name));
   for (const host of hosts) {

@@ -1,10 +1,10 @@
-// /estatez: all regions and servers of a super-cluster, as a tunnel has just asked them. A figure that is not
-// known is absent, never 0.
+// /superclusterz: all regions and servers of a super-cluster, as a tunnel has just asked them. A figure that
+// is not known is absent, never 0.
 
 import type { Delivery, DeliveryState, Hop } from "./delivery.ts";
 import type { Statusz } from "./statusz.ts";
 
-export interface Estatez extends Pick<Statusz, "problems" | "notices" | "losses" | "denied"> {
+export interface Superclusterz extends Pick<Statusz, "problems" | "notices" | "losses" | "denied"> {
   readonly now: string;
   /** The tunnel that has asked, and its region. */
   readonly server_name: string;
@@ -13,22 +13,22 @@ export interface Estatez extends Pick<Statusz, "problems" | "notices" | "losses"
   /** The month that all bytes and costs cover, in UTC: such as "2026-12". */
   readonly month: string;
   /** Our own region first, then the others by name. */
-  readonly regions: readonly EstateRegion[];
+  readonly regions: readonly SuperClusterRegion[];
   /** One for each direction between two regions. */
-  readonly links: readonly EstateLink[];
-  readonly totals: EstateTotals;
+  readonly links: readonly SuperClusterLink[];
+  readonly totals: SuperClusterTotals;
 }
 
-export interface EstateRegion {
+export interface SuperClusterRegion {
   readonly name: string;
   /** By name. Empty if this region has no gateway to it. */
-  readonly servers: readonly EstateServer[];
+  readonly servers: readonly SuperClusterServer[];
   /** What it has sent to other regions. */
-  readonly totals: EstateTotals;
+  readonly totals: SuperClusterTotals;
 }
 
 /** A nats-server with or without its tunnel, or a tunnel on a host of its own. */
-export interface EstateServer {
+export interface SuperClusterServer {
   /** Its address, if the name is not known. */
   readonly name: string;
   /** host:port; absent if only the name is known. */
@@ -46,10 +46,10 @@ export interface EstateServer {
   /** Only for a tunnel that has answered: one for each connection to another region, or for its lack. */
   readonly deliveries?: readonly Delivery[];
   /** What its tunnel has sent. For a missing server, the last known figures. */
-  readonly totals: EstateTotals;
+  readonly totals: SuperClusterTotals;
 }
 
-export interface EstateLink {
+export interface SuperClusterLink {
   readonly from: string;
   readonly to: string;
   /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has
@@ -59,7 +59,7 @@ export interface EstateLink {
   readonly delay_ms?: number;
   readonly rtt_ms?: number;
   readonly last_arrival_ms?: number;
-  readonly totals: EstateTotals;
+  readonly totals: SuperClusterTotals;
   /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or
    *  their connection passes no tunnel. */
   readonly uncounted: readonly string[];
@@ -75,7 +75,7 @@ export interface Dismissal {
 }
 
 /** The bytes are absent if no tunnel has counted any part of them. */
-export interface EstateTotals {
+export interface SuperClusterTotals {
   /** After compression, with TLS and without the headers of TCP; and what compression has saved. */
   readonly wire_bytes?: number;
   readonly saved_bytes?: number;

@@ -1,7 +1,7 @@
-// `isthmus status` in a large estate: 10 regions of 9 nats-servers. Two of each region have a tunnel.
+// `isthmus status` in a large super-cluster: 10 regions of 9 nats-servers. Two of each region have a tunnel.
 
-import { untilEstate } from "../../test/lab/monitoring/commands.ts";
-import { startLargeEstate } from "../../test/lab/topology/large-estate.ts";
+import { untilSuperCluster } from "../../test/lab/monitoring/commands.ts";
+import { startLargeSuperCluster } from "../../test/lab/topology/large-super-cluster.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
@@ -13,8 +13,8 @@ const SERVERS = 9;
 const SECONDS_MAX = 2;
 const LINES_MAX = 23;
 
-export const ESTATE_CASE: Case = {
-  name: "estate",
+export const SUPER_CLUSTER_CASE: Case = {
+  name: "super-cluster",
   says: "Status of 10 regions of 9 servers and 2 tunnels, on the loopback",
   measure,
 };
@@ -24,9 +24,9 @@ async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome>
   const layout = { regions: REGIONS, servers: SERVERS, tunnels: "beside", isSecure: true } as const;
   await using cluster = new SuperCluster({ ...layout, tunnelCommand: command });
   const withTunnel = REGIONS.flatMap((region) => [`${region}-1`, `${region}-2`]);
-  await startLargeEstate(cluster, withTunnel);
+  await startLargeSuperCluster(cluster, withTunnel);
   const [first, second] = cluster.hosts().map(({ tunnel }) => tunnel);
-  await untilEstate(first!, "no problem", ({ problems }) => problems.length === 0);
+  await untilSuperCluster(first!, "no problem", ({ problems }) => problems.length === 0);
   // The tunnels have polled each other at their start, and close those sockets after 90 s.
   await Bun.sleep(100_000);
   const failures: string[] = [];

@@ -1,7 +1,7 @@
-// The estate: all regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
+// All regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
 // their gateway addresses, with the gateway login. Between requests, the tunnels of one region exchange
 // figures, and another region is asked only after a change or while one of its servers is missing or in
-// bypass. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
+// bypass. Decision 63 has the reasons, and docs/develop/protocol/super-cluster.md the lines.
 
 import { after, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { isSameSecret } from "../../lib/digest.ts";
@@ -11,14 +11,14 @@ import { PRODUCT_VERSION } from "../../lib/version.ts";
 import { countOf } from "../../protocol/report-fields.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Demand } from "../../wan/queueing/rate-shares.ts";
-import type { Dismissal, Estatez } from "../api/shapes/estatez.ts";
+import type { Dismissal, Superclusterz } from "../api/shapes/superclusterz.ts";
 import { PERIODS, type Trafficz } from "../api/shapes/trafficz.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import { encodedResponse } from "./encoding.ts";
-import { dismissable, findingsOfEstate, isSplit } from "./findings.ts";
+import { dismissable, findingsOfSuperCluster, isSplit } from "./findings.ts";
 import { type Ledger, type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
 import { Membership } from "./membership.ts";
-import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
+import { OwnResponses, type Reader, type SuperClusterSource } from "./own-responses.ts";
 import {
   type Figures,
   oneOf,
@@ -31,8 +31,8 @@ import {
   type Traffic,
 } from "./responses.ts";
 import { type Member, Roster } from "./roster.ts";
-import { type Members, type PriceOf, totalsOfEstate } from "./totals.ts";
-import { addedTraffic, type EstateTrafficQuery, trafficOfEstate } from "./traffic.ts";
+import { type Members, type PriceOf, totalsOfSuperCluster } from "./totals.ts";
+import { addedTraffic, type SuperClusterTrafficQuery, trafficOfSuperCluster } from "./traffic.ts";
 
 /** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
 const CACHE_MILLIS: Millis = 2_000;
@@ -48,7 +48,7 @@ const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
 const POLL_MILLIS = { changed: 5_000, unresolved: 60_000 } as const;
 
 /** The rows of traffic of all tunnels together, and the least for each. */
-const ESTATE_ROWS = 8_000;
+const SUPER_CLUSTER_ROWS = 8_000;
 const TUNNEL_ROWS_MIN = 50;
 
 /** A server without a tunnel has connected its routes in this time, if it has just started. */
@@ -64,9 +64,9 @@ const TOKENS_MAX = 256;
 export type InSlices = <T>(work: () => Generator<void, T>) => T | Promise<T> | null;
 
 /** Too many requests are under way. */
-export class EstateBusyError extends Error {}
+export class SuperClusterBusyError extends Error {}
 
-export class Estate {
+export class SuperClusterMonitor {
   readonly membership = new Membership();
   readonly #roster: Roster;
   readonly #own: OwnResponses;
@@ -84,7 +84,7 @@ export class Estate {
 
   /** `flush` must send what was written to sockets. */
   constructor(
-    private readonly source: EstateSource,
+    private readonly source: SuperClusterSource,
     private readonly inSlices: InSlices,
     flush: () => void,
   ) {
@@ -96,9 +96,10 @@ export class Estate {
     tunnel.requests.flush = flush;
     tunnel.requests.responder = (request, region) =>
       this.#respond(Object(request), region).catch((error) => {
-        if (!(error instanceof EstateBusyError)) source.core.world.log.unexpected("estate", error);
+        if (!(error instanceof SuperClusterBusyError))
+          source.core.world.log.unexpected("super-cluster", error);
         return encodedResponse({
-          error: error instanceof EstateBusyError ? "too many requests" : "internal error",
+          error: error instanceof SuperClusterBusyError ? "too many requests" : "internal error",
         });
       });
   }
@@ -135,7 +136,7 @@ export class Estate {
     this.#roster
       .ask(core.tunnel.localRegion, { request, read: readFigures, own, isRoutine: true })
       .then((members) => this.#learn(core.tunnel.localRegion, members, now))
-      .catch((error) => core.world.log.unexpected("estate", error))
+      .catch((error) => core.world.log.unexpected("super-cluster", error))
       .finally(() => (this.#exchange.isRunning = false));
   }
 
@@ -155,7 +156,7 @@ export class Estate {
     this.#roster
       .ask(destination, { request, read: readFigures, own: this.#own.figures(null), isRoutine: true })
       .then((members) => this.#learn(destination, members, now))
-      .catch((error) => core.world.log.unexpected("estate", error))
+      .catch((error) => core.world.log.unexpected("super-cluster", error))
       .finally(() => {
         this.#polls.set(destination, { at: core.now(), servers: now > this.#dismissedAt ? servers : null });
       });
@@ -185,7 +186,7 @@ export class Estate {
   // ---- dismissing ----
 
   /** Makes all tunnels forget the missing region, or the missing or bypassed server, of this name. Returns
-   *  null if the status shows no such problem. Throws EstateBusyError. */
+   *  null if the status shows no such problem. Throws SuperClusterBusyError. */
   async dismiss(name: string): Promise<Dismissal | null> {
     const target = dismissable(await this.status(), name);
     return target && this.#dismissEverywhere(target.region, target.server);
@@ -219,8 +220,8 @@ export class Estate {
 
   // ---- asking ----
 
-  /** `price`: per GB, in place of `link.price_per_gb`. Throws EstateBusyError. */
-  async status(price?: number): Promise<Estatez> {
+  /** `price`: per GB, in place of `link.price_per_gb`. Throws SuperClusterBusyError. */
+  async status(price?: number): Promise<Superclusterz> {
     const { core } = this.source;
     const members = await this.#shared("status", async () => {
       const askedAt = core.now();
@@ -244,8 +245,8 @@ export class Estate {
       region: core.regions.own,
       version: PRODUCT_VERSION,
       month,
-      ...totalsOfEstate(members, ledgers, month, this.#priceOf(price)),
-      ...findingsOfEstate(members, date),
+      ...totalsOfSuperCluster(members, ledgers, month, this.#priceOf(price)),
+      ...findingsOfSuperCluster(members, date),
     };
   }
 
@@ -262,13 +263,16 @@ export class Estate {
     return new Map(regions.values().map((region) => [region, compared(region)]));
   }
 
-  /** Each message once. Throws EstateBusyError, or a RangeError for an unknown server. */
-  async traffic({ price, ...query }: EstateTrafficQuery): Promise<Trafficz> {
+  /** Each message once. Throws SuperClusterBusyError, or a RangeError for an unknown server. */
+  async traffic({ price, ...query }: SuperClusterTrafficQuery): Promise<Trafficz> {
     const { core } = this.source;
     const { period, account = "" } = query;
     const members = await this.#shared(JSON.stringify([period, account]), async () => {
       const servers = this.#roster.destinations.flatMap((each) => this.#roster.peersOf(each)).length;
-      const limit = Math.max(TUNNEL_ROWS_MIN, Math.min(Math.ceil(ESTATE_ROWS / servers), TRAFFIC_ROWS_MAX));
+      const limit = Math.max(
+        TUNNEL_ROWS_MIN,
+        Math.min(Math.ceil(SUPER_CLUSTER_ROWS / servers), TRAFFIC_ROWS_MAX),
+      );
       const asked = { period, account, limit, isOnce: true };
       const own = await this.#sliced(() => this.#own.traffic(null, asked));
       return [...(await this.#askAll({ topic: "traffic", ...asked }, readTraffic, own)).values()].flat();
@@ -278,10 +282,10 @@ export class Estate {
       now: dateText(dateOf(core.world.clock)),
     };
     const asker = { server_name: this.#own.figures(null).name, region: core.regions.own };
-    return { ...head, ...trafficOfEstate(members, query, asker, this.#priceOf(price)) };
+    return { ...head, ...trafficOfSuperCluster(members, query, asker, this.#priceOf(price)) };
   }
 
-  /** The last hour of all tunnels of our region, in both directions. Throws EstateBusyError. */
+  /** The last hour of all tunnels of our region, in both directions. Throws SuperClusterBusyError. */
   async trafficOfRegion(): Promise<ReturnType<typeof addedTraffic>> {
     const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
     const own = await this.#sliced(() => this.#own.traffic(null, asked));
@@ -322,7 +326,7 @@ export class Estate {
     const { core } = this.source;
     for (const [known, { until }] of this.#cached) if (core.now() >= until) this.#cached.delete(known);
     if (!this.#cached.has(key)) {
-      if (this.#cached.size >= CACHED_MAX) throw new EstateBusyError();
+      if (this.#cached.size >= CACHED_MAX) throw new SuperClusterBusyError();
       const result = ask().finally(() => (this.#cached.get(key)!.until = core.now() + CACHE_MILLIS));
       this.#cached.set(key, { until: Number.POSITIVE_INFINITY, result });
     }
@@ -331,7 +335,7 @@ export class Estate {
 
   async #sliced<T>(work: () => Generator<void, T>): Promise<T> {
     const result = await this.inSlices(work);
-    if (result === null) throw new EstateBusyError();
+    if (result === null) throw new SuperClusterBusyError();
     return result;
   }
 

@@ -1,5 +1,5 @@
-// `bun test/interop/dashboard/estate-screenshot.ts`: takes docs/images/estate-light.png from running
-// tunnels.
+// `bun test/interop/dashboard/super-cluster-screenshot.ts`: takes docs/images/super-cluster-light.png from
+// running tunnels.
 
 import { join } from "node:path";
 import { launchBrowser, openPage, untilShown } from "../../lab/tools/browser.ts";
@@ -35,5 +35,5 @@ await using browser = await launchBrowser();
 const options = { viewport: { width: 1_200, height: 910 }, reducedMotion: "reduce" } as const;
 const { page } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`, options);
 await untilShown(page, ".health", /^No problems$/);
-await page.screenshot({ path: join(REPO_ROOT, "docs/images/estate-light.png") });
+await page.screenshot({ path: join(REPO_ROOT, "docs/images/super-cluster-light.png") });
 for (const talk of talks) clearInterval(talk);

@@ -1,30 +1,36 @@
-// The first page of a tunnel: the whole estate, one region, or one server.
+// The first page of a tunnel: the whole super-cluster, one region, or one server.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../api/format.ts";
-import type { EstateLink, EstateRegion, EstateServer, EstateTotals, Estatez } from "../api/shapes/estatez.ts";
-import { EstateMap, MAP_REGIONS_MAX } from "./estate-map.tsx";
-import { Matrix } from "./estate-matrix.tsx";
-import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./estate-tables.tsx";
-import { moneyText, rateText, serversText, shown, stateOf } from "./estate-texts.ts";
+import type {
+  SuperClusterLink,
+  SuperClusterRegion,
+  SuperClusterServer,
+  SuperClusterTotals,
+  Superclusterz,
+} from "../api/shapes/superclusterz.ts";
 import { Figure } from "./figure.tsx";
 import { hrefOf, useLive, useResting } from "./hooks.ts";
 import { Badge, Name } from "./state.tsx";
+import { MAP_REGIONS_MAX, SuperClusterMap } from "./super-cluster-map.tsx";
+import { Matrix } from "./super-cluster-matrix.tsx";
+import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./super-cluster-tables.tsx";
+import { moneyText, rateText, serversText, shown, stateOf } from "./super-cluster-texts.ts";
 import { Field } from "./table.tsx";
 
 /** `path`: the names of a region and of one of its servers; both may be absent. */
-export function EstatePage({ path }: { path: readonly string[] }): JSX.Element {
-  const { estate } = useLive();
-  if (estate === null) return <p class="empty">Asking the other servers …</p>;
+export function SuperClusterPage({ path }: { path: readonly string[] }): JSX.Element {
+  const { superCluster } = useLive();
+  if (superCluster === null) return <p class="empty">Asking the other servers …</p>;
   const names = path.filter((name) => name !== "").slice(0, 2);
-  const region = estate.regions.find(({ name }) => name === names[0]);
+  const region = superCluster.regions.find(({ name }) => name === names[0]);
   const server = region?.servers.find(({ name }) => name === names[1]);
   return (
-    <div class="estate">
+    <div class="super-cluster">
       <div class="bar">
         <h2 class="path">
-          {names.length === 0 ? "All regions" : <a href={hrefOf("estate")}>All regions</a>}
+          {names.length === 0 ? "All regions" : <a href={hrefOf("super-cluster")}>All regions</a>}
           {names.map((name, i) => (
             <span key={i}>{i === names.length - 1 ? <Name text={name} /> : <PageLink path={[name]} />}</span>
           ))}
@@ -32,11 +38,11 @@ export function EstatePage({ path }: { path: readonly string[] }): JSX.Element {
         <Price />
       </div>
       {names.length === 0 ? (
-        <Overview estate={estate} />
+        <Overview superCluster={superCluster} />
       ) : server !== undefined ? (
         <ServerView server={server} />
       ) : region !== undefined && names.length === 1 ? (
-        <RegionView region={region} links={estate.links} />
+        <RegionView region={region} links={superCluster.links} />
       ) : (
         <p class="empty">No such {names.length === 1 ? "region" : "server"} is known now.</p>
       )}
@@ -61,8 +67,8 @@ function Price(): JSX.Element {
   );
 }
 
-function Overview({ estate }: { estate: Estatez }): JSX.Element {
-  const { regions, links, totals, denied = [] } = estate;
+function Overview({ superCluster }: { superCluster: Superclusterz }): JSX.Element {
+  const { regions, links, totals, denied = [] } = superCluster;
   const [messages, jobs] = (["messages", "jobs"] as const).map((key) =>
     denied.reduce((sum, each) => sum + each[key], 0),
   );
@@ -80,10 +86,10 @@ function Overview({ estate }: { estate: Estatez }): JSX.Element {
         )}
       </dl>
       {regions.length > MAP_REGIONS_MAX ? (
-        <Matrix estate={estate} />
+        <Matrix superCluster={superCluster} />
       ) : (
         <>
-          <EstateMap estate={estate} />
+          <SuperClusterMap superCluster={superCluster} />
           <LinksPanel title="Links" links={links} />
         </>
       )}
@@ -91,7 +97,13 @@ function Overview({ estate }: { estate: Estatez }): JSX.Element {
   );
 }
 
-function RegionView({ region, links }: { region: EstateRegion; links: readonly EstateLink[] }): JSX.Element {
+function RegionView({
+  region,
+  links,
+}: {
+  region: SuperClusterRegion;
+  links: readonly SuperClusterLink[];
+}): JSX.Element {
   const sent = links.filter(({ from }) => from === region.name);
   return (
     <>
@@ -107,7 +119,7 @@ function RegionView({ region, links }: { region: EstateRegion; links: readonly E
   );
 }
 
-const WHY: Readonly<Record<EstateServer["state"], string>> = {
+const WHY: Readonly<Record<SuperClusterServer["state"], string>> = {
   tunnel: "",
   "no tunnel": "Without a tunnel, the delivery of its messages is not measured.",
   bypass: "It runs with plain gateways. Run isthmus status on its host for the cause.",
@@ -115,7 +127,7 @@ const WHY: Readonly<Record<EstateServer["state"], string>> = {
   "not asked": "Run isthmus status on its host.",
 };
 
-function ServerView({ server }: { server: EstateServer }): JSX.Element {
+function ServerView({ server }: { server: SuperClusterServer }): JSX.Element {
   const { name, state, why, address, server_version, version, dialers = [], deliveries, totals } = server;
   const facts = [
     address,
@@ -142,7 +154,10 @@ function ServerView({ server }: { server: EstateServer }): JSX.Element {
   );
 }
 
-function LinkFigures(props: { links: readonly EstateLink[]; servers: readonly EstateServer[] }): JSX.Element {
+function LinkFigures(props: {
+  links: readonly SuperClusterLink[];
+  servers: readonly SuperClusterServer[];
+}): JSX.Element {
   const { links, servers } = props;
   const byState = Map.groupBy(links, ({ state }) => state);
   const others = (["stopped", "late", "unknown"] as const)
@@ -162,12 +177,12 @@ function LinkFigures(props: { links: readonly EstateLink[]; servers: readonly Es
 }
 
 /** The number of servers whose traffic is missing on any of these links. */
-function uncountedIn(links: readonly EstateLink[]): number {
+function uncountedIn(links: readonly SuperClusterLink[]): number {
   return new Set(links.flatMap(({ from, uncounted }) => uncounted.map((name) => `${from} ${name}`))).size;
 }
 
 /** `uncounted`: the number of servers whose traffic `totals` does not include, wholly or lately. */
-function TotalFigures(props: { totals: EstateTotals; uncounted: number }): JSX.Element {
+function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }): JSX.Element {
   const { totals, uncounted } = props;
   const { wire_bytes, saved_bytes, cost, saved_cost, lost_messages } = totals;
   const share = savedText({ wire_bytes: wire_bytes ?? 0, saved_bytes: saved_bytes ?? 0 }) || "0 %";
@@ -201,7 +216,10 @@ function TotalFigures(props: { totals: EstateTotals; uncounted: number }): JSX.E
 }
 
 /** Such as "46 unconfirmed; unknown losses in 2 incidents". */
-function otherLossesText({ unconfirmed_messages = 0, unknown_loss_incidents = 0 }: EstateTotals): string {
+function otherLossesText({
+  unconfirmed_messages = 0,
+  unknown_loss_incidents = 0,
+}: SuperClusterTotals): string {
   const unconfirmed = `${count(unconfirmed_messages)} unconfirmed`;
   if (unknown_loss_incidents === 0) return unconfirmed;
   return `${unconfirmed}; unknown losses in ${many(unknown_loss_incidents, "incident")}`;

@@ -2,7 +2,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
@@ -12,7 +12,7 @@ import {
   tooWide,
   untilShown,
 } from "../../lab/tools/browser.ts";
-import { startLargeEstate } from "../../lab/topology/large-estate.ts";
+import { startLargeSuperCluster } from "../../lab/topology/large-super-cluster.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 
@@ -26,7 +26,7 @@ describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
     test("shows 10 regions of 9 servers on one screen, also with problems and losses", async () => {
       await using cluster = new SuperCluster({ regions: REGIONS, servers: 9, tunnels: "beside" });
-      await startLargeEstate(cluster, WITH_TUNNEL);
+      await startLargeSuperCluster(cluster, WITH_TUNNEL);
       await using browser = await launchBrowser();
       const { page, complaints } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`);
       const icons = page.locator(".server-icons a");
@@ -43,9 +43,9 @@ describeInBrowser("the dashboard", () => {
       await page.getByRole("link", { name: "region4-5: missing" }).waitFor();
       await expectWholeMatrix(page);
 
-      await page.route("**/estatez", async (route) => {
-        const estate = (await (await route.fetch()).json()) as Estatez;
-        await route.fulfill({ json: withLongestTexts(estate) });
+      await page.route("**/superclusterz", async (route) => {
+        const superCluster = (await (await route.fetch()).json()) as Superclusterz;
+        await route.fulfill({ json: withLongestTexts(superCluster) });
       });
       await untilShown(page, ".health", "1,234,567 messages lost");
       await expectWholeMatrix(page);
@@ -73,14 +73,14 @@ async function expectWholeMatrix(page: Page): Promise<void> {
 }
 
 /** Adds losses of every kind. Without a problem, the header shows their sum, which is its longest text. */
-function withLongestTexts(estate: Estatez): Estatez {
+function withLongestTexts(superCluster: Superclusterz): Superclusterz {
   const counts = { lost_messages: 1_234_567, unconfirmed_messages: 123_456 };
   const loss = {
     ...counts,
     region: "region0",
     about: "region4",
-    start: estate.now,
-    end: estate.now,
+    start: superCluster.now,
+    end: superCluster.now,
     causes: ["disconnect", "no_link"],
     accounts: ["APP"],
     uncounted: true,
@@ -89,10 +89,10 @@ function withLongestTexts(estate: Estatez): Estatez {
     reported: false,
   };
   return {
-    ...estate,
+    ...superCluster,
     problems: [],
-    notices: estate.problems,
+    notices: superCluster.problems,
     losses: [loss],
-    totals: { ...estate.totals, ...counts, unknown_loss_incidents: 1_000 },
+    totals: { ...superCluster.totals, ...counts, unknown_loss_incidents: 1_000 },
   };
 }

@@ -1,13 +1,13 @@
-// Any tunnel answers for the estate. Each region has three nats-servers; east-3 and west-3 have no tunnel. A
-// tap before each gateway address counts the bytes on the link.
+// Any tunnel answers for the super-cluster. Each region has three nats-servers; east-3 and west-3 have no
+// tunnel. A tap before each gateway address counts the bytes on the link.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import type { Trafficz } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import type { Member } from "../../lab/member.ts";
-import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
+import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
@@ -25,7 +25,7 @@ let cluster: SuperCluster;
 let hosts: Record<"east1" | "east2" | "east3" | "west1" | "west2" | "west3", HostTunnel>;
 let tunnels: Member[];
 
-const statesOf = ({ regions }: Estatez): string =>
+const statesOf = ({ regions }: Superclusterz): string =>
   regions
     .flatMap(({ servers }) => servers.map(({ name, state }) => `${name} ${state}`))
     .sort()
@@ -34,11 +34,13 @@ const WHOLE =
   "east-1 tunnel, east-2 tunnel, east-3 no tunnel, west-1 tunnel, west-2 tunnel, west-3 no tunnel";
 
 /** If a connection happened to end at a tunnel that was killed, its failover is shown for a minute. */
-function untilWhole(tunnel: Member): Promise<Estatez> {
-  return untilEstate(
+function untilWhole(tunnel: Member): Promise<Superclusterz> {
+  return untilSuperCluster(
     tunnel,
     "all answer",
-    (estate) => statesOf(estate) === WHOLE && estate.problems.every(({ kind }) => kind === "recent failover"),
+    (superCluster) =>
+      statesOf(superCluster) === WHOLE &&
+      superCluster.problems.every(({ kind }) => kind === "recent failover"),
   );
 }
 
@@ -53,7 +55,7 @@ async function send(from: NatsConnection, subject: string, count: number): Promi
   await receiver.close();
 }
 
-describeUnless(whyNoTunnels(), "the estate", () => {
+describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
   beforeAll(async () => {
     cluster = new SuperCluster({ servers: 3, tunnels: "beside", isSecure: true, isTapped: true });
     const [east1, east2, east3, west1, west2, west3] = cluster.hosts() as HostTunnel[];
@@ -72,7 +74,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
   test("each tunnel shows all servers, also those without a tunnel", async () => {
     for (const tunnel of tunnels) {
       await untilWhole(tunnel);
-      await untilEstate(
+      await untilSuperCluster(
         tunnel,
         "both links are in time",
         ({ links }) => links.map(({ state }) => state).join() === "in time,in time",
@@ -89,7 +91,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
   test("traffic has each flow once, from whichever server it comes", async () => {
     for (const index of [0, 1, 2]) await send(await cluster.client("east", { index }), "orders.new", 200);
     for (const tunnel of tunnels) {
-      const { rows, links } = await monitor<Trafficz>(tunnel, "estatez/traffic?account=APP&price=1000");
+      const { rows, links } = await monitor<Trafficz>(tunnel, "superclusterz/traffic?account=APP&price=1000");
       const orders = rows.filter(({ pattern }) => pattern === "orders.new");
       expect(orders).toMatchObject([{ from: "east", region: "west", messages: 600, bytes: 6_000_000 }]);
       const link = links.find(({ from }) => from === "east")!;
@@ -128,7 +130,9 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     expect(out).toContain("the traffic of east-3");
     await commandAt(tunnel, "reload");
     const differ = ({ kind }: { kind: string }) => kind === "rules differ";
-    const { notices } = await untilEstate(tunnel, "rules differ", ({ notices = [] }) => notices.some(differ));
+    const { notices } = await untilSuperCluster(tunnel, "rules differ", ({ notices = [] }) =>
+      notices.some(differ),
+    );
     expect(notices!.find(differ)).toMatchObject({ region: "east" });
     await tunnel.reload(() => config);
   });
@@ -143,27 +147,34 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const frozen = victim.isEnabled ? victim.tunnel : victim.server;
     frozen.process.signal("SIGSTOP");
     for (let i = 0; i < 100; i++) sender.publish("lost", "x");
-    const unconfirmed = ({ totals }: Estatez): number => totals.unconfirmed_messages!;
-    const isMissing = (estate: Estatez): boolean => statesOf(estate).includes(`${far} missing`);
-    const { problems } = await untilEstate(hosts.east2.tunnel, "a missing server", isMissing);
+    const unconfirmed = ({ totals }: Superclusterz): number => totals.unconfirmed_messages!;
+    const isMissing = (superCluster: Superclusterz): boolean =>
+      statesOf(superCluster).includes(`${far} missing`);
+    const { problems } = await untilSuperCluster(hosts.east2.tunnel, "a missing server", isMissing);
     expect(problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
     await frozen.kill();
-    const during = await untilEstate(hosts.east2.tunnel, "losses", (now) => unconfirmed(now) >= 100);
+    const during = await untilSuperCluster(hosts.east2.tunnel, "losses", (now) => unconfirmed(now) >= 100);
     await frozen.start();
 
     // The tunnel that has counted them goes, and then comes back without its state file.
     await hosts.east1.tunnel.kill();
     for (const { tunnel } of [hosts.east2, hosts.west1, hosts.west2]) {
-      const estate = await untilEstate(tunnel, "east-1 missing", (now) =>
+      const superCluster = await untilSuperCluster(tunnel, "east-1 missing", (now) =>
         statesOf(now).includes("east-1 missing"),
       );
-      expect(unconfirmed(estate)).toBeGreaterThanOrEqual(unconfirmed(during));
-      const east1 = estate.regions.flatMap(({ servers }) => servers).find(({ name }) => name === "east-1")!;
+      expect(unconfirmed(superCluster)).toBeGreaterThanOrEqual(unconfirmed(during));
+      const east1 = superCluster.regions
+        .flatMap(({ servers }) => servers)
+        .find(({ name }) => name === "east-1")!;
       expect(east1.totals.wire_bytes).toBeGreaterThan(10_000_000);
     }
     rmSync(`${hosts.east1.written}.state`, { recursive: true });
     await hosts.east1.tunnel.start();
-    const after = await untilEstate(hosts.east1.tunnel, "all answer", (estate) => statesOf(estate) === WHOLE);
+    const after = await untilSuperCluster(
+      hosts.east1.tunnel,
+      "all answer",
+      (superCluster) => statesOf(superCluster) === WHOLE,
+    );
     expect(unconfirmed(after)).toBeGreaterThanOrEqual(unconfirmed(during));
   });
 });

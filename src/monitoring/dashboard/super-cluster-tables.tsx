@@ -1,16 +1,21 @@
-// The estate's tables: links between regions, the servers of a region, and the deliveries of a server.
+// The super-cluster's tables: links between regions, the servers of a region, and the deliveries of a server.
 
 import type { JSX } from "preact";
 import { bytes, count, duration, NONE } from "../api/format.ts";
 import type { Delivery } from "../api/shapes/delivery.ts";
-import type { EstateLink, EstateRegion, EstateServer, EstateTotals } from "../api/shapes/estatez.ts";
+import type {
+  SuperClusterLink,
+  SuperClusterRegion,
+  SuperClusterServer,
+  SuperClusterTotals,
+} from "../api/shapes/superclusterz.ts";
 import { deliveryText } from "../api/status.ts";
-import { DELIVERY_ICONS, linkRateText, moneyText, rateText, shown, stateOf } from "./estate-texts.ts";
 import { hrefOf } from "./hooks.ts";
 import { Badge, Name } from "./state.tsx";
+import { DELIVERY_ICONS, linkRateText, moneyText, rateText, shown, stateOf } from "./super-cluster-texts.ts";
 import { type Column, figure, Table } from "./table.tsx";
 
-const DELIVERY: readonly Column<Delivery | EstateLink>[] = [
+const DELIVERY: readonly Column<Delivery | SuperClusterLink>[] = [
   { title: "Delivery", cell: (row) => <Badge icon={DELIVERY_ICONS[row.state]} text={deliveryText(row)} /> },
   figure("Delay", (row) => shown(row.delay_ms, duration)),
   figure("Round trip", (row) => shown(row.rtt_ms, duration)),
@@ -19,7 +24,7 @@ const DELIVERY: readonly Column<Delivery | EstateLink>[] = [
   ),
 ];
 
-const TOTALS: readonly Column<{ readonly totals: EstateTotals }>[] = [
+const TOTALS: readonly Column<{ readonly totals: SuperClusterTotals }>[] = [
   figure("Sent this month", ({ totals }) => shown(totals.wire_bytes, bytes)),
   figure("Saved", ({ totals }) => shown(totals.saved_bytes, bytes)),
   figure("Money saved", ({ totals }) => shown(totals.saved_cost, moneyText)),
@@ -27,7 +32,7 @@ const TOTALS: readonly Column<{ readonly totals: EstateTotals }>[] = [
   figure("Unconfirmed", ({ totals }) => shown(totals.unconfirmed_messages, count)),
 ];
 
-const LINKS: readonly Column<EstateLink>[] = [
+const LINKS: readonly Column<SuperClusterLink>[] = [
   { title: "From", cell: ({ from }) => <PageLink path={[from]} /> },
   { title: "To", cell: ({ to }) => <PageLink path={[to]} /> },
   ...DELIVERY,
@@ -35,7 +40,7 @@ const LINKS: readonly Column<EstateLink>[] = [
   ...TOTALS,
 ];
 
-export function LinksPanel(props: { title: string; links: readonly EstateLink[] }): JSX.Element {
+export function LinksPanel(props: { title: string; links: readonly SuperClusterLink[] }): JSX.Element {
   return (
     <section class="panel" aria-label={props.title}>
       <h3>{props.title}</h3>
@@ -50,8 +55,8 @@ export function LinksPanel(props: { title: string; links: readonly EstateLink[] 
   );
 }
 
-export function ServersPanel({ region }: { region: EstateRegion }): JSX.Element {
-  const columns: Column<EstateServer>[] = [
+export function ServersPanel({ region }: { region: SuperClusterRegion }): JSX.Element {
+  const columns: Column<SuperClusterServer>[] = [
     { title: "Server", cell: ({ name }) => <PageLink path={[region.name, name]} /> },
     {
       title: "State",
@@ -104,7 +109,7 @@ export function DeliveriesPanel({ deliveries }: { deliveries: readonly Delivery[
 /** Links to the page of a region, or of a server in it. */
 export function PageLink({ path }: { path: readonly string[] }): JSX.Element {
   return (
-    <a class="link-name" href={hrefOf("estate", ...path)}>
+    <a class="link-name" href={hrefOf("super-cluster", ...path)}>
       <Name text={path.at(-1)!} />
     </a>
   );

@@ -1,12 +1,12 @@
-// The estate where the gateway addresses do not simply lead to one server each, and the rate of a whole
-// region.
+// The view of a super-cluster where the gateway addresses do not simply lead to one server each, and the rate
+// of a whole region.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { connect, createServer } from "node:net";
-import type { Estatez } from "../../../src/monitoring/api/shapes/estatez.ts";
 import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.ts";
+import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import type { JsonObject } from "../../lab/member.ts";
-import { untilEstate } from "../../lab/monitoring/commands.ts";
+import { untilSuperCluster } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -25,15 +25,15 @@ function clusterOf(layout: SuperClusterLayout = {}): SuperCluster {
 async function untilAllAnswer(cluster: SuperCluster): Promise<void> {
   await cluster.start();
   await cluster.linked();
-  const isWhole = ({ regions, problems, notices }: Estatez): boolean => {
+  const isWhole = ({ regions, problems, notices }: Superclusterz): boolean => {
     const servers = regions.flatMap((region) => region.servers.map(({ name, state }) => `${name} ${state}`));
     const all = "east-1 tunnel,east-2 tunnel,east-3 tunnel,west-1 tunnel";
     return servers.sort().join() === all && problems.length === 0 && notices === undefined;
   };
-  for (const tunnel of cluster.tunnels()) await untilEstate(tunnel, "all answer", isWhole);
+  for (const tunnel of cluster.tunnels()) await untilSuperCluster(tunnel, "all answer", isWhole);
 }
 
-describeUnless(whyNoTunnels(), "the estate", () => {
+describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
   test("has all servers of a region behind one load balancer", async () => {
     await using cluster = clusterOf();
     const [servers, port] = [cluster.servers("east"), freePort()];
@@ -62,7 +62,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const tls = cluster.authority!.tls("named", { names: "DNS:east-2.test" });
     await neighbor!.server.edit(withGateway({ tls }));
     await Promise.all([asker!.enable(), neighbor!.server.start()]);
-    const { regions, problems } = await untilEstate(asker!.tunnel, "a notice", ({ notices = [] }) =>
+    const { regions, problems } = await untilSuperCluster(asker!.tunnel, "a notice", ({ notices = [] }) =>
       notices.some(({ kind, reason }) => kind === "server not asked" && reason.includes("certificate")),
     );
     expect(regions[0]!.servers.map(({ state }) => state)).not.toContain("missing");
@@ -82,7 +82,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     // The servers report their routes one by one, so the first finding may name fewer of them.
     const isSplit = ({ kind, reason }: RegionProblem): boolean =>
       kind === "cluster partitioned" && reason.includes("east-1 has no route to east-2, east-3");
-    const { problems } = await untilEstate(cluster.tunnels("west")[0]!, "split", (now) =>
+    const { problems } = await untilSuperCluster(cluster.tunnels("west")[0]!, "split", (now) =>
       now.problems.some(isSplit),
     );
     expect(problems.find(isSplit)).toMatchObject({ region: "east", hop: "routes", critical: true });
@@ -95,7 +95,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     await cluster.linked();
     const kinds = new Set<string>();
     const untilState = (state: string) =>
-      untilEstate(cluster.tunnels("west")[0]!, `east-3 ${state}`, ({ regions, problems }) => {
+      untilSuperCluster(cluster.tunnels("west")[0]!, `east-3 ${state}`, ({ regions, problems }) => {
         for (const { kind } of problems) kinds.add(kind);
         return regions[1]!.servers.some((each) => each.name === "east-3" && each.state === state);
       });
@@ -115,12 +115,12 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const { APP: _app, ...accounts } = config["accounts"] as JsonObject;
     await server!.reload(() => ({ ...config, accounts }));
     const [far] = cluster.tunnels("west");
-    const { problems } = await untilEstate(far!, "accounts differ", (now) =>
+    const { problems } = await untilSuperCluster(far!, "accounts differ", (now) =>
       now.problems.some(({ kind }) => kind === "accounts differ"),
     );
     expect(problems).toMatchObject([{ kind: "accounts differ", region: "east", hop: "local server" }]);
     await server!.reload(() => config);
-    await untilEstate(far!, "no problem", (now) => now.problems.length === 0);
+    await untilSuperCluster(far!, "no problem", (now) => now.problems.length === 0);
   });
 
   test("max_rate limits all tunnels of a region together", async () => {

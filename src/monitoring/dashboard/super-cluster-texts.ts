@@ -1,12 +1,17 @@
-// The texts and icons for the states and figures of /estatez. A figure that is absent is never shown as 0.
+// The texts and icons for the states and figures of /superclusterz. A figure that is absent is never shown as
+// 0.
 
 import { bytesPerSecond, NONE } from "../api/format.ts";
 import { DELIVERY_STATES, type Delivery } from "../api/shapes/delivery.ts";
-import type { EstateLink, EstateServer, EstateTotals } from "../api/shapes/estatez.ts";
+import type {
+  SuperClusterLink,
+  SuperClusterServer,
+  SuperClusterTotals,
+} from "../api/shapes/superclusterz.ts";
 import { deliveryText } from "../api/status.ts";
 import type { ShownState } from "./state.tsx";
 
-export const DELIVERY_ICONS: Readonly<Record<EstateLink["state"], ShownState>> = {
+export const DELIVERY_ICONS: Readonly<Record<SuperClusterLink["state"], ShownState>> = {
   "in time": "up",
   late: "degraded",
   stopped: "down",
@@ -27,7 +32,7 @@ const SERVER_ICONS = {
 } as const;
 
 /** A server with deliveries has the state of the worst one. */
-export function stateOf({ state, deliveries = [] }: EstateServer): ServerState {
+export function stateOf({ state, deliveries = [] }: SuperClusterServer): ServerState {
   const rank = (delivery: Delivery): number => DELIVERY_STATES.indexOf(delivery.state);
   const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a));
   if (worst === undefined) return { icon: SERVER_ICONS[state], text: state };
@@ -38,7 +43,7 @@ export function stateOf({ state, deliveries = [] }: EstateServer): ServerState {
  * The state of a server in an overview. Faults at the far end are left to the links; else one failed region
  * would mark all servers of the others.
  */
-export function ownStateOf(server: EstateServer): ServerState {
+export function ownStateOf(server: SuperClusterServer): ServerState {
   const deliveries = (server.deliveries ?? []).flatMap(({ hop, ...delivery }) =>
     hop === undefined || hop === "far tunnel" || hop === "far server" ? [] : [delivery],
   );
@@ -46,7 +51,7 @@ export function ownStateOf(server: EstateServer): ServerState {
 }
 
 /** Such as "7 with a tunnel, 1 missing". */
-export function serversText(servers: readonly EstateServer[]): string {
+export function serversText(servers: readonly SuperClusterServer[]): string {
   const { tunnel = [], bypass = [], missing = [] } = Object.groupBy(servers, ({ state }) => state);
   return [
     `${tunnel.length || "none"} with a tunnel`,
@@ -56,12 +61,12 @@ export function serversText(servers: readonly EstateServer[]): string {
 }
 
 /** `isPartial`: some of the traffic is not counted, so the rate is a lower bound, and 0 says nothing. */
-export function rateText({ bytes_per_second: rate }: EstateTotals, isPartial = false): string {
+export function rateText({ bytes_per_second: rate }: SuperClusterTotals, isPartial = false): string {
   if (rate === undefined || (isPartial && rate === 0)) return NONE;
   return `${isPartial ? "≥\u00a0" : ""}${bytesPerSecond(Math.round(rate))}`;
 }
 
-export function linkRateText({ totals, uncounted }: EstateLink): string {
+export function linkRateText({ totals, uncounted }: SuperClusterLink): string {
   return rateText(totals, uncounted.length > 0);
 }
 
