@@ -8,7 +8,7 @@ gateway:
   name: east
   listen: 127.0.0.1:7222
   link:
-    lanes:
+    traffic_classes:
       - { name: alarms, subjects: ["alarms.>"], priority: 10, max_age: 60s }
       - { name: logs, subjects: ["logs.>"], priority: -10, max_pending: 8MB, drop: oldest }
     resume: { max_time: 30s, max_bytes: 64MB }

@@ -38,7 +38,7 @@ export interface Situation {
 export const SITUATIONS: readonly Situation[] = [
   {
     name: "overload",
-    says: "1 Mbit/s, 50 ms, offered 4× as much in a lane with max_age: 1s; then 10 messages a second for 30 s",
+    says: "1 Mbit/s, 50 ms, offered 4× as much in a traffic class with max_age: 1s; then 10 messages a second for 30 s",
     figures: [
       { name: "age p50", unit: "s" },
       { name: "age p99", unit: "s" },
@@ -152,7 +152,9 @@ function overload(kind: Kind, quick: boolean): Promise<Measured> {
       points: medianAges(many),
     };
   };
-  return across(kind, THIN, [bulk(4, 0, full), few], play, { lanes: [{ name: "all", max_age: "1s" }] });
+  return across(kind, THIN, [bulk(4, 0, full), few], play, {
+    traffic_classes: [{ name: "all", max_age: "1s" }],
+  });
 }
 
 /** Two urgent messages a second beside 1.6 times what the link transports. */
@@ -169,8 +171,8 @@ function urgent(kind: Kind, quick: boolean): Promise<Measured> {
     };
     return { values, points: medianAges(alarm) };
   };
-  const lanes = [{ name: "alarms", subjects: ["alarms.>"], priority: 10 }];
-  return across(kind, THIN, [bulk(1.6, 0, seconds), alarms], play, { lanes });
+  const trafficClasses = [{ name: "alarms", subjects: ["alarms.>"], priority: 10 }];
+  return across(kind, THIN, [bulk(1.6, 0, seconds), alarms], play, { traffic_classes: trafficClasses });
 }
 
 /** Three accounts offer 3:1:1 of twice what the link transports. */

@@ -33,7 +33,7 @@ export interface Case {
   measure(regions: WanWorld, quick: boolean): Promise<Outcome>;
 }
 
-export const LANES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
+export const TRAFFIC_CLASSES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
 
 /** In bytes a second. */
 const MBIT = 125_000;
@@ -82,7 +82,7 @@ async function throughput(regions: WanWorld, loss: number, quick: boolean): Prom
 }
 
 /** The median age of the urgent messages that arrive in the second half, beside 1.6 times the link's rate.
- *  Only sidecars have a lane for them. */
+ *  Only sidecars have a traffic class for them. */
 async function urgent(regions: WanWorld, quick: boolean): Promise<Outcome> {
   const seconds = quick ? 6 : 30;
   const alarms = { ...noise(500, 100, seconds), subject: "alarms" };

@@ -8,7 +8,7 @@ import { PREFIX } from "../../test/lab/wan/packet.ts";
 import { progress } from "../lib/progress.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
-import { CASES, type Case, LANES, type Outcome } from "./cases.ts";
+import { CASES, type Case, type Outcome, TRAFFIC_CLASSES } from "./cases.ts";
 
 /** nats-server uses the system's algorithm. Linux's default is CUBIC, and an operator can choose BBR. */
 const SYSTEMS = ["gateways", "gateways with BBR", "sidecars"] as const;
@@ -60,7 +60,7 @@ async function measure(cases: readonly Case[], quick: boolean): Promise<Outcome[
 function start(system: System): Promise<WanWorld> {
   return WanWorld.up({
     hasSidecars: system === "sidecars",
-    link: { lanes: LANES },
+    link: { traffic_classes: TRAFFIC_CLASSES },
     prepare(sites) {
       if (system !== "gateways with BBR") return;
       for (const site of Object.values(sites))

@@ -68,9 +68,9 @@ isthmus:
       {{- if not (has .name $claims) }}{{ $mounts = append $mounts . }}{{ end }}
       {{- end }}
 
-      {{- /* A new pod cannot know what an invalid file used to hold. A rule counts at any level, but the accounts of a lane are no rule. */}}
-      {{- $withoutLanes := regexReplaceAll `"lanes":\[(\{[^{}]*\},?)*\]` (toJson $isthmus.config) "" }}
-      {{- $hasRules := regexMatch `(?i)"(allow|deny|export|import|accounts)":` $withoutLanes }}
+      {{- /* A new pod cannot know what an invalid file used to hold. A rule counts at any level, but the accounts of a traffic class are no rule. */}}
+      {{- $withoutTrafficClasses := regexReplaceAll `"traffic_classes":\[(\{[^{}]*\},?)*\]` (toJson $isthmus.config) "" }}
+      {{- $hasRules := regexMatch `(?i)"(allow|deny|export|import|accounts)":` $withoutTrafficClasses }}
       {{- $onFailure := $isthmus.onFailure | default (ternary "stop" "bypass" $hasRules) }}
       {{- if not (has $onFailure (list "bypass" "stop")) }}
       {{- fail "isthmus.onFailure: write bypass or stop" }}

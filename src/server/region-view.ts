@@ -60,7 +60,7 @@ export abstract class RegionView {
     return regionOf(this.options?.identity.gateway ?? "");
   }
 
-  /** The lanes and the price of the connections to a gateway. */
+  /** The traffic classes and the price of the connections to a gateway. */
   linkOptions(gateway: string): LinkOptions {
     return optionsOf(this.options!.links, gateway);
   }

@@ -83,9 +83,10 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     ["a list", "accounts: [SHOP, SYS]", 4],
     ["an unset variable", "accounts: $NOT_SET", 0],
   ])(
-    "warns of misspelled accounts in rules, weights and lanes, if nats.conf has %s",
+    "warns of misspelled accounts in rules, weights and traffic classes, if nats.conf has %s",
     async (_, top, count) => {
-      const link = '{ weights: { SHOPP: 2, SYS: 2 }, lanes: [{ name: a, accounts: ["$G", SHOPP] }] }';
+      const link =
+        '{ weights: { SHOPP: 2, SYS: 2 }, traffic_classes: [{ name: a, accounts: ["$G", SHOPP] }] }';
       const entry = "{ name: west, accounts: { SHOP: {}, SHOPP: {} }, link: { weights: { SHOPP: 3 } } }";
       const yaml = `gateway: { link: ${link}, gateways: [${entry}] }`;
       const { exitCode, stderr } = await check({ "nats.conf": `${top}\n${gateway()}`, "tunnel.yaml": yaml });
@@ -101,7 +102,11 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
 
     test.each<[string, string | Buffer | null, "created" | "removed" | "kept"]>([
       ["no rules", "http: 127.0.0.1:8221 # deny: [a]", "created"],
-      ["the accounts of a lane", entry("link: { lanes: [{ name: a, accounts: [A] }] }"), "created"],
+      [
+        "the accounts of a traffic class",
+        entry("link: { traffic_classes: [{ name: a, accounts: [A] }] }"),
+        "created",
+      ],
       ["deny", entry("deny: [a]"), "removed"],
       ["an empty table of accounts", entry("accounts: {}"), "removed"],
       ["a rule for one direction", entry("import: { deny: [a] }"), "removed"],

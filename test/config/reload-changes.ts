@@ -118,7 +118,7 @@ const onlyUser: Block = { ...BARE, authorization: { user: "ann", password: "a" }
 const users: Block = { ...BARE, authorization: { users: [{ user: "ann", password: "a" }] } };
 
 const ALL = [{ service: "*" }, { stream: "*" }];
-const LANES = { link: { lanes: [{ name: "a", subjects: ["a"] }] } };
+const TRAFFIC_CLASSES = { link: { traffic_classes: [{ name: "a", subjects: ["a"] }] } };
 const importing = (entry: Block): Block => ({
   ...BARE,
   accounts: { TWO: { imports: [entry] }, ONE: { exports: ALL }, SYS: { exports: ALL } },
@@ -220,12 +220,12 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ["websocket.port", unlisted("websocket")],
   ["http_port", clear("http")],
   ["allow_non_tls", BEGINNING],
-  ["gateway.link.lanes", within("gateway", LANES)],
+  ["gateway.link.traffic_classes", within("gateway", TRAFFIC_CLASSES)],
   [
-    "gateway.gateways.*.link.lanes",
-    within("gateway", { gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"], ...LANES }] }),
+    "gateway.gateways.*.link.traffic_classes",
+    within("gateway", { gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"], ...TRAFFIC_CLASSES }] }),
   ],
-  ["leafnodes.link.lanes", within("leafnodes", LANES)],
+  ["leafnodes.link.traffic_classes", within("leafnodes", TRAFFIC_CLASSES)],
 ];
 
 /** The new values, by the key or the end of its path; flags are inverted. */
@@ -294,12 +294,12 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["destination", "elsewhere"],
   ["weight", 60],
   ["link.max_rate", "7MB"],
-  ["lanes.*.name", "b"],
-  ["lanes.*.subjects", ["b"]],
-  ["lanes.*.accounts", ["TWO"]],
-  ["lanes.*.priority", 7],
-  ["lanes.*.max_age", "7s"],
-  ["lanes.*.drop", "newest"],
+  ["traffic_classes.*.name", "b"],
+  ["traffic_classes.*.subjects", ["b"]],
+  ["traffic_classes.*.accounts", ["TWO"]],
+  ["traffic_classes.*.priority", 7],
+  ["traffic_classes.*.max_age", "7s"],
+  ["traffic_classes.*.drop", "newest"],
   ["link.weights", { ONE: 7 }],
   ["link.compression", 7],
   ["link.resume", false],

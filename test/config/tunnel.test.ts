@@ -16,11 +16,11 @@ function tunnel(systemAccount: string, account: string): string {
       urls: ["nats://w1:7300"]
       tunnel_port: 7301
       accounts: { ${account}: { deny: [a] } }
-      link: { lanes: [{ name: urgent, accounts: [${account}], priority: 1 }] }
+      link: { traffic_classes: [{ name: urgent, accounts: [${account}], priority: 1 }] }
 `;
 }
 
-test("with an operator, weights, rules and lanes must name an account by its public key", () => {
+test("with an operator, weights, rules and traffic classes must name an account by its public key", () => {
   const [system, orders] = [createAccount().getPublicKey(), createAccount().getPublicKey()];
   expect(diagnostics(tunnel("SYS", "ORDERS"))).toEqual([]);
   expect(diagnostics(tunnel(system, orders))).toEqual([]);
@@ -31,9 +31,11 @@ test("with an operator, weights, rules and lanes must name an account by its pub
   );
 });
 
-test("a lane for the system account gets a warning", () => {
+test("a traffic class for the system account gets a warning", () => {
   expect(diagnostics(tunnel("SYS", "SYS"))).toEqual([
-    expect.stringContaining("lanes[0].accounts[0]: warning: without effect: no lane applies to the system"),
+    expect.stringContaining(
+      "traffic_classes[0].accounts[0]: warning: without effect: no traffic class applies to the system",
+    ),
   ]);
 });
 

@@ -106,7 +106,7 @@ describe("gateways", () => {
     expect(scraped.one("isthmus_gateway_up", { ...west, configured: "true" })).toBe(0);
     expect(scraped.one("isthmus_gateway_up", { gateway: "EAST" })).toBe(1);
     for (const name of Object.keys(METRICS)) {
-      const ofLink = /^isthmus_gateway_(?!account_|closed_|down_|lane_dropped_|up)/.test(name);
+      const ofLink = /^isthmus_gateway_(?!account_|closed_|down_|traffic_class_dropped_|up)/.test(name);
       if (ofLink) for (const value of scraped.all(name, west)) expect([name, value]).toEqual([name, 0]);
       if (ofLink) expect([name, scraped.all(name, west).length > 0]).toEqual([name, true]);
     }

@@ -25,7 +25,7 @@ import type { LeafSession } from "../../src/router/leaf/session.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import { Core } from "../../src/server/router-core.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
-import { ONE_LANE } from "../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../src/wan/queueing/options.ts";
 import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
@@ -93,7 +93,13 @@ const LEAF: NonNullable<CoreOptions["leaf"]> = {
     cluster: "HOME",
     maxPayload: 1_048_576,
   },
-  limits: { pingMillis: 120_000, pingMax: 2, pendingMax: 67_108_864, link: ONE_LANE, maxControlLine: 65_536 },
+  limits: {
+    pingMillis: 120_000,
+    pingMax: 2,
+    pendingMax: 67_108_864,
+    link: ONE_TRAFFIC_CLASS,
+    maxControlLine: 65_536,
+  },
   clusterHasNoImports: true,
   resumable: PLAIN_LINK,
   listen: LISTEN,
@@ -156,7 +162,7 @@ export const OPTIONS: CoreOptions = {
     budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
     connectBackoff: false,
     pendingMax: 67_108_864,
-    links: { others: ONE_LANE, remotes: new Map() },
+    links: { others: ONE_TRAFFIC_CLASS, remotes: new Map() },
     writeDeadlineMillis: 10_000,
   },
   leaf: LEAF,

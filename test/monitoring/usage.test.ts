@@ -7,7 +7,7 @@ import type { OutboundGateway } from "../../src/monitoring/api/shapes/gatewayz.t
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
 import { inUrl } from "../../src/monitoring/query/options.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
-import { ONE_LANE } from "../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../src/wan/queueing/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 interface Bytes {
@@ -90,7 +90,10 @@ test("compression saves bytes of each account in the proportion of its messages"
 });
 
 test("bytes have a cost if the link has a price", () => {
-  const links = { others: ONE_LANE, remotes: new Map([["EAST", { ...ONE_LANE, pricePerGb: 20 }]]) };
+  const links = {
+    others: ONE_TRAFFIC_CLASS,
+    remotes: new Map([["EAST", { ...ONE_TRAFFIC_CLASS, pricePerGb: 20 }]]),
+  };
   const { instance, session, sam } = linked({ ...OPTIONS, gateway: { ...OPTIONS.gateway!, links } });
   instance.flush(session);
   shown(instance, "");

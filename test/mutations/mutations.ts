@@ -159,10 +159,10 @@ export const MUTATIONS: readonly Mutation[] = [
     tests: ["test/wan/queueing/flows.test.ts", "does not wait for another"],
   },
   {
-    what: "a configured lane drops messages of the system account",
+    what: "a configured traffic class drops messages of the system account",
     file: "src/wan/queueing/sorted-messages.ts",
-    from: "isExempt ? this.lanes.slice(-1)",
-    to: "false ? this.lanes.slice(-1)",
+    from: "const trafficClasses = isExempt",
+    to: "const trafficClasses = false",
     tests: ["test/tunnel/full-link.test.ts", "system account loses nothing"],
   },
   {

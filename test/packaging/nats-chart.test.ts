@@ -96,11 +96,15 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
   });
 
   const withEntry = (keys: object) => ({ config: { gateway: { gateways: [{ name: "west", ...keys }] } } });
-  const lanes = [{ name: "a", accounts: ["A"] }, { name: "b" }];
+  const trafficClasses = [{ name: "a", accounts: ["A"] }, { name: "b" }];
 
   test.each([
-    ["bypass", "the accounts of a lane", withEntry({ link: { lanes } })],
-    ["stop", "a rule after a lane", withEntry({ link: { lanes }, other: { deny: ["a"] } })],
+    ["bypass", "the accounts of a traffic class", withEntry({ link: { traffic_classes: trafficClasses } })],
+    [
+      "stop",
+      "a rule after a traffic class",
+      withEntry({ link: { traffic_classes: trafficClasses }, other: { deny: ["a"] } }),
+    ],
     ["stop", "an empty table of accounts", withEntry({ accounts: {} })],
     ["stop", "that choice", { onFailure: "stop" }],
     ["bypass", "that choice in spite of a rule", { onFailure: "bypass", ...withEntry({ deny: ["a"] }) }],

@@ -3,17 +3,17 @@
 import type { CompressionMode } from "../../src/router/inter-server/compression.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/router/leaf/options.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
-import { DEFAULT_LANE, type LinkOptions } from "../../src/wan/queueing/options.ts";
+import { DEFAULT_TRAFFIC_CLASS, type LinkOptions } from "../../src/wan/queueing/options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";
 
-/** Subjects of the workload in lanes of their own. Messages wait for however long, so that each loss is one
- *  of a fault. */
+/** Subjects of the workload in traffic classes of their own. Messages wait for however long, so that each
+ *  loss is one of a fault. */
 export const SIMULATED_LINK: LinkOptions = {
-  lanes: [
-    { ...DEFAULT_LANE, name: "first", subjects: ["a.*", "_INBOX.>"], priority: 1 },
-    { ...DEFAULT_LANE, name: "last", subjects: ["b.x", "c"], priority: -1 },
-    DEFAULT_LANE,
+  trafficClasses: [
+    { ...DEFAULT_TRAFFIC_CLASS, name: "first", subjects: ["a.*", "_INBOX.>"], priority: 1 },
+    { ...DEFAULT_TRAFFIC_CLASS, name: "last", subjects: ["b.x", "c"], priority: -1 },
+    DEFAULT_TRAFFIC_CLASS,
   ],
   weights: new Map(),
   pricePerGb: 0,

@@ -77,7 +77,7 @@ export function checkCounters(
     const { counters } = session;
     same("messages received", counters[Count.InMessages]!, tally.all(side).messages);
     same("payload bytes received", counters[Count.InBytes]!, tally.all(side).bytes);
-    // Messages that lanes dropped were counted when they were written.
+    // Messages that traffic classes dropped were counted when they were written.
     const lost = session.egress.queue?.drops.losses.messages ?? 0;
     same("messages sent", counters[Count.OutMessages]! - lost, tally.all(other).messages);
     if (lost > 0) continue;

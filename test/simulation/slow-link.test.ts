@@ -12,7 +12,7 @@ const STALL_MILLIS = 300;
 /** Messages are on time again this long after a stall began. */
 const DELAY_MILLIS = 1_000;
 
-test("messages of several lanes that wait for a link all arrive, in order on their subject", () => {
+test("messages of several traffic classes that wait for a link all arrive, in order on their subject", () => {
   let waited = 0;
   const reports = seeds([7]).map((seed) => {
     const world = new PlannedWorld({ ...GATEWAYS.resumable, resumable: false, faults: false, seed });

@@ -28,7 +28,7 @@ import type { CoreOptions } from "../../src/server/options.ts";
 import { Core } from "../../src/server/router-core.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
 import type { Egress } from "../../src/wan/queueing/egress.ts";
-import { ONE_LANE } from "../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../src/wan/queueing/options.ts";
 import { REFUSED_DIAL } from "./dial-failure.ts";
 import { Peer } from "./peer.ts";
 
@@ -125,7 +125,7 @@ const GATEWAY: GatewayOptions = {
   budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
   connectBackoff: false,
   pendingMax: 64 * 1024 * 1024,
-  links: { others: ONE_LANE, remotes: new Map() },
+  links: { others: ONE_TRAFFIC_CLASS, remotes: new Map() },
 };
 
 const EVERYTHING = { allow: null, deny: [] };
@@ -218,7 +218,7 @@ function leafOptions(given: TestServerOptions["leaf"] = {}): LeafOptions {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: 64 * 1024 * 1024,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     },
     resumable: PLAIN_LINK,

@@ -271,7 +271,7 @@ describe("after the login", () => {
     expect(dialers.map(({ isClosed }) => isClosed).indexOf(true)).toBe(REGION_CONNECTIONS_MAX);
   });
 
-  test("lines in any spelling pass the lanes, or close their own connection", () => {
+  test("lines in any spelling pass the traffic classes, or close their own connection", () => {
     const world = new Tunneled({ gateway: { link: { compression: "off" } } });
     const blank = fc.constantFrom(" ", " ", " ", "  ", "\t", " \r ");
     const word = fc.constantFrom("APP", "SYS", "a.b", "$NRG.R", "_GR_.", "+", "|", "0", "2", "é", "\0", "{}");

@@ -59,26 +59,28 @@ describe("without configuration", () => {
   });
 });
 
-describe("with lanes of the user that drop everything early", () => {
-  const lanes = [
+describe("with traffic classes of the user that drop everything early", () => {
+  const trafficClasses = [
     { name: "votes", subjects: ["$NRG.V.>"], priority: 1_000, max_age: "100ms" },
     { name: "all", priority: -5, max_age: "100ms", max_pending: "64KB" },
   ];
 
   test.each(["SYS", "OWNER"])("a Raft group of %s loses nothing", (account) => {
-    const { world, dialer, acceptor } = fullLink({ lanes });
+    const { world, dialer, acceptor } = fullLink({ traffic_classes: trafficClasses });
     const subjects = ["$NRG.AE.G", "$NRG.V.G", "$NRG.R.x", "_GR_.abcdef.ghijkl.$NRG.CR.x", "$NRG.P.G"];
     const sent = Array.from({ length: 1_500 }, (_, i) => `${account} ${subjects[i % 5]}`);
     dialer.send(sent.map((words) => message(words) + message("APP event")).join(""));
     world.pass(200);
-    world.east.reload({ gateway: { link: { compression: "off", lanes: lanes.slice(1) } } });
+    world.east.reload({
+      gateway: { link: { compression: "off", traffic_classes: trafficClasses.slice(1) } },
+    });
     world.pass(4_000);
     expect(acceptor.messages.filter((each) => each.startsWith(account)).sort()).toEqual(sent.sort());
     expect(count(acceptor.messages, "APP")).toBeLessThan(1_000);
   });
 
-  test("the system account loses nothing, also over the lane's max_pending and in an outage of 20 s", () => {
-    const { world, dialer, acceptor } = fullLink({ lanes });
+  test("the system account loses nothing, also over the traffic class's max_pending and in an outage of 20 s", () => {
+    const { world, dialer, acceptor } = fullLink({ traffic_classes: trafficClasses });
     dialer.send(message("SYS any.event").repeat(8_000));
     world.pass(500);
     world.network.partition(world.wan, 20_000);
@@ -161,14 +163,14 @@ describe("backpressure", () => {
     expect(acceptor.messages.length).toBe(1_200);
   });
 
-  test("the lane that status prints lets the account's other messages pass its backlog", () => {
+  test("the traffic class that status prints lets the account's other messages pass its backlog", () => {
     const { world, dialer, acceptor } = fullLink();
     dialer.send(message("APP logs.a", 10_000).repeat(600) + message("APP price"));
     world.pass(2_000);
     const { reason } = problemsOf(world.east.core).find(({ kind }) => kind === "account fills link")!;
-    const lane = Bun.YAML.parse(/\{.*\}/.exec(reason)![0]);
-    expect(lane).toMatchObject({ subjects: ["logs.a"] });
-    world.east.reload({ gateway: { link: { compression: "off", lanes: [lane] } } });
+    const trafficClass = Bun.YAML.parse(/\{.*\}/.exec(reason)![0]);
+    expect(trafficClass).toMatchObject({ subjects: ["logs.a"] });
+    world.east.reload({ gateway: { link: { compression: "off", traffic_classes: [trafficClass] } } });
     world.pass(500);
     expect(acceptor.messages).toContain("APP price");
   });
@@ -282,8 +284,8 @@ describe("the version of the nats-server", () => {
     ["2.16.0", true, true, false],
     ["2.15.4", false, false, false],
   ])("%s with fair_queue: %p has a fair queue: %p", (version, fair_queue, isFair, isReported) => {
-    const lanes = [{ name: "short", accounts: ["APP"], max_age: "500ms" }];
-    const link = { compression: "off", lanes, fair_queue };
+    const trafficClasses = [{ name: "short", accounts: ["APP"], max_age: "500ms" }];
+    const link = { compression: "off", traffic_classes: trafficClasses, fair_queue };
     const world = new Tunneled({ gateway: { link }, top: { max_backlog: "1MB", write_deadline: "500ms" } });
     const { dialer, acceptor } = world.connect({ version });
     world.wan.rate = 1_000;

@@ -129,8 +129,8 @@ function checkRepeated(remotes: readonly RemoteSettings[], locations: Locations)
 
 /**
  * Reports an entry such as west/1 beside an entry west. Both entries would apply to the server west/1. That
- * is refused, because a dial must choose its TLS settings, rules and lanes before the remote server has sent
- * its name.
+ * is refused, because a dial must choose its TLS settings, rules and traffic classes before the remote server
+ * has sent its name.
  */
 function checkCovered(remotes: readonly RemoteSettings[], locations: Locations): void {
   for (const [at, { name = "" }] of remotes.entries()) {

@@ -30,7 +30,7 @@ export const TUNNEL = block({
   ),
   system_account: key(
     name("an account name", "SYS"),
-    "System account of the super-cluster, in operator mode its public key. No lane or rule applies to it.",
+    "System account of the super-cluster, in operator mode its public key. No traffic class or rule applies to it.",
     { default: "$SYS", restart: true },
   ),
   hosts: key(
@@ -135,15 +135,20 @@ interface NamedAccount {
   readonly on: "onKey" | "onValue";
 }
 
-/** The accounts in rules, weights and lanes. */
+/** The accounts in rules, weights and traffic classes. */
 function namedAccounts({ link, gateways = [] }: TunnelSettings): NamedAccount[] {
   const ofTable = (table: object | undefined, path: Path): NamedAccount[] =>
     Object.keys(table ?? {}).map((account) => ({ account, path: [...path, account], on: "onKey" }));
   const ofList = (list: readonly string[] | undefined, path: Path): NamedAccount[] =>
     (list ?? []).map((account, at) => ({ account, path: [...path, at], on: "onValue" }));
-  const ofLink = ({ weights, lanes = [] }: Partial<LinkSettings> = {}, path: Path): NamedAccount[] => [
+  const ofLink = (
+    { weights, traffic_classes: trafficClasses = [] }: Partial<LinkSettings> = {},
+    path: Path,
+  ): NamedAccount[] => [
     ...ofTable(weights, [...path, "weights"]),
-    ...lanes.flatMap(({ accounts }, at) => ofList(accounts, [...path, "lanes", at, "accounts"])),
+    ...trafficClasses.flatMap(({ accounts }, at) =>
+      ofList(accounts, [...path, "traffic_classes", at, "accounts"]),
+    ),
   ];
   return [
     ...ofLink(link, [...HERE, "link"]),

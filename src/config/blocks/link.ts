@@ -1,7 +1,11 @@
 // The `link` block of gateways and leaf nodes: how a link to another server is used when messages arrive
 // faster than it can send them.
 
-import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../wan/queueing/options.ts";
+import {
+  DEFAULT_TRAFFIC_CLASS,
+  type LinkOptions,
+  type TrafficClassOptions,
+} from "../../wan/queueing/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
@@ -15,31 +19,33 @@ import { isOperated, knownAccounts } from "./users.ts";
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
 const PRIORITY = { min: -1_000, max: 1_000 };
-/** Bounds of a lane's `max_pending`, in bytes. They are the same as for the `max_pending` of a whole link. */
+/** Bounds of a traffic class's `max_pending`, in bytes. They are the same as for the `max_pending` of a whole
+ *  link. */
 const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
-/** Maximum number of lanes. It is limited because each message may be matched against every lane. */
-const LANES_MAX = 32;
+/** Maximum number of traffic classes. It is limited because each message may be matched against every traffic
+ *  class. */
+const TRAFFIC_CLASSES_MAX = 32;
 
 const DROPS = ["oldest", "newest"] as const;
 
 function drops() {
   const note = { wants: "oldest or newest", example: "oldest", values: DROPS };
-  return scalar(["string"], note, (value): Parsed<LaneOptions["drops"]> => {
+  return scalar(["string"], note, (value): Parsed<TrafficClassOptions["drops"]> => {
     const found = DROPS.find((one) => one === value);
     return found === undefined ? { problem: "write oldest or newest" } : { value: found };
   });
 }
 
-function lane<const K extends object>(more: K) {
+function trafficClass<const K extends object>(more: K) {
   return block({
-    name: key(name("a name", "alarms"), "Name of the lane in monitoring.", {
-      required: "a lane needs a name; write name: alarms",
+    name: key(name("a name", "alarms"), "Name of the traffic class in monitoring.", {
+      required: "a traffic class needs a name; write name: alarms",
     }),
-    subjects: key(subjects(), "Subjects of the messages in this lane (default: all)."),
+    subjects: key(subjects(), "Subjects of the messages in this traffic class (default: all)."),
     ...more,
     priority: key(
       count("steps", PRIORITY),
-      "Lanes with a higher priority are sent first. All other messages have the priority 0.",
+      "Traffic classes with a higher priority are sent first. All other messages have the priority 0.",
     ),
     max_age: key(
       duration(AGE),
@@ -47,7 +53,7 @@ function lane<const K extends object>(more: K) {
     ),
     max_pending: key(
       size(PENDING),
-      "Size above which any message of this lane is dropped, also a request (default: no limit of its own).",
+      "Size above which any message of this traffic class is dropped, also a request (default: no limit of its own).",
     ),
     drop: key(drops(), "The messages that are dropped over max_pending: oldest or newest.", {
       default: "oldest",
@@ -58,13 +64,13 @@ function lane<const K extends object>(more: K) {
 const ACCOUNTS = {
   accounts: key(
     list(name("an account name", "OPS"), "a list of accounts", "[OPS]"),
-    "Accounts of the messages in this lane (default: all).",
+    "Accounts of the messages in this traffic class (default: all).",
   ),
 };
 
-const LANES_HELP =
-  "Priorities and limits on a slow link. A message uses the first matching lane, and may pass other lanes.";
-const LANES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
+const TRAFFIC_CLASSES_HELP =
+  "Priorities and limits on a slow link. A message uses the first matching class, and may overtake other classes.";
+const TRAFFIC_CLASSES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
 
 /**
  * Bounds of `max_rate` in bytes per second. The socket accepts up to 64 kB at once, and protocol lines such
@@ -91,20 +97,26 @@ function price() {
  */
 export const LEAF_LINK = block({
   max_rate: MAX_RATE,
-  lanes: key(list(lane({}), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
+  traffic_classes: key(
+    list(trafficClass({}), "a list of traffic classes", TRAFFIC_CLASSES_EXAMPLE),
+    TRAFFIC_CLASSES_HELP,
+  ),
   ...RESUMABLE_KEYS,
 });
 
 export const GATEWAY_LINK = block({
   max_rate: MAX_RATE,
-  lanes: key(list(lane(ACCOUNTS), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
+  traffic_classes: key(
+    list(trafficClass(ACCOUNTS), "a list of traffic classes", TRAFFIC_CLASSES_EXAMPLE),
+    TRAFFIC_CLASSES_HELP,
+  ),
   weights: key(
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
     "Shares of accounts in a link that is full. An account without an entry has the weight 1.",
   ),
   fair_queue: key(
     flag(),
-    "False keeps one order, without lanes or weights (default: false only beside an untested nats-server).",
+    "False keeps one order, without traffic classes or weights (default: false only beside an untested nats-server).",
   ),
   ...RESUMABLE_KEYS,
   price_per_gb: key(
@@ -115,9 +127,10 @@ export const GATEWAY_LINK = block({
 
 export type LinkSettings = ValueOf<typeof GATEWAY_LINK>;
 
-type LaneSettings = NonNullable<LinkSettings["lanes"]>[number];
+type TrafficClassSettings = NonNullable<LinkSettings["traffic_classes"]>[number];
 
-const NOT_FOR_SYSTEM = "without effect: no lane applies to the system account; use weights for its share";
+const NOT_FOR_SYSTEM =
+  "without effect: no traffic class applies to the system account; use weights for its share";
 
 export function checkLink(
   settings: OtherBlocks,
@@ -125,7 +138,7 @@ export function checkLink(
   path: Path,
   locations: Locations,
 ): void {
-  const { lanes = [], weights = {} } = link ?? {};
+  const { traffic_classes: trafficClasses = [], weights = {} } = link ?? {};
   const known = isOperated(locations) ? null : knownAccounts(settings);
   const systemAccount = (settings.gateway?.tunnel ?? settings).system_account;
   const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
@@ -135,37 +148,51 @@ export function checkLink(
   };
   for (const account of Object.keys(weights))
     if (isUnknown(account)) locations.onKey([...path, "weights", account], unknown(account));
-  if (lanes.length > LANES_MAX) locations.onKey([...path, "lanes"], `at most ${LANES_MAX} lanes`);
-  for (const [at, one] of lanes.entries()) {
-    const here = [...path, "lanes", at];
-    checkLane(one, lanes.slice(0, at), here, locations);
+  if (trafficClasses.length > TRAFFIC_CLASSES_MAX)
+    locations.onKey([...path, "traffic_classes"], `at most ${TRAFFIC_CLASSES_MAX} traffic classes`);
+  for (const [at, one] of trafficClasses.entries()) {
+    const here = [...path, "traffic_classes", at];
+    checkTrafficClass(one, trafficClasses.slice(0, at), here, locations);
     for (const [i, account] of (one.accounts ?? []).entries())
       if (account === systemAccount) locations.onValue([...here, "accounts", i], NOT_FOR_SYSTEM, "warning");
       else if (isUnknown(account)) locations.onValue([...here, "accounts", i], unknown(account));
   }
 }
 
-function checkLane(
-  lane: LaneSettings,
-  before: readonly LaneSettings[],
+function checkTrafficClass(
+  trafficClass: TrafficClassSettings,
+  before: readonly TrafficClassSettings[],
   here: Path,
   locations: Locations,
 ): void {
-  const { name } = lane;
+  const { name } = trafficClass;
   const path = [...here, "name"];
-  if (name === DEFAULT_LANE.name)
-    locations.onValue(path, `${name} is the lane of all other messages; choose another name`);
+  if (name === DEFAULT_TRAFFIC_CLASS.name)
+    locations.onValue(path, `${name} is the traffic class of all other messages; choose another name`);
   else if (name !== undefined && before.some((other) => other.name === name))
-    locations.onValue(path, `the lane ${name} is already listed`);
+    locations.onValue(path, `the traffic class ${name} is already listed`);
   const all = before.find((other) => other.subjects === undefined && other.accounts === undefined);
   if (all !== undefined)
-    locations.onKey(here, `without effect: the lane ${all.name} before it takes all messages`, "warning");
+    locations.onKey(here, `without effect: the class ${all.name} before it takes all messages`, "warning");
 }
 
 export function linkOf(written: LinkSettings | undefined): LinkOptions {
-  const { max_rate: rateMax, lanes = [], weights = {}, price_per_gb: pricePerGb = 0 } = written ?? {};
-  const own = lanes.map(
-    ({ name = "", subjects, accounts = null, priority = 0, max_age, max_pending, drop }): LaneOptions => ({
+  const {
+    max_rate: rateMax,
+    traffic_classes: trafficClasses = [],
+    weights = {},
+    price_per_gb: pricePerGb = 0,
+  } = written ?? {};
+  const own = trafficClasses.map(
+    ({
+      name = "",
+      subjects,
+      accounts = null,
+      priority = 0,
+      max_age,
+      max_pending,
+      drop,
+    }): TrafficClassOptions => ({
       name,
       subjects: subjects === undefined ? null : listOf(subjects),
       accounts,
@@ -176,7 +203,7 @@ export function linkOf(written: LinkSettings | undefined): LinkOptions {
     }),
   );
   return {
-    lanes: [...own, DEFAULT_LANE],
+    trafficClasses: [...own, DEFAULT_TRAFFIC_CLASS],
     weights: new Map(Object.entries(weights)),
     isFair: written?.fair_queue,
     rateMax,

@@ -36,7 +36,7 @@ export function hasRules({ rules }: GatewayConfiguration): boolean {
 const RULE_KEY = new RegExp(`(?:^|[\\s{\\[,])["']?(?:${Object.keys(RULES).join("|")})["']?\\s*:`, "i");
 
 /** Whether an invalid file seems to have rules. It errs on the side of rules, because the mistake may be a
- *  rule at the wrong level or broken YAML around it. So the `accounts` of a lane count too. */
+ *  rule at the wrong level or broken YAML around it. So the `accounts` of a traffic class count too. */
 export function mentionsRules(text: string): boolean {
   return text.split("\n").some((line) => !line.trimStart().startsWith("#") && RULE_KEY.test(line));
 }

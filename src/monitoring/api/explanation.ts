@@ -136,9 +136,12 @@ function regionRow(name: string, gateways: readonly ExplainedRegion[]): Explanat
   const names = [...by, ...queues.map((queue) => `group ${queue}`)].join(", ");
   const interest = names === "" ? "" : sends ? `: ${names}` : `; its interest: ${names}`;
   const detail = rule ?? best.code;
-  const lane = best.lane === undefined ? "" : `; in the lane ${best.lane}`;
+  const trafficClass = best.traffic_class === undefined ? "" : `; in traffic class ${best.traffic_class}`;
   const why =
-    (detail === undefined ? says : `${says}: ${detail}`) + interest + lane + serversText(name, gateways);
+    (detail === undefined ? says : `${says}: ${detail}`) +
+    interest +
+    trafficClass +
+    serversText(name, gateways);
   const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
   return {
     text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,

@@ -5,7 +5,7 @@ import { regionOf } from "../../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayEntry, Gatewayz, OutboundGateway, Sent, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
-import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
+import type { RemoteFields, TrafficClassFields } from "./shapes/parts.ts";
 import type { Routez } from "./shapes/routez.ts";
 
 /**
@@ -47,8 +47,9 @@ export interface LinkSummary {
   readonly pendingBytes: number;
   readonly suppressed: number;
   readonly reconnects: number;
-  /** The lane fields of the link's connection, as in the endpoint's response; absent without a connection. */
-  readonly lanes?: LaneFields;
+  /** The traffic class fields of the link's connection, as in the endpoint's response; absent without a
+   *  connection. */
+  readonly trafficClasses?: TrafficClassFields;
   /** Only for a tunnel: the connections to and from the region that pass through it. */
   readonly tunneled?: readonly TunneledConnection[];
   /** Further details as pairs of label and text. */
@@ -155,7 +156,7 @@ function gatewayLink(
       (out?.connection.pending_bytes ?? 0) + came.reduce((sum, one) => sum + one.pending_bytes, 0),
     suppressed: outbound?.connection.suppressed ?? 0,
     reconnects: outbound?.reconnects ?? 0,
-    ...(outbound === undefined ? {} : { lanes: outbound }),
+    ...(outbound === undefined ? {} : { trafficClasses: outbound }),
     facts: facts({
       "On the wire today": outbound && sentText(sent.today),
       "On the wire this month": outbound && sentText(sent.month),
@@ -292,7 +293,7 @@ function leafLink(leaf: Leaf): LinkSummary {
     pendingBytes: leaf.pending_bytes,
     suppressed: 0,
     reconnects: 0,
-    lanes: leaf,
+    trafficClasses: leaf,
     facts: facts({
       Account: leaf.account,
       "NATS protocol": leaf.version,

@@ -5,7 +5,7 @@ import { useEffect } from "preact/hooks";
 import { bytes, count, duration, many, millisOf } from "../api/format.ts";
 import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../api/links.ts";
 import type { TunneledConnection } from "../api/shapes/gatewayz.ts";
-import type { LaneDrop, LaneFields } from "../api/shapes/parts.ts";
+import type { TrafficClassDrop, TrafficClassFields } from "../api/shapes/parts.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { clock } from "./clock.ts";
 import { HistoryCharts } from "./history.tsx";
@@ -95,7 +95,7 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
         </dl>
       </section>
       {link.tunneled !== undefined && <TunneledPanel connections={link.tunneled} />}
-      <LanesPanel {...link.lanes} />
+      <TrafficClassesPanel {...link.trafficClasses} />
       {link.account !== "" && (
         <p class="unknown quiet">
           The charts add up all connections to <bdi>{link.cluster}</bdi>.
@@ -111,7 +111,7 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
 
 function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] {
   const { since, nextAttempt, state } = link;
-  const isLossy = (link.lanes?.lane_drops ?? []).length > 0;
+  const isLossy = (link.trafficClasses?.traffic_class_drops ?? []).length > 0;
   const isUp = state === "up" || state === "oneway";
   return [
     ["Round trip", duration(link.rttMillis)],
@@ -170,8 +170,8 @@ function TunneledPanel({ connections }: { connections: readonly TunneledConnecti
 /** Maximum number of rows of dropped messages, the largest first. */
 const DROPS_SHOWN = 20;
 
-const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
-  { title: "Lane", cell: ({ name }) => <Name text={name} /> },
+const TRAFFIC_CLASSES: readonly Column<NonNullable<TrafficClassFields["traffic_classes"]>[number]>[] = [
+  { title: "Class", cell: ({ name }) => <Name text={name} /> },
   figure("Priority", ({ priority }) => String(priority)),
   figure("Waiting messages", ({ pending_msgs }) => count(pending_msgs)),
   figure("Waiting bytes", ({ pending_bytes }) => bytes(pending_bytes)),
@@ -180,34 +180,37 @@ const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
   ),
 ];
 
-const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
+const CAUSES: Readonly<Record<TrafficClassDrop["cause"], string>> = {
   max_age: "waited longer than max_age",
   max_pending: "more than max_pending or max_backlog waited",
   closed: "the connection ended",
   unconfirmed: "sent but unconfirmed, so they may have arrived",
 };
 
-const DROPS: readonly Column<LaneDrop>[] = [
+const DROPS: readonly Column<TrafficClassDrop>[] = [
   { title: "Account", cell: ({ account }) => <Name text={account} /> },
-  { title: "Lane", cell: ({ lane }) => <Name text={lane} /> },
+  { title: "Class", cell: ({ traffic_class: trafficClass }) => <Name text={trafficClass} /> },
   { title: "Why", cell: ({ cause }) => CAUSES[cause] },
   figure("Dropped messages", ({ msgs }) => count(msgs)),
   figure("Dropped bytes", (drop) => bytes(drop.bytes)),
 ];
 
-/** What waits in each lane of a slow link, and which messages were dropped and why. */
-function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Element | null {
-  if (lanes.length === 0 && drops.length === 0) return null;
+/** What waits in each traffic class of a slow link, and which messages were dropped and why. */
+function TrafficClassesPanel({
+  traffic_classes: trafficClasses = [],
+  traffic_class_drops: drops = [],
+}: TrafficClassFields): JSX.Element | null {
+  if (trafficClasses.length === 0 && drops.length === 0) return null;
   return (
-    <section class="panel" aria-label="Lanes">
+    <section class="panel" aria-label="Traffic classes">
       <div class="bar">
-        <h3>Lanes</h3>
+        <h3>Traffic classes</h3>
         <span class="quiet">messages that wait for this link</span>
       </div>
       <Table
-        label="Lanes"
-        columns={LANES}
-        rows={lanes.toSorted((a, b) => b.priority - a.priority)}
+        label="Traffic classes"
+        columns={TRAFFIC_CLASSES}
+        rows={trafficClasses.toSorted((a, b) => b.priority - a.priority)}
         keyOf={({ name }) => name}
         empty="The link has no connection now."
       />
@@ -216,8 +219,8 @@ function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Ele
         label="Dropped messages"
         columns={DROPS}
         rows={drops.slice(0, DROPS_SHOWN)}
-        empty="The lanes have dropped nothing since the start."
-        keyOf={({ account, lane, cause }) => `${account} ${lane} ${cause}`}
+        empty="The traffic classes have dropped nothing since the start."
+        keyOf={({ account, traffic_class: trafficClass, cause }) => `${account} ${trafficClass} ${cause}`}
       />
       {drops.length > DROPS_SHOWN && <p class="quiet">and {many(drops.length - DROPS_SHOWN, "more row")}</p>}
     </section>

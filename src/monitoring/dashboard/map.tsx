@@ -140,9 +140,9 @@ function Lines(props: { places: MapPlaces; history: Historyz }): JSX.Element {
     <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
       {cards.map(({ card, x, y }) => {
         const shift = y === centre ? LEVEL_APART : 0;
-        const lane = (flow: number | null, side: 1 | -1): JSX.Element => (
+        const track = (flow: number | null, side: 1 | -1): JSX.Element => (
           <line
-            class={`lane lane-${side === 1 ? "out" : "in"} is-${card.state} ${isBusy(flow) ? "is-busy" : ""}`}
+            class={`track track-${side === 1 ? "out" : "in"} is-${card.state} ${isBusy(flow) ? "is-busy" : ""}`}
             x1={side === 1 ? 50 + APART : x - APART}
             y1={side === 1 ? centre - shift : y + shift}
             x2={side === 1 ? x + APART : 50 - APART}
@@ -153,8 +153,8 @@ function Lines(props: { places: MapPlaces; history: Historyz }): JSX.Element {
         return (
           <a key={card.key} href={pageOf(card)} tabindex={-1}>
             <line class="click-area" x1={50} y1={centre} x2={x} y2={y} />
-            {lane(rateOf(props.history, card.links, "out_msgs"), 1)}
-            {lane(rateOf(props.history, card.links, "in_msgs"), -1)}
+            {track(rateOf(props.history, card.links, "out_msgs"), 1)}
+            {track(rateOf(props.history, card.links, "in_msgs"), -1)}
           </a>
         );
       })}

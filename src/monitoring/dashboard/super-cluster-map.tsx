@@ -58,7 +58,7 @@ export function SuperClusterMap({
         {lines.map(({ link, from, to, isRightward }, i) => {
           const shift = isRightward ? -APART : APART;
           const isBusy = link.state !== "stopped" && (link.totals.bytes_per_second ?? 0) > 0;
-          const style = `lane is-${DELIVERY_ICONS[link.state]} ${isBusy ? "is-busy" : ""}`;
+          const style = `track is-${DELIVERY_ICONS[link.state]} ${isBusy ? "is-busy" : ""}`;
           return (
             <line key={i} class={style} x1={from[0]} y1={from[1] + shift} x2={to[0]} y2={to[1] + shift} />
           );

@@ -15,9 +15,9 @@ import type { Losses } from "../../wan/queueing/losses.ts";
 import type { GatewayConnection } from "../api/shapes/gatewayz.ts";
 import type {
   ConnectionInfo,
-  LaneFields,
   PendingFields,
   TlsFields,
+  TrafficClassFields,
   TrafficFields,
   WireFields,
 } from "../api/shapes/parts.ts";
@@ -178,27 +178,35 @@ function isLinked({ ready, closing, disconnectedAt }: LeafSession): boolean {
 const DROPPED_MAX = 100;
 
 /**
- * Sums the lanes of all connections of one link. Empty if nothing is queued, nothing was dropped, and no
- * lanes are configured.
+ * Sums the traffic classes of all connections of one link. Empty if nothing is queued, nothing was dropped,
+ * and no traffic classes are configured.
  */
-export function laneFields(sessions: readonly Session[], losses: Losses): LaneFields {
+export function trafficClassFields(sessions: readonly Session[], losses: Losses): TrafficClassFields {
   const queues = sessions.flatMap(({ egress }) => egress.queue ?? []);
-  if (losses.messages === 0 && queues.every(({ lanes, bytes }) => lanes.length === 1 && bytes === 0))
+  if (
+    losses.messages === 0 &&
+    queues.every(({ trafficClasses, bytes }) => trafficClasses.length === 1 && bytes === 0)
+  )
     return {};
-  const lanes = queues.flatMap((queue) =>
-    queue.lanes.map((lane) => ({ lane, age: lane.ageMillis(queue.host.now()) })),
+  const trafficClasses = queues.flatMap((queue) =>
+    queue.trafficClasses.map((trafficClass) => ({
+      trafficClass,
+      age: trafficClass.ageMillis(queue.host.now()),
+    })),
   );
   const dropped = [...losses.counts()].sort((a, b) => b.messages - a.messages).slice(0, DROPPED_MAX);
   return {
-    lanes: [...Map.groupBy(lanes, ({ lane }) => lane.options.name)].map(([name, all]) => ({
-      name,
-      priority: all[0]!.lane.options.priority,
-      pending_msgs: sumOf(all.map(({ lane }) => lane.messages)),
-      pending_bytes: sumOf(all.map(({ lane }) => lane.bytes)),
-      pending_age_ms: Math.round(Math.max(...all.map(({ age }) => age))),
-    })),
-    lane_drops: dropped.map(({ lane, account, cause, messages, bytes }) => {
-      return { lane, account, cause, msgs: messages, bytes };
+    traffic_classes: [...Map.groupBy(trafficClasses, ({ trafficClass }) => trafficClass.options.name)].map(
+      ([name, all]) => ({
+        name,
+        priority: all[0]!.trafficClass.options.priority,
+        pending_msgs: sumOf(all.map(({ trafficClass }) => trafficClass.messages)),
+        pending_bytes: sumOf(all.map(({ trafficClass }) => trafficClass.bytes)),
+        pending_age_ms: Math.round(Math.max(...all.map(({ age }) => age))),
+      }),
+    ),
+    traffic_class_drops: dropped.map(({ trafficClass, account, cause, messages, bytes }) => {
+      return { traffic_class: trafficClass, account, cause, msgs: messages, bytes };
     }),
   };
 }

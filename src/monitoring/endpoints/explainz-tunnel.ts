@@ -1,6 +1,6 @@
 // /explainz of a tunnel. The nats-servers decide by their interest whether a message is sent, and a tunnel
 // stores no interest. So the response says only what happens to a message if it is sent: the rules of both
-// ends, the lane and the cost.
+// ends, the traffic class and the cost.
 
 import { rulesOf } from "../../access/border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -10,8 +10,8 @@ import { shownMode } from "../../router/gateway/outbound-account.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import { outageAt, socketsTo } from "../../tunnel/dialing/outages.ts";
-import { Lane } from "../../wan/queueing/lane.ts";
-import { DEFAULT_LANE } from "../../wan/queueing/options.ts";
+import { DEFAULT_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
+import { TrafficClass } from "../../wan/queueing/traffic-class.ts";
 import type { ExplainedRegion, ExplainedSubject, Explainz } from "../api/shapes/explainz.ts";
 import { QueryError } from "../query/query.ts";
 import { omitEmpty } from "../query/response.ts";
@@ -83,7 +83,7 @@ function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost
   if (states.length > 0 && states.every((state) => state.mode === "NoInterest"))
     return explainedRegion(name, "no-account", { mode });
   const bytes = cost.gateway(account, subject, "", { reply: bytesOf(reply), size, isMapped: false });
-  const fields = { sends: true, mode, lane: laneOf(core, name, asked), bytes };
+  const fields = { sends: true, mode, traffic_class: trafficClassOf(core, name, asked), bytes };
   return explainedRegion(name, outage === null ? "passes" : "waits", {
     ...fields,
     ...costFields(core, name, account, bytes),
@@ -107,12 +107,16 @@ function denyingRule(
   return rules.names[rules.denyingRule(bytes, 0, bytes.length)] ?? "";
 }
 
-function laneOf(core: TunnelCore, region: string, { account, subject }: Asked): string {
+function trafficClassOf(core: TunnelCore, region: string, { account, subject }: Asked): string {
   const bytes = bytesOf(subject);
   const from = behindPrefixes(bytes, 0, bytes.length);
   if (account === core.tunnel.options.systemAccount || isRaftSubject(bytes, from, bytes.length))
-    return DEFAULT_LANE.name;
-  const lanes = core.regions.linkOptions(region).lanes.map((options) => new Lane(options));
-  return lanes.find((lane) => lane.takesAccount(account) && lane.takesSubject(bytes, from, bytes.length))!
-    .options.name;
+    return DEFAULT_TRAFFIC_CLASS.name;
+  const trafficClasses = core.regions
+    .linkOptions(region)
+    .trafficClasses.map((options) => new TrafficClass(options));
+  return trafficClasses.find(
+    (trafficClass) =>
+      trafficClass.takesAccount(account) && trafficClass.takesSubject(bytes, from, bytes.length),
+  )!.options.name;
 }

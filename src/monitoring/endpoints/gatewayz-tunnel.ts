@@ -26,7 +26,7 @@ import { omitEmpty } from "../query/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../query/slices.ts";
 import type { MonitorSource } from "../query/source.ts";
 import { serverNameOf, sumOf } from "../status/tunnel-status.ts";
-import { gatewayFields, laneFields, noConnection, trafficFields } from "./connection.ts";
+import { gatewayFields, noConnection, trafficClassFields, trafficFields } from "./connection.ts";
 import { type AccountOptions, modeFields, transitionFields } from "./gatewayz-accounts.ts";
 import { isPaged, type Orders, selectionOf } from "./listing.ts";
 import { usageFields } from "./usage.ts";
@@ -90,7 +90,7 @@ function outboundEntry(source: MonitorSource, region: Destination, options: Opti
     configured: true,
     ...omitEmpty({ resumptions }),
     connection: sumOfLink(source, name, "outbound"),
-    ...laneFields(
+    ...trafficClassFields(
       open.map(({ session }) => session),
       core.regions.totalsOfLink(name, "outbound", open).losses,
     ),

@@ -16,13 +16,13 @@ import type {
   Gatewayz,
   OutboundGateway,
 } from "../api/shapes/gatewayz.ts";
-import type { LaneFields } from "../api/shapes/parts.ts";
+import type { TrafficClassFields } from "../api/shapes/parts.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../query/options.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
 import { Budget, head, omitEmpty } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";
 import type { MonitorSource, RouterSource } from "../query/source.ts";
-import { gatewayFields, laneFields, noConnection } from "./connection.ts";
+import { gatewayFields, noConnection, trafficClassFields } from "./connection.ts";
 import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { tunnelGateways } from "./gatewayz-tunnel.ts";
 import { listingOptions } from "./listing.ts";
@@ -135,7 +135,7 @@ class GatewayView {
       connection:
         connected === null ? { ...noConnection(), dropped: 0, suppressed: 0 } : this.#dialed(connected),
       ...(connected === null ? {} : peerFields(connected)),
-      ...(connected === null ? {} : this.#lanesOf(connected)),
+      ...(connected === null ? {} : this.#trafficClassesOf(connected)),
       ...remoteFields(this.#core.world.clock, remote, remote.urls.all.map(urlKey)),
       ...accounts,
       ...usageFields(this.#core, remote.name, "", this.options.history),
@@ -143,9 +143,9 @@ class GatewayView {
     };
   }
 
-  #lanesOf(session: GatewayOutbound): LaneFields {
+  #trafficClassesOf(session: GatewayOutbound): TrafficClassFields {
     const before = this.#core.past.gateways.get(gatewayKey(session.gateway, "outbound"));
-    return laneFields([session], new LinkTotals(before, [session]).losses);
+    return trafficClassFields([session], new LinkTotals(before, [session]).losses);
   }
 
   *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {

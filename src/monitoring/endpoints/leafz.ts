@@ -23,10 +23,10 @@ import type { RouterSource } from "../query/source.ts";
 import { remoteState } from "../status/remote-state.ts";
 import {
   inAccount,
-  laneFields,
   linkedLeafs,
   pendingFields,
   tlsFields,
+  trafficClassFields,
   trafficFields,
   wireFields,
 } from "./connection.ts";
@@ -166,7 +166,7 @@ function leafRow(
     dropped_too_large: link.counters[Count.TooLarge]!,
     refused: link.counters[Count.Refused]!,
     loops,
-    ...laneFields([link], new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
+    ...trafficClassFields([link], new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
     ...wireFields(link),
     ...omitEmpty({ last_error: link.lastError }),
   };

@@ -151,16 +151,16 @@ const GATEWAYS = {
     "gateway region direction cause",
     "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
   ),
-  isthmus_gateway_lane_pending_bytes: gauge(
-    "gateway region lane",
-    "Bytes that wait for a slow link, by lane (gateway.link.lanes).",
+  isthmus_gateway_traffic_class_pending_bytes: gauge(
+    "gateway region traffic_class",
+    "Bytes that wait for a slow link, by traffic class (gateway.link.traffic_classes).",
   ),
-  isthmus_gateway_lane_pending_age_seconds: gauge(
-    "gateway region lane",
+  isthmus_gateway_traffic_class_pending_age_seconds: gauge(
+    "gateway region traffic_class",
     "Age of the oldest message that waits for a slow link; 0 if none does.",
   ),
-  isthmus_gateway_lane_dropped_messages_total: counter(
-    "gateway region lane account cause",
+  isthmus_gateway_traffic_class_dropped_messages_total: counter(
+    "gateway region traffic_class account cause",
     "Messages dropped while they waited for a slow link.",
   ),
 } as const;
@@ -287,16 +287,16 @@ const LEAFS = {
     `${LEAF} cause`,
     "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
   ),
-  isthmus_leaf_lane_pending_bytes: gauge(
-    `${LEAF} lane`,
-    "Bytes that wait for a slow link, by lane (leafnodes.link.lanes).",
+  isthmus_leaf_traffic_class_pending_bytes: gauge(
+    `${LEAF} traffic_class`,
+    "Bytes that wait for a slow link, by traffic class (leafnodes.link.traffic_classes).",
   ),
-  isthmus_leaf_lane_pending_age_seconds: gauge(
-    `${LEAF} lane`,
+  isthmus_leaf_traffic_class_pending_age_seconds: gauge(
+    `${LEAF} traffic_class`,
     "Age of the oldest message that waits for a slow link; 0 if none does.",
   ),
-  isthmus_leaf_lane_dropped_messages_total: counter(
-    `${LEAF} lane cause`,
+  isthmus_leaf_traffic_class_dropped_messages_total: counter(
+    `${LEAF} traffic_class cause`,
     "Messages dropped while they waited for a slow link.",
   ),
   isthmus_leaf_refused_messages_total: counter(LEAF, "Received messages that permissions denied."),

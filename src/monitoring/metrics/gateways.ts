@@ -117,7 +117,14 @@ function scrapeDirection(
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }
   if (out)
-    scrapeLanes(scrape, "gateway", gatewayLabels(name), core.regions.linkOptions(name), open, totals.losses);
+    scrapeTrafficClasses(
+      scrape,
+      "gateway",
+      gatewayLabels(name),
+      core.regions.linkOptions(name),
+      open,
+      totals.losses,
+    );
 }
 
 /**
@@ -148,29 +155,40 @@ export function pendingAgeSeconds(sessions: readonly Session[], now: Millis): nu
   return millis / 1_000;
 }
 
-/** Configured lanes have series whether the link is connected or not. */
-export function scrapeLanes(
+/** Configured traffic classes have series whether the link is connected or not. */
+export function scrapeTrafficClasses(
   scrape: MetricsWriter,
   kind: "gateway" | "leaf",
   of: Labels,
-  { lanes }: LinkOptions,
+  { trafficClasses }: LinkOptions,
   open: readonly Session[],
   losses: Losses,
 ): void {
-  const waiting = new Map(lanes.map(({ name }) => [name, { bytes: 0, millis: 0 }]));
+  const waiting = new Map(trafficClasses.map(({ name }) => [name, { bytes: 0, millis: 0 }]));
   for (const queue of open.flatMap(({ egress }) => egress.queue ?? [])) {
-    for (const lane of queue.lanes) {
-      const { bytes, millis } = waiting.get(lane.options.name) ?? { bytes: 0, millis: 0 };
-      const longest = Math.max(millis, lane.ageMillis(queue.host.now()));
-      waiting.set(lane.options.name, { bytes: bytes + lane.bytes, millis: longest });
+    for (const trafficClass of queue.trafficClasses) {
+      const { bytes, millis } = waiting.get(trafficClass.options.name) ?? { bytes: 0, millis: 0 };
+      const longest = Math.max(millis, trafficClass.ageMillis(queue.host.now()));
+      waiting.set(trafficClass.options.name, { bytes: bytes + trafficClass.bytes, millis: longest });
     }
   }
-  for (const [lane, { bytes, millis }] of waiting) {
-    scrape.add(`isthmus_${kind}_lane_pending_bytes`, withLabels(of, { lane }), bytes);
-    scrape.add(`isthmus_${kind}_lane_pending_age_seconds`, withLabels(of, { lane }), millis / 1_000);
+  for (const [trafficClass, { bytes, millis }] of waiting) {
+    scrape.add(
+      `isthmus_${kind}_traffic_class_pending_bytes`,
+      withLabels(of, { traffic_class: trafficClass }),
+      bytes,
+    );
+    scrape.add(
+      `isthmus_${kind}_traffic_class_pending_age_seconds`,
+      withLabels(of, { traffic_class: trafficClass }),
+      millis / 1_000,
+    );
   }
-  for (const { lane, account, cause, messages } of losses.counts()) {
-    const labels = kind === "leaf" ? { lane, cause } : { lane, account, cause };
-    scrape.add(`isthmus_${kind}_lane_dropped_messages_total`, withLabels(of, labels), messages);
+  for (const { trafficClass, account, cause, messages } of losses.counts()) {
+    const labels =
+      kind === "leaf"
+        ? { traffic_class: trafficClass, cause }
+        : { traffic_class: trafficClass, account, cause };
+    scrape.add(`isthmus_${kind}_traffic_class_dropped_messages_total`, withLabels(of, labels), messages);
   }
 }

@@ -7,11 +7,11 @@ import type { LeafRemote } from "../../router/leaf/remotes.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";
-import { ONE_LANE } from "../../wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import { forEachInSlices, type Sliced } from "../query/slices.ts";
 import { remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeLanes, stillOpen } from "./gateways.ts";
+import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of leaf nodes, and of entries of `remotes`, with series. */
@@ -60,8 +60,8 @@ function scrapeLink(
     scrape.add("isthmus_leaf_closed_total", withLabels(of, { reason }), count);
   }
   scrapeTraffic(scrape, of, totals);
-  const link = core.options.leaf?.limits.link ?? ONE_LANE;
-  scrapeLanes(scrape, "leaf", of, link, open, totals.losses);
+  const link = core.options.leaf?.limits.link ?? ONE_TRAFFIC_CLASS;
+  scrapeTrafficClasses(scrape, "leaf", of, link, open, totals.losses);
 }
 
 function scrapeTraffic(scrape: MetricsWriter, of: Labels, totals: LinkTotals): void {

@@ -10,7 +10,7 @@ import { Count } from "../../lib/counters.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
-import { ONE_LANE } from "../../wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import type { RouteHost, RouteLogin } from "../route/host.ts";
 import type { RouteOptions } from "../route/options.ts";
 import type { InterestSource } from "../route/remote-interest.ts";
@@ -52,7 +52,7 @@ export class Routes implements RouteHost, RouteTable {
    *  called when routes are configured. */
   opened(remote: RouteRemote | null, address: Address, now: Millis): RouteSession {
     const { core, options } = this;
-    const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_LANE);
+    const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_TRAFFIC_CLASS);
     const session = new RouteSession(connection, options!, core, this, remote);
     core.opened(session);
     this.all.add(session);

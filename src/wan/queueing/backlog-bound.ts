@@ -3,7 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import { FREE_MULTIPLE, LINK_BYTES_MIN } from "./constants.ts";
-import { largestOf } from "./lane.ts";
+import { largestOf } from "./traffic-class.ts";
 
 /** Memory for a waiting message beside its bytes: size, number and time, in rings that are half used. */
 const MESSAGE_OVERHEAD_BYTES = 40;
@@ -13,8 +13,8 @@ export function memoryOf(bytes: number, messages: number): number {
   return bytes + messages * MESSAGE_OVERHEAD_BYTES;
 }
 
-/** Memory for the entries of the queue's tables: an account's backlog in one lane, a further flow with its
- *  first buffer, and a tracked subject, a claim, or a flow that another one follows. */
+/** Memory for the entries of the queue's tables: an account's backlog in one traffic class, a further flow
+ *  with its first buffer, and a tracked subject, a claim, or a flow that another one follows. */
 export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
 
 /** The memory of the tables of one queue. */

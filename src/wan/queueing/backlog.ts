@@ -1,13 +1,13 @@
-// The messages of one account in one lane, and the flows in which they wait.
+// The messages of one account in one traffic class, and the flows in which they wait.
 
 import type { Millis } from "../../lib/clock.ts";
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 import { CLAIMED_BYTES_MAX, FLOWS_MAX, SUBJECTS_MAX } from "./constants.ts";
 import { Flow } from "./flow.ts";
-import type { Lane } from "./lane.ts";
 import type { Loss } from "./losses.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
-import type { ClassShares, WaitingAccount } from "./scheduler.ts";
+import type { BandShares, WaitingAccount } from "./scheduler.ts";
+import type { TrafficClass } from "./traffic-class.ts";
 
 export class Backlog {
   bytes = 0;
@@ -33,8 +33,8 @@ export class Backlog {
 
   constructor(
     readonly account: WaitingAccount,
-    readonly lane: Lane,
-    readonly shares: ClassShares,
+    readonly trafficClass: TrafficClass,
+    readonly shares: BandShares,
     readonly tables: Tables,
   ) {
     tables.bytes += TABLE_BYTES.backlog;

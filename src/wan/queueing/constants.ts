@@ -88,8 +88,8 @@ export const SLICE_STEPS = 8_192;
 export const STEP_BYTES = 512;
 /** Meanwhile, each byte that arrives causes this many further steps, so that sorting outruns any sender. */
 export const STEPS_PER_NEW_BYTE = 1 / 8;
-/** For each account and lane: the most flows, and subjects whose order is tracked. Further messages share one
- *  flow. */
+/** For each account and traffic class: the most flows, and subjects whose order is tracked. Further messages
+ *  share one flow. */
 export const FLOWS_MAX = 1_024;
 export const SUBJECTS_MAX = 4_096;
 /** An account waits behind an unproven call in its name only if at most this much, and its own backlog, is

@@ -62,8 +62,8 @@ export class Drops {
     this.#count(flow.backlog, "closed", 1, message.length - sentBytes);
   }
 
-  /** Counts messages that were sent, but not yet acknowledged when their peer was given up. Their lanes,
-   *  accounts and sizes are no longer known. */
+  /** Counts messages that were sent, but not yet acknowledged when their peer was given up. Their traffic
+   *  classes, accounts and sizes are no longer known. */
   unconfirmed(messages: number): void {
     if (messages <= 0) return;
     this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
@@ -77,10 +77,11 @@ export class Drops {
     this.host.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
   }
 
-  /** `backlog` is null for messages that were not sorted yet, whose lanes and accounts are not known. */
+  /** `backlog` is null for messages that were not sorted yet, whose traffic classes and accounts are not
+   *  known. */
   #count(backlog: Backlog | null, cause: LossCause, messages: number, bytes: number): void {
     if (backlog !== null && backlog.loss?.cause !== cause)
-      backlog.loss = this.losses.of(backlog.lane.options.name, backlog.account.name, cause);
+      backlog.loss = this.losses.of(backlog.trafficClass.options.name, backlog.account.name, cause);
     this.losses.add(backlog?.loss ?? this.losses.of("", "", cause), messages, bytes, this.host.now());
     this.counters[Count.Dropped]! += messages;
   }

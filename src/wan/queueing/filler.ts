@@ -6,8 +6,8 @@ import { printableName } from "../../lib/printable.ts";
 import { behindPrefixes } from "../../protocol/subject/reserved.ts";
 import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
-import { largestOf } from "./lane.ts";
 import { UNKNOWN_ACCOUNT } from "./publisher.ts";
+import { largestOf } from "./traffic-class.ts";
 import { WrittenLine } from "./written-line.ts";
 
 /** The busiest subject is estimated from this many places in a flow, with this many messages at each. */
@@ -21,7 +21,7 @@ export interface Filler {
   /** The account's largest flow, in words, such as "a mirror of stream ORDERS". */
   readonly flow: string;
   /** Estimates the subject or pattern with the most bytes in that flow, for a gateway's queue. Returns null
-   *  unless it is the flow of a tenant's clients, the only one that a lane can usefully divide. */
+   *  unless it is the flow of a tenant's clients, the only one that a traffic class can usefully divide. */
   busiestSubject(): string | null;
   /** The waiting bytes of the account, and of all accounts. */
   readonly bytes: number;
@@ -36,7 +36,7 @@ export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
   const backlogs = queues
     .filter(({ isFair }) => isFair)
     .flatMap((queue) =>
-      queue.lanes.flatMap(({ backlogs }) => Array.from(backlogs, (backlog) => ({ queue, backlog }))),
+      queue.trafficClasses.flatMap(({ backlogs }) => Array.from(backlogs, (backlog) => ({ queue, backlog }))),
     );
   if (backlogs.length === 0) return null;
   const bytesOf = (some: typeof backlogs): number =>

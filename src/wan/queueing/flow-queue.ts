@@ -1,7 +1,7 @@
 // The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
 // link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
-// queue drops a message only by the keys of a configured lane, at the limit of the link if pausing its source
-// would not help, or if it is a redundant copy of a delivery (redeliveries.ts).
+// queue drops a message only by the keys of a configured traffic class, at the limit of the link if pausing
+// its source would not help, or if it is a redundant copy of a delivery (redeliveries.ts).
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
@@ -21,7 +21,6 @@ import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
 import type { BegunMessage, Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
-import { Lane, largestOf } from "./lane.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import type { PartWriter } from "./part.ts";
@@ -29,6 +28,7 @@ import { Publisher } from "./publisher.ts";
 import { Redeliveries } from "./redeliveries.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
+import { largestOf, TrafficClass } from "./traffic-class.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
@@ -55,7 +55,7 @@ export class FlowQueue {
   /** Writes a warning to the log, with the name of the peer. */
   warn: (text: string) => void = () => {};
   readonly #warned = new Set<string>();
-  #lanes: readonly Lane[] = [];
+  #trafficClasses: readonly TrafficClass[] = [];
   #sorted!: SortedMessages;
   #unsorted = new UnsortedMessages();
   /** Messages that the peer has returned. They are not sent before putBack(). */
@@ -87,8 +87,8 @@ export class FlowQueue {
     this.configure(options);
   }
 
-  get lanes(): readonly Lane[] {
-    return this.#lanes;
+  get trafficClasses(): readonly TrafficClass[] {
+    return this.#trafficClasses;
   }
 
   /** Whether messages wait, whatever room the transport has. */
@@ -141,7 +141,11 @@ export class FlowQueue {
     const now = this.host.now();
     const ofBegun = Array.from(this.begun.all, ({ since }) => now - since);
     const ofUnsorted = now - this.#unsorted.oldestSince;
-    return Math.max(ofUnsorted, ...ofBegun, ...this.#lanes.map((lane) => lane.ageMillis(now)));
+    return Math.max(
+      ofUnsorted,
+      ...ofBegun,
+      ...this.#trafficClasses.map((trafficClass) => trafficClass.ageMillis(now)),
+    );
   }
 
   /** How long a message added at `since` has waited since the link last stalled. */
@@ -167,7 +171,7 @@ export class FlowQueue {
     this.options = options;
     this.rateMax = options.rateMax ?? 0;
     const isSame = isDeepStrictEqual(sortingOf(before), sortingOf(options));
-    if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
+    if (isDenied === undefined && this.#trafficClasses.length > 0 && isSame) return;
     this.#leftOver = [...this.begun.all];
     this.#unsort();
     if (isDenied !== undefined) this.#unsorted.deny(isDenied);
@@ -212,7 +216,7 @@ export class FlowQueue {
 
   #unsort(): void {
     this.#unsorted.prepend(this.#flows);
-    this.#lanes = this.options.lanes.map((lane) => new Lane(lane));
+    this.#trafficClasses = this.options.trafficClasses.map((trafficClass) => new TrafficClass(trafficClass));
     this.#reset();
   }
 
@@ -234,11 +238,11 @@ export class FlowQueue {
   };
 
   get #flows(): Flow[] {
-    return this.#lanes.flatMap(({ backlogs }) => [...backlogs].flatMap(({ flows }) => flows));
+    return this.#trafficClasses.flatMap(({ backlogs }) => [...backlogs].flatMap(({ flows }) => flows));
   }
 
   #reset(): void {
-    this.#sorted = new SortedMessages(this.options, this.#lanes, this.#warnOnce);
+    this.#sorted = new SortedMessages(this.options, this.#trafficClasses, this.#warnOnce);
     this.lastFlow = null;
     this.#countTables();
   }
@@ -426,10 +430,10 @@ export class FlowQueue {
 
   // ---- dropping ----
 
-  /** Drops the messages that are older than the `max_age` of their lane, also while the link sends
+  /** Drops the messages that are older than the `max_age` of their traffic class, also while the link sends
    *  nothing. */
   expire(now: Millis): void {
-    for (const { options, backlogs } of this.#lanes) {
+    for (const { options, backlogs } of this.#trafficClasses) {
       if (options.maxAgeMillis === 0) continue;
       for (const { flows } of backlogs) for (const flow of flows) while (this.#expire(flow, now));
     }
@@ -437,7 +441,7 @@ export class FlowQueue {
 
   /** Drops the flow's oldest message if it is too old, and returns whether it was. */
   #expire(flow: Flow, now: Millis): boolean {
-    const { maxAgeMillis } = flow.backlog.lane.options;
+    const { maxAgeMillis } = flow.backlog.trafficClass.options;
     const isTooOld = maxAgeMillis > 0 && flow.count > 0 && now - flow.nextSince > maxAgeMillis;
     if (isTooOld) this.drop(flow, "oldest", "max_age");
     return isTooOld;
@@ -466,16 +470,16 @@ export class FlowQueue {
     return true;
   }
 
-  /** Enforces the `max_pending` of each lane. The account with the largest backlog for its weight loses
-   *  first, from its largest flow. */
+  /** Enforces the `max_pending` of each traffic class. The account with the largest backlog for its weight
+   *  loses first, from its largest flow. */
   trim(): void {
-    for (const lane of this.#lanes) {
-      const { pendingMax, drops } = lane.options;
-      while (pendingMax > 0 && lane.bytes > pendingMax) {
-        const [backlog, second] = largestOf(lane.backlogs, (each) => each.weightedBytes);
+    for (const trafficClass of this.#trafficClasses) {
+      const { pendingMax, drops } = trafficClass.options;
+      while (pendingMax > 0 && trafficClass.bytes > pendingMax) {
+        const [backlog, second] = largestOf(trafficClass.backlogs, (each) => each.weightedBytes);
         const [flow] = largestOf(backlog.flows, ({ bytes }) => bytes);
         do this.drop(flow, drops, "max_pending");
-        while (lane.bytes > pendingMax && flow.count > 0 && backlog.weightedBytes >= second);
+        while (trafficClass.bytes > pendingMax && flow.count > 0 && backlog.weightedBytes >= second);
       }
     }
   }
@@ -533,7 +537,7 @@ export class FlowQueue {
     this.host.backlogBound.queues.delete(this);
     this.bytes = this.heldBytes = this.#tableBytes = this.#messages = 0;
     this.#leftOver = [];
-    this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
+    this.#trafficClasses = this.#trafficClasses.map((trafficClass) => new TrafficClass(trafficClass.options));
     this.#reset();
   }
 }
@@ -546,6 +550,6 @@ function redundantCopies(account: string, consumer: string): string {
 }
 
 /** The options that decide where a message waits. */
-function sortingOf({ lanes, weights, isFair = true }: LinkOptions): unknown {
-  return { lanes, weights, isFair };
+function sortingOf({ trafficClasses, weights, isFair = true }: LinkOptions): unknown {
+  return { trafficClasses, weights, isFair };
 }

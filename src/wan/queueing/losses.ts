@@ -1,4 +1,5 @@
-// Counts the messages that were dropped while they waited for a slow link, by lane, account and cause.
+// Counts the messages that were dropped while they waited for a slow link, by traffic class, account and
+// cause.
 
 import type { Millis } from "../../lib/clock.ts";
 
@@ -7,7 +8,7 @@ import type { Millis } from "../../lib/clock.ts";
 export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
-  readonly lane: string;
+  readonly trafficClass: string;
   /** "" stands for all further accounts once COUNTS_MAX is reached. */
   readonly account: string;
   readonly cause: LossCause;
@@ -15,7 +16,7 @@ export interface Loss {
   bytes: number;
 }
 
-/** Maximum number of loss records (one for each lane, account and cause) for one link. */
+/** Maximum number of loss records (one for each traffic class, account and cause) for one link. */
 const COUNTS_MAX = 4_096;
 
 export class Losses {
@@ -37,8 +38,8 @@ export class Losses {
   }
 
   addAll(other: Losses): void {
-    for (const { lane, account, cause, messages, bytes } of other.counts())
-      this.add(this.of(lane, account, cause), messages, bytes, other.lastAt);
+    for (const { trafficClass, account, cause, messages, bytes } of other.counts())
+      this.add(this.of(trafficClass, account, cause), messages, bytes, other.lastAt);
   }
 
   /** Returns the number of dropped messages for each cause. */
@@ -52,13 +53,13 @@ export class Losses {
     return this.#counts.values();
   }
 
-  of(lane: string, account: string, cause: LossCause): Loss {
+  of(trafficClass: string, account: string, cause: LossCause): Loss {
     // The key is unambiguous, because account names contain no line ends.
-    const key = `${cause}\n${account}\n${lane}`;
+    const key = `${cause}\n${account}\n${trafficClass}`;
     const known = this.#counts.get(key);
     if (known !== undefined) return known;
-    if (this.#counts.size >= COUNTS_MAX && account !== "") return this.of(lane, "", cause);
-    const count = { lane, account, cause, messages: 0, bytes: 0 };
+    if (this.#counts.size >= COUNTS_MAX && account !== "") return this.of(trafficClass, "", cause);
+    const count = { trafficClass, account, cause, messages: 0, bytes: 0 };
     this.#counts.set(key, count);
     return count;
   }

@@ -2,27 +2,29 @@
 
 import type { Millis } from "../../lib/clock.ts";
 
-export interface LaneOptions {
+export interface TrafficClassOptions {
   readonly name: string;
   /** Only messages of these accounts and subjects; null: all. */
   readonly accounts: readonly string[] | null;
   readonly subjects: readonly string[] | null;
-  /** Lanes with a higher priority are sent first. */
+  /** Traffic classes with a higher priority are sent first. */
   readonly priority: number;
   /** A message that waited longer is dropped; 0: no limit. */
   readonly maxAgeMillis: Millis;
-  /** Bytes of all messages that may wait in this lane; 0: only the limit of the link applies. */
+  /** Bytes of all messages that may wait in this traffic class; 0: only the limit of the link applies. */
   readonly pendingMax: number;
-  /** Which messages to drop when the lane is full. */
+  /** Which messages to drop when the traffic class is full. */
   readonly drops: "oldest" | "newest";
 }
 
 export interface LinkOptions {
-  /** A message belongs to the first lane that matches. The last one has neither accounts nor subjects. */
-  readonly lanes: readonly LaneOptions[];
+  /** A message belongs to the first traffic class that matches. The last one has neither accounts nor
+   *  subjects. */
+  readonly trafficClasses: readonly TrafficClassOptions[];
   /** Each account's share of the link while other accounts have a backlog too, by name. The default is 1. */
   readonly weights: ReadonlyMap<string, number>;
-  /** False: all messages wait in the order of their arrival, and neither lanes nor weights apply. */
+  /** False: all messages wait in the order of their arrival, and neither traffic classes nor weights
+   *  apply. */
   readonly isFair?: boolean | undefined;
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
@@ -33,8 +35,8 @@ export interface LinkOptions {
   readonly pricePerGb: number;
 }
 
-/** The lane of all messages that belong to no other. It drops nothing. */
-export const DEFAULT_LANE: LaneOptions = {
+/** The traffic class of all messages that belong to no other. It drops nothing. */
+export const DEFAULT_TRAFFIC_CLASS: TrafficClassOptions = {
   name: "default",
   accounts: null,
   subjects: null,
@@ -44,5 +46,9 @@ export const DEFAULT_LANE: LaneOptions = {
   drops: "oldest",
 };
 
-/** A link without configured lanes. */
-export const ONE_LANE: LinkOptions = { lanes: [DEFAULT_LANE], weights: new Map(), pricePerGb: 0 };
+/** A link without configured traffic classes. */
+export const ONE_TRAFFIC_CLASS: LinkOptions = {
+  trafficClasses: [DEFAULT_TRAFFIC_CLASS],
+  weights: new Map(),
+  pricePerGb: 0,
+};

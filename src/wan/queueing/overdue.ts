@@ -26,7 +26,9 @@ export interface Overdue {
  *  before `since` does not count. */
 export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue | null {
   const waitOf = ({ nextSince }: Flow): Millis => now - Math.max(nextSince, since);
-  const flows = queue.lanes.flatMap(({ backlogs }) => [...backlogs].flatMap((backlog) => backlog.flows));
+  const flows = queue.trafficClasses.flatMap(({ backlogs }) =>
+    [...backlogs].flatMap((backlog) => backlog.flows),
+  );
   const late = flows.filter((flow) => waitOf(flow) >= LATE_MILLIS).sort((a, b) => waitOf(b) - waitOf(a));
   if (late.length === 0) return null;
   const [line, publisher] = [new WrittenLine(), new Publisher(queue.host)];

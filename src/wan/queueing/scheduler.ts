@@ -1,22 +1,22 @@
 // The fair queue in three levels. Live traffic goes before catch-up traffic, which gets the rest of the link
-// and a guaranteed minimum. Within each of these two classes, accounts share the link by weight, and the
-// flows of an account divide its share equally. Lanes of a higher priority have all three levels of their
-// own, and are served first. The system account takes part in every priority, so none can starve it.
+// and a guaranteed minimum. Within each of these two bands, accounts share the link by weight, and the
+// flows of an account divide its share equally. Traffic classes of a higher priority have all three levels of
+// their own, and are served first. The system account takes part in every priority, so none can starve it.
 
 import type { Backlog } from "./backlog.ts";
 import { LIVE_WEIGHT } from "./constants.ts";
 import type { Flow } from "./flow.ts";
-import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
 import { RoundRobin } from "./round-robin.ts";
+import type { TrafficClass } from "./traffic-class.ts";
 
 /** The state of an account that has messages waiting for a link. */
 export interface WaitingAccount {
   readonly name: string;
   readonly isSystem: boolean;
-  /** The lanes that its messages may belong to, in the order of the configuration. */
-  readonly lanes: readonly Lane[];
-  readonly backlogs: Map<Lane, Backlog>;
+  /** The traffic classes that its messages may belong to, in the order of the configuration. */
+  readonly trafficClasses: readonly TrafficClass[];
+  readonly backlogs: Map<TrafficClass, Backlog>;
   /** The bytes and the messages in all its backlogs. */
   bytes: number;
   messages: number;
@@ -28,7 +28,7 @@ export interface WaitingAccount {
 }
 
 /** The live traffic or the catch-up traffic of one priority. */
-class TrafficClass {
+class Band {
   readonly accounts = new RoundRobin<Share>(({ waitingFlows }) => waitingFlows === 0);
   waitingFlows = 0;
 
@@ -39,14 +39,14 @@ class TrafficClass {
 }
 
 class Priority {
-  readonly live: TrafficClass = new TrafficClass(this, LIVE_WEIGHT);
-  readonly catchUp: TrafficClass = new TrafficClass(this, 1);
-  readonly classes = new RoundRobin<TrafficClass>(({ waitingFlows }) => waitingFlows === 0);
+  readonly live: Band = new Band(this, LIVE_WEIGHT);
+  readonly catchUp: Band = new Band(this, 1);
+  readonly bands = new RoundRobin<Band>(({ waitingFlows }) => waitingFlows === 0);
   /** The flows in which messages wait, without those of the system account. */
   tenantFlows = 0;
 }
 
-/** One account's flows in one class of one priority. */
+/** One account's flows in one band of one priority. */
 export class Share {
   readonly flows: RoundRobin<Flow> = new RoundRobin<Flow>(
     (flow) => flow.share !== this,
@@ -54,37 +54,37 @@ export class Share {
   );
   waitingFlows = 0;
 
-  /** `classes` has one entry for a tenant, and one for each priority for the system account. */
+  /** `bands` has one entry for a tenant, and one for each priority for the system account. */
   constructor(
     readonly weight: number,
-    private readonly classes: readonly TrafficClass[],
+    private readonly bands: readonly Band[],
     private readonly isSystem: boolean,
   ) {}
 
   /** Bytes that the account has sent beyond its share. */
   get debtBytes(): number {
-    return this.classes[0]!.accounts.debtOf(this);
+    return this.bands[0]!.accounts.debtOf(this);
   }
 
   /** Call it when the flow begins to wait in this share. */
   add(flow: Flow): void {
     this.count(1);
     this.flows.join(flow);
-    for (const each of this.classes) {
+    for (const each of this.bands) {
       each.accounts.join(this, this.weight);
-      each.priority.classes.join(each, each.weight);
+      each.priority.bands.join(each, each.weight);
     }
   }
 
   /** @hot */
   count(flows: 1 | -1): void {
     this.waitingFlows += flows;
-    for (let i = 0; i < this.classes.length; i++) this.classes[i]!.waitingFlows += flows;
-    if (!this.isSystem) this.classes[0]!.priority.tenantFlows += flows;
+    for (let i = 0; i < this.bands.length; i++) this.bands[i]!.waitingFlows += flows;
+    if (!this.isSystem) this.bands[0]!.priority.tenantFlows += flows;
   }
 }
 
-export interface ClassShares {
+export interface BandShares {
   readonly live: Share;
   readonly catchUp: Share;
 }
@@ -94,27 +94,29 @@ export class Scheduler {
   readonly #priorities: readonly Priority[];
   readonly #byNumber: ReadonlyMap<number, Priority>;
   /** What next() has chosen on each level. */
-  #class!: TrafficClass;
+  #band!: Band;
   #share!: Share;
   #flow!: Flow;
   /** The account whose unproven call that flow waits for; null if there is none. */
   #claimant: Share | null = null;
 
   constructor(private readonly options: LinkOptions) {
-    const numbers = options.lanes.map(({ priority }) => priority).sort((a, b) => b - a);
+    const numbers = options.trafficClasses.map(({ priority }) => priority).sort((a, b) => b - a);
     this.#byNumber = new Map(numbers.map((number) => [number, new Priority()]));
     this.#priorities = [...this.#byNumber.values()];
   }
 
-  /** Returns the shares in which the account's messages of this lane wait. */
-  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: Lane): ClassShares {
-    const known = backlogs.values().find(({ lane }) => lane.options.priority === options.priority);
+  /** Returns the shares in which the account's messages of this traffic class wait. */
+  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares {
+    const known = backlogs
+      .values()
+      .find(({ trafficClass }) => trafficClass.options.priority === options.priority);
     if (known !== undefined) return known.shares;
     const priorities = isSystem ? this.#priorities : [this.#byNumber.get(options.priority)!];
     const weight = this.options.weights.get(name) ?? 1;
-    const shareOf = (traffic: keyof ClassShares): Share => {
-      const classes = priorities.map((priority) => priority[traffic]);
-      return new Share(weight, classes, isSystem);
+    const shareOf = (traffic: keyof BandShares): Share => {
+      const bands = priorities.map((priority) => priority[traffic]);
+      return new Share(weight, bands, isSystem);
     };
     return { live: shareOf("live"), catchUp: shareOf("catchUp") };
   }
@@ -133,8 +135,8 @@ export class Scheduler {
   next(): Flow {
     let at = 0;
     while (at < this.#priorities.length - 1 && this.#priorities[at]!.tenantFlows === 0) at++;
-    this.#class = this.#priorities[at]!.classes.next();
-    this.#share = this.#class.accounts.next();
+    this.#band = this.#priorities[at]!.bands.next();
+    this.#share = this.#band.accounts.next();
     this.#flow = this.#share.flows.next();
     const { backlog, leader } = this.#flow;
     this.#claimant = leader?.backlog.hasClaimed(backlog) ? leader.backlog.shares.live : null;
@@ -147,10 +149,10 @@ export class Scheduler {
    *  share of another one by following it. A claimant pays too, or a forged header would enlarge its
    *  share. */
   sent(bytes: number): void {
-    const { accounts, priority } = this.#class;
+    const { accounts, priority } = this.#band;
     this.#share.flows.charge(this.#flow, bytes);
     accounts.charge(this.#share, bytes);
-    priority.classes.charge(this.#class, bytes);
+    priority.bands.charge(this.#band, bytes);
     if (this.#claimant !== null) priority.live.accounts.charge(this.#claimant, bytes);
   }
 }

@@ -1,4 +1,4 @@
-// The messages that wait for a link, by lane, account and flow. The queue starts with a new
+// The messages that wait for a link, by traffic class, account and flow. The queue starts with a new
 // instance when it gets new options, and whenever it has become empty.
 
 import { bytesOf, startsWith } from "../../lib/bytes.ts";
@@ -9,10 +9,10 @@ import { Backlog } from "./backlog.ts";
 import type { Tables } from "./backlog-bound.ts";
 import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
 import type { Flow } from "./flow.ts";
-import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
 import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { Scheduler, type WaitingAccount } from "./scheduler.ts";
+import type { TrafficClass } from "./traffic-class.ts";
 
 const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
 const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);
@@ -29,7 +29,7 @@ export class SortedMessages {
 
   constructor(
     options: LinkOptions,
-    private readonly lanes: readonly Lane[],
+    private readonly trafficClasses: readonly TrafficClass[],
     private readonly warn: Warn,
   ) {
     this.scheduler = new Scheduler(options);
@@ -39,8 +39,8 @@ export class SortedMessages {
    *  there. */
   add(publisher: Publisher, buf: Uint8Array, size: number, number: number, since: Millis): Flow {
     const account = this.#accountOf(publisher.account, publisher.isSystem);
-    const lane = laneOf(account.lanes, publisher, buf);
-    const backlog = this.#backlogOf(account, lane);
+    const trafficClass = trafficClassOf(account.trafficClasses, publisher, buf);
+    const backlog = this.#backlogOf(account, trafficClass);
     const flow = backlog.flowFor(publisher, number);
     flow.note(size, number, since);
     if (publisher.isCatchUp(buf, since)) flow.lastCatchUp = number;
@@ -58,7 +58,7 @@ export class SortedMessages {
     backlog.lastPublished = number;
     if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
     if (publisher.wireAccount !== publisher.account)
-      this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.lane)?.confirmClaims(backlog);
+      this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.trafficClass)?.confirmClaims(backlog);
   }
 
   /** If the caller's own nats-server is the meta leader, it decides a call at once, and sends its decision in
@@ -67,7 +67,7 @@ export class SortedMessages {
   #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
     const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
     if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
-    const { metaLog } = this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!);
+    const { metaLog } = this.#backlogOf(this.#accountOf(wireAccount, true), this.trafficClasses.at(-1)!);
     metaLog.follow(caller.clients, is(CONSUMER_DELETE) ? caller.lastAcknowledged : caller.lastPublished);
     this.#heldMetaLog = metaLog;
   }
@@ -80,21 +80,21 @@ export class SortedMessages {
 
   /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */
   count(backlog: Backlog, bytes: number): void {
-    const { lane, account } = backlog;
-    if (backlog.bytes === 0) lane.backlogs.add(backlog);
+    const { trafficClass, account } = backlog;
+    if (backlog.bytes === 0) trafficClass.backlogs.add(backlog);
     backlog.bytes += bytes;
     account.bytes += bytes;
     account.messages += Math.sign(bytes);
-    lane.bytes += bytes;
-    lane.messages += Math.sign(bytes);
-    if (backlog.bytes === 0) lane.backlogs.delete(backlog);
+    trafficClass.bytes += bytes;
+    trafficClass.messages += Math.sign(bytes);
+    if (backlog.bytes === 0) trafficClass.backlogs.delete(backlog);
   }
 
   /** Returns the backlog of the claimed caller; null if the message cannot be its call. */
   #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
     this.warn("claim", () => unprovenCaller(account, claimedCaller));
     if (!mayBeCall) return null;
-    const caller = this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.lane);
+    const caller = this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.trafficClass);
     backlog.claim(caller, number);
     return caller;
   }
@@ -103,32 +103,43 @@ export class SortedMessages {
     const known = this.accounts.get(name);
     if (known !== undefined) return known;
     const isExempt = isSystem || name === ALL_ACCOUNTS;
-    const lanes = isExempt ? this.lanes.slice(-1) : this.lanes.filter((lane) => lane.takesAccount(name));
+    const trafficClasses = isExempt
+      ? this.trafficClasses.slice(-1)
+      : this.trafficClasses.filter((trafficClass) => trafficClass.takesAccount(name));
     const counts = { bytes: 0, messages: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
-    const account = { name, isSystem, lanes, backlogs: new Map(), ...counts };
+    const account = { name, isSystem, trafficClasses, backlogs: new Map(), ...counts };
     this.accounts.set(name, account);
     return account;
   }
 
-  #backlogOf(account: WaitingAccount, lane: Lane): Backlog {
-    const known = account.backlogs.get(lane);
+  #backlogOf(account: WaitingAccount, trafficClass: TrafficClass): Backlog {
+    const known = account.backlogs.get(trafficClass);
     if (known !== undefined) return known;
-    const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane), this.tables);
-    account.backlogs.set(lane, backlog);
+    const backlog = new Backlog(
+      account,
+      trafficClass,
+      this.scheduler.sharesOf(account, trafficClass),
+      this.tables,
+    );
+    account.backlogs.set(trafficClass, backlog);
     // The account may have made calls before its name was known.
-    const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(lane);
+    const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(trafficClass);
     const earlierCalls = unknown?.find(callerKeyOf(account.name));
     if (earlierCalls !== undefined) backlog.clients.follow(earlierCalls);
     return backlog;
   }
 }
 
-/** @hot Returns the first of an account's lanes that takes the message. Raft takes the last one, the default
- *  lane, so that no setting can drop it or divide a group. */
-function laneOf(lanes: readonly Lane[], publisher: Publisher, buf: Uint8Array): Lane {
-  let at = publisher.kind === FlowKind.Raft ? lanes.length - 1 : 0;
-  while (!lanes[at]!.takesSubject(buf, publisher.subjectFrom, publisher.subjectTo)) at++;
-  return lanes[at]!;
+/** @hot Returns the first of an account's traffic classes that takes the message. Raft takes the last one,
+ *  the default traffic class, so that no setting can drop it or divide a group. */
+function trafficClassOf(
+  trafficClasses: readonly TrafficClass[],
+  publisher: Publisher,
+  buf: Uint8Array,
+): TrafficClass {
+  let at = publisher.kind === FlowKind.Raft ? trafficClasses.length - 1 : 0;
+  while (!trafficClasses[at]!.takesSubject(buf, publisher.subjectFrom, publisher.subjectTo)) at++;
+  return trafficClasses[at]!;
 }
 
 function tooManyFlows(account: string): string {

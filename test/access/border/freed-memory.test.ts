@@ -37,7 +37,7 @@ test("the deferred input of a closed connection, also behind the others of its r
   expect(link.heldBytes).toBe(0);
 });
 
-test("the output buffer of a large message, whether it has waited in a lane or not", () => {
+test("the output buffer of a large message, whether it has waited in a traffic class or not", () => {
   const server = new TestServer({ gateway: { remotes } });
   const peer = server.outbound("B");
   peer.send(start("B", "ACC"), "RS+ ACC a", complete("B", "ACC"));

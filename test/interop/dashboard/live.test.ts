@@ -65,9 +65,9 @@ describeInBrowser("the dashboard", () => {
     test("animates lines with traffic, unless the user prefers reduced motion", async () => {
       const still = await openPage(browser, regions.url, { reducedMotion: "reduce" });
       const moving = (one: Page): Promise<number> => one.evaluate("document.getAnimations().length");
-      await still.page.locator(".lane.is-busy").first().waitFor({ state: "attached" });
+      await still.page.locator(".track.is-busy").first().waitFor({ state: "attached" });
       expect(await moving(still.page)).toBe(0);
-      await until("busy lanes move", async () => (await moving(page)) > 0);
+      await until("busy tracks move", async () => (await moving(page)) > 0);
       await still.page.context().close();
     });
 

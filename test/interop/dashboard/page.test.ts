@@ -166,20 +166,26 @@ describeInBrowser("the page", () => {
 
   test("shows what waits for a slow link, what was dropped and why, what was saved and what it costs", async () => {
     const { page } = await open(peopled());
-    const lane = { pending_msgs: 3, pending_bytes: 300, pending_age_ms: 4_200 };
-    const lanes = [
-      { ...lane, name: "logs", priority: -10 },
-      { ...lane, name: "alarms", priority: 10 },
+    const trafficClass = { pending_msgs: 3, pending_bytes: 300, pending_age_ms: 4_200 };
+    const trafficClasses = [
+      { ...trafficClass, name: "logs", priority: -10 },
+      { ...trafficClass, name: "alarms", priority: 10 },
     ];
-    const lane_drops = [{ lane: "logs", account: "SHOP", cause: "max_age", msgs: 17, bytes: 1_700 }];
+    const traffic_class_drops = [
+      { traffic_class: "logs", account: "SHOP", cause: "max_age", msgs: 17, bytes: 1_700 },
+    ];
     const sent = { wire_bytes: 1e9, saved_bytes: 3e9, cost: 0.09 };
     await changed(page, "gatewayz", (gatewayz: Gatewayz) => {
       const day = gatewayz.now.slice(0, 10);
       const usage = { days: { [day]: sent }, months: { [day.slice(0, 7)]: sent } };
-      Object.assign(gatewayz.outbound_gateways!["EAST"]!, { lanes, lane_drops, usage });
+      Object.assign(gatewayz.outbound_gateways!["EAST"]!, {
+        traffic_classes: trafficClasses,
+        traffic_class_drops,
+        usage,
+      });
     });
     await page.goto(`${page.url().split("#")[0]}#/links/gateway%3AEAST`);
-    const waiting = page.getByRole("table", { name: "Lanes" }).getByRole("row");
+    const waiting = page.getByRole("table", { name: "Traffic classes" }).getByRole("row");
     await waiting.nth(1).getByText("alarms").waitFor();
     await waiting.nth(2).getByText("4 s").waitFor();
     const dropped = page.getByRole("table", { name: "Dropped messages" }).getByRole("row").nth(1);

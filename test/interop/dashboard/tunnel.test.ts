@@ -51,7 +51,10 @@ describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
     beforeAll(async () => {
       // The default would compress only while the measured round trip is long, and one test expects savings.
-      const link = { compression: 1, lanes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
+      const link = {
+        compression: 1,
+        traffic_classes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }],
+      };
       cluster = await SuperCluster.up({
         tunnels: "beside",
         servers: (region) => (region === "east" ? 2 : 1),
@@ -116,11 +119,11 @@ describeInBrowser("the dashboard", () => {
       expect((await trafficOf("denied")).rows.map(({ pattern }) => pattern)).toEqual(["secret.eu"]);
     });
 
-    test("shows the connections, lanes, accounts and rules of this tunnel", async () => {
+    test("shows the connections, traffic classes, accounts and rules of this tunnel", async () => {
       const { page } = watched;
       await page.getByRole("tab", { name: "This tunnel" }).click();
       await shows('[aria-label="Connections"] tr', `east-1${HOSTILE}connected`);
-      await shows('[aria-label="Lanes"] tr', "alarms");
+      await shows('[aria-label="Traffic classes"] tr', "alarms");
       await shows('[aria-label="Accounts"] tr', /APP.*InterestOnly.*saved.*7 by gateway\.gateways\[west\]/);
       await page.getByRole("tab", { name: "Explain" }).click();
       await page.getByLabel("Subject in account APP").fill("secret.eu");

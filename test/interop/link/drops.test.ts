@@ -63,7 +63,7 @@ test.concurrent.each([
   expect(Math.min(closed, unconfirmed)).toBeGreaterThan(200);
   expect(server.log).toContain(`${closed} messages not sent, ${unconfirmed} not acknowledged`);
   expect(await counted(`${kind}_`)).toBe(closed + unconfirmed);
-  expect(await counted(`${kind}_lane_`)).toBe(closed + unconfirmed);
+  expect(await counted(`${kind}_traffic_class_`)).toBe(closed + unconfirmed);
   expect(await counted("", `kind="${kind}"`)).toBe(closed);
   expect(delivered + closed + unconfirmed).toBe(700);
 });

@@ -25,7 +25,7 @@ const missing = whyNoWan() ?? whyNoCertificates();
 const KIB = 1_024;
 /** A backlog ends soon after its load. */
 const SHORT_LIVED = [{ name: "all", max_age: "1s" }];
-const LANES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
+const TRAFFIC_CLASSES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
 
 type Sites = Record<"east" | "west", Site>;
 
@@ -127,7 +127,7 @@ describeUnless(missing, "on a packet network", () => {
     expect(link.sites.east.run("ss", "-tin", "dst", "198.18.0.0/16").match(/\bbbr wscale/g)).toHaveLength(2);
   });
 
-  const CAPPED = { max_rate: "256KB", lanes: LANES };
+  const CAPPED = { max_rate: "256KB", traffic_classes: TRAFFIC_CLASSES };
   test.each([
     ["a gateway to a nats-server", "bbr", gateways("2.15", CAPPED)],
     ["a resumable leaf node link with TLS", "bbr", leafs(CAPPED, "tls")],
@@ -163,7 +163,7 @@ describeUnless(missing, "on a packet network", () => {
     // The round trip is long, so that the buffer limits the link also if its processes wait for a core.
     await using link = await regions(400, (sites) => {
       sites[site].run("sh", "-c", `echo 4096 16384 131072 > /proc/sys/net/ipv4/${sysctl}`);
-      return gateways("isthmus", { lanes: SHORT_LIVED })(sites);
+      return gateways("isthmus", { traffic_classes: SHORT_LIVED })(sites);
     });
     const stop = link.offer(600 * KIB);
     await until("it is named", async () => (await kindsOf(link.east)).includes(kind), 40_000);
@@ -175,7 +175,7 @@ describeUnless(missing, "on a packet network", () => {
   test.concurrent("a system that refuses BBR is logged once, and is a problem when lost packets slow it", async () => {
     await using link = await regions(100, (sites) => {
       sites.east.run(..."ip route change 198.18.0.0/16 dev wan congctl lock cubic".split(" "));
-      return gateways("2.15", { lanes: SHORT_LIVED })(sites);
+      return gateways("2.15", { traffic_classes: SHORT_LIVED })(sites);
     });
     const { east } = link;
     expect(await algorithmsOf(east)).toEqual(["cubic", "cubic"]);

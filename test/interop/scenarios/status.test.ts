@@ -109,7 +109,11 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
     "its link is slower than messages come",
     /^link too slow.*: east\/\d\n {2}west\/\d says: /m,
     async () => {
-      const link = { max_rate: "64KB", compression: "off", lanes: [{ name: "all", max_age: "1s" }] };
+      const link = {
+        max_rate: "64KB",
+        compression: "off",
+        traffic_classes: [{ name: "all", max_age: "1s" }],
+      };
       const capped = withGateways((entries) =>
         entries.map((each) => (each["name"] === "east" ? { ...each, link } : each)),
       );

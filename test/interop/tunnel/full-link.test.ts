@@ -23,9 +23,10 @@ const BYTES_PER_SECOND = 1_000_000;
 const CHUNK = seededBytes(10_000);
 const PATIENT = { timeout: 20_000 };
 
-/** FLOOD leaves only the shares of the system account and of the lane of the API's calls. The last lane would
- *  drop almost all that has to wait, and applies to every account that has no lane before it. */
-const LANES = [
+/** FLOOD leaves only the shares of the system account and of the traffic class of the API's calls. The last
+ *  class would drop almost all that has to wait, and applies to every account that has no traffic class
+ *  before it. */
+const TRAFFIC_CLASSES = [
   { name: "api", accounts: ["PAY"], subjects: ["$JS.API.>"], priority: 1_000 },
   { name: "flood", accounts: ["FLOOD"], priority: 1_000, max_pending: "1MB" },
   { name: "tenants", accounts: ["SHOP", "PAY"] },
@@ -48,7 +49,7 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
       ...streams("PAY", "enabled"),
       ...streams("OWNER", { cluster_traffic: "owner" }),
     };
-    const gateway = { link: { compression: "off", lanes: LANES } };
+    const gateway = { link: { compression: "off", traffic_classes: TRAFFIC_CLASSES } };
     cluster = new SuperCluster({
       jetstream: true,
       isSecure: true,
@@ -233,7 +234,9 @@ describeUnless(whyNoTunnels(), "a congested link between tunnels beside their se
     // Behind a paused server, the last request would have waited for more than 4,000 of them.
     expect(flood.count).toBeLessThan(2_000);
     const { outbound_gateways } = await monitor<Gatewayz>(cluster.tunnels("east")[0]!, "gatewayz");
-    expect(outbound_gateways!["west"]!.lane_drops).toMatchObject([{ account: "SHOP", cause: "max_pending" }]);
+    expect(outbound_gateways!["west"]!.traffic_class_drops).toMatchObject([
+      { account: "SHOP", cause: "max_pending" },
+    ]);
     expect(await connectionIds(cluster.servers())).toEqual(ids);
   });
 });

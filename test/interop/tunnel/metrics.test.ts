@@ -33,7 +33,7 @@ const VARIABLES = {
   __range: "1h",
   __rate_interval: "15m",
 };
-const LINK = { max_rate: "200KB", lanes: [{ name: "bulk", subjects: ["bulk"], max_age: "4s" }] };
+const LINK = { max_rate: "200KB", traffic_classes: [{ name: "bulk", subjects: ["bulk"], max_age: "4s" }] };
 
 let cluster: SuperCluster;
 /** Before any traffic, and after it. */

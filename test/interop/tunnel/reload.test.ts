@@ -1,4 +1,4 @@
-// Rules, lanes and regions of running tunnels. East and west have one each. North has none, so its
+// Rules, traffic classes and regions of running tunnels. East and west have one each. North has none, so its
 // nats-server is the far end of theirs; it starts last.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -83,7 +83,7 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
   });
 
   test.each(["west", "north"])(
-    "takes rules and lanes for %s, in both directions, and drops them again",
+    "takes rules and traffic classes for %s, in both directions, and drops them again",
     async (region) => {
       const ids = await connectionIds(cluster.servers());
       const [apps, homes] = [await ends(region), await ends(region, "HOME")];
@@ -101,7 +101,7 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
         }
         await allReach(...apps);
       };
-      const link = { lanes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
+      const link = { traffic_classes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
       const late = [] as typeof early;
       await reloaded(
         tunnel,

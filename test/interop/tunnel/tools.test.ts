@@ -26,7 +26,7 @@ guardProcesses();
 const LINK = {
   compression: 1,
   max_rate: "500KB",
-  lanes: [{ name: "bulk", subjects: ["bulk.>"], max_age: "2s" }],
+  traffic_classes: [{ name: "bulk", subjects: ["bulk.>"], max_age: "2s" }],
 };
 const ORDER = JSON.stringify({ item: "tea", note: "the same in each order ".repeat(10) });
 
@@ -99,7 +99,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     const link = 'gateway="west",region="west"';
     expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
     expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
-    expect(text).toContain(`isthmus_gateway_lane_pending_bytes{${link},lane="default"} 0`);
+    expect(text).toContain(`isthmus_gateway_traffic_class_pending_bytes{${link},traffic_class="default"} 0`);
     expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
     const bytes = (kind: string) =>
       countedAt([east], new RegExp(`^isthmus_gateway_sent_${kind}_bytes.*outbound`));
@@ -129,15 +129,15 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(await monitor(east, endpoint)).toMatchObject({ server_id: expect.any(String), ...fields });
   });
 
-  test("explain names the lane, or the rule that denies a message", async () => {
+  test("explain names the traffic class, or the rule that denies a message", async () => {
     expect((await commandAt(east, "explain", "APP", "bulk.1")).out).toMatch(
-      /west +sends +Interest-Only .*lane bulk/,
+      /west +sends +Interest-Only .*traffic class bulk/,
     );
     expect((await commandAt(east, "explain", "APPP", "bulk.1")).err).toContain("Account APPP is unknown");
     const explained = async (query: string) => JSON.stringify(await monitor(east, `explainz?${query}`));
     expect(await explained("acc=APP&subject=secret.1")).toContain('"rule":"gateway.gateways[west].export"');
-    expect(await explained("acc=SYS&subject=secret.1")).toContain('"lane":"default"');
-    expect(await explained("acc=SYS&subject=bulk.1")).toContain('"lane":"default"');
+    expect(await explained("acc=SYS&subject=secret.1")).toContain('"traffic_class":"default"');
+    expect(await explained("acc=SYS&subject=bulk.1")).toContain('"traffic_class":"default"');
     expect(await explained("acc=APP&subject=secret.1&from=gateway")).toContain('"passed_from":["west"]');
   });
 
@@ -209,8 +209,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   test("no counter decreases, and no loss is forgotten, when the connections close", async () => {
     const shown = async () => {
       const { outbound_gateways } = await monitor<Gatewayz>(east, "gatewayz?acc_name=APP");
-      const { accounts, lane_drops, connection } = outbound_gateways!["west"]!;
-      return [accounts![0]!.messages, accounts![0]!.refused, lane_drops, connection.dropped];
+      const { accounts, traffic_class_drops, connection } = outbound_gateways!["west"]!;
+      return [accounts![0]!.messages, accounts![0]!.refused, traffic_class_drops, connection.dropped];
     };
     const [counters, figures] = [await countersOf(east), await shown()];
     const { losses, denied } = await untilStatus(east, "any status", () => true);

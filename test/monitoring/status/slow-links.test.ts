@@ -13,14 +13,14 @@ import { TestServer } from "../../support/test-server.ts";
 function blamed(isMoving: boolean): string[] {
   const server = new TestServer();
   const connection = ownConnection(server.outbound("B").session);
-  const lanes = connection.session.egress.queue!;
+  const queue = connection.session.egress.queue!;
   const line = bytesOf("RMSG $G x 1\r\na\r\n");
-  lanes.add(line, 0, line.length);
+  queue.add(line, 0, line.length);
   const links = new FullLinks();
   const accounts = new Set<string>();
   for (let step = 0; step < 30; step++) {
     server.now += 250;
-    if (isMoving || step >= 28) lanes.moves();
+    if (isMoving || step >= 28) queue.moves();
     links.tick(() => [connection], server.now);
     for (const { account } of links.all.values()) accounts.add(account);
   }

@@ -1,4 +1,4 @@
-// What the slow path, the fast path and the lanes report to the traffic meter.
+// What the slow path, the fast path and the traffic classes report to the traffic meter.
 
 import { describe, expect, test } from "bun:test";
 import { complete, start } from "../../support/test-server.ts";
@@ -101,7 +101,7 @@ test("what a full link drops is not counted as sent", () => {
   expect(server.report().totals.sent.messages).toBe(10_000 - all);
 });
 
-test("what a new rule removes from the lanes is counted as denied, not as sent", () => {
+test("what a new rule removes from the traffic classes is counted as denied, not as sent", () => {
   const { server, region, client } = box(true);
   region.readableBytes = 0;
   client.sendRaw(lines(10_000, (at) => `PUB orders.${at}`));

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
-import { ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 
@@ -130,7 +130,7 @@ describe("sizes", () => {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: 512 * 1024,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = new TestServer({ leaf: { limits } });
@@ -308,7 +308,7 @@ test("a subject over the fixed length limit is refused even if max_control_line 
     pingMillis: 120_000,
     pingMax: 2,
     pendingMax: 1e6,
-    link: ONE_LANE,
+    link: ONE_TRAFFIC_CLASS,
     maxControlLine: 1_000_000,
   };
   const server = new TestServer({ leaf: { limits } });

@@ -1,7 +1,7 @@
 // The accepting end of a leaf node handshake, from the first byte: leafnode.md §2, §7, §19.
 
 import { describe, expect, test } from "bun:test";
-import { ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   connectOf,
@@ -367,7 +367,7 @@ describe("timeouts", () => {
       pingMillis: 10_000,
       pingMax: 2,
       pendingMax: 1e6,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = new TestServer({ leaf: { limits } });

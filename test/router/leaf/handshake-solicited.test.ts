@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import type { LeafUrl } from "../../../src/connection/dialing/targets.ts";
 import type { LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
-import { ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   leafInfoOf,
@@ -325,7 +325,7 @@ describe("timeouts", () => {
       pingMillis: 10_000,
       pingMax: 2,
       pendingMax: 1e6,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = serverOf({}, { leaf: { limits } });

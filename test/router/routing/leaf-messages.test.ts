@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../../src/lib/counters.ts";
-import { ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 /** A subscriber of each kind to foo, and a publisher of each kind. */
@@ -238,7 +238,7 @@ describe("limits", () => {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: 500_000,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = new TestServer({ leaf: { limits }, backlogBytesMax: 800_000 });
@@ -270,7 +270,7 @@ describe("limits", () => {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: 8_000_000,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = new TestServer({ leaf: { limits } });

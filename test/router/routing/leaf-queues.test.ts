@@ -4,7 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../../src/lib/counters.ts";
 import type { LeafSession } from "../../../src/router/leaf/session.ts";
-import { ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
@@ -133,7 +133,7 @@ describe("a client's message to a queue group", () => {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: 300_000,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const server = new TestServer({ leaf: { limits } });

@@ -9,7 +9,11 @@ import { INPUT_PAUSE_MILLIS } from "../../../src/lib/limits.ts";
 import { statusz } from "../../../src/monitoring/endpoints/statusz.ts";
 import { Incidents } from "../../../src/monitoring/status/incidents/incidents.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
-import { DEFAULT_LANE, type LaneOptions, ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import {
+  DEFAULT_TRAFFIC_CLASS,
+  ONE_TRAFFIC_CLASS,
+  type TrafficClassOptions,
+} from "../../../src/wan/queueing/options.ts";
 import { RUNNING } from "../../monitoring/support.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../../support/test-server.ts";
@@ -30,8 +34,8 @@ function pausable<P extends Peer<Session>>(peer: P): P {
 }
 
 /** A server whose link to the region us takes nothing until the test lets it. */
-function fullLink(lanes: readonly LaneOptions[] = [], more: TestServerOptions = {}) {
-  const link = { ...ONE_LANE, lanes: [...lanes, DEFAULT_LANE] };
+function fullLink(trafficClasses: readonly TrafficClassOptions[] = [], more: TestServerOptions = {}) {
+  const link = { ...ONE_TRAFFIC_CLASS, trafficClasses: [...trafficClasses, DEFAULT_TRAFFIC_CLASS] };
   const links = { others: link, remotes: new Map() };
   const gateway = { remotes: [{ name: "us", urls: [url("us")] }], pendingMax: LIMIT, links, ...more.gateway };
   const server = new TestServer({
@@ -105,7 +109,7 @@ test("max_backlog bounds all links together, and a full link leaves room to the 
     pingMillis: 120_000,
     pingMax: 2,
     pendingMax: LIMIT,
-    link: ONE_LANE,
+    link: ONE_TRAFFIC_CLASS,
     maxControlLine: 65_536,
   };
   const { server, us, client, drain } = fullLink([], { backlogBytesMax: LIMIT, leaf: { limits } });
@@ -162,7 +166,7 @@ test("a reload keeps the pause, and the messages in their order", () => {
   const { us, client, drain } = fullLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
-  us.session.egress.queue!.configure({ ...ONE_LANE, weights: new Map([["ACC", 2]]) });
+  us.session.egress.queue!.configure({ ...ONE_TRAFFIC_CLASS, weights: new Map([["ACC", 2]]) });
   expect(sender.session.awaitsRoom).toBe(true);
   expect(drain(LIMIT)).toEqual(range(sent));
 });
@@ -212,7 +216,7 @@ describe("a full link to a leaf node", () => {
       pingMillis: 120_000,
       pingMax: 2,
       pendingMax: LIMIT,
-      link: ONE_LANE,
+      link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
     const all = fullLink([], { leaf: { limits }, gateway: { budgets } });
@@ -275,13 +279,13 @@ describe("a full link to a leaf node", () => {
   });
 });
 
-describe("the keys of a lane apply to requests too", () => {
-  const lane = (keys: Partial<LaneOptions>) => [
-    { ...DEFAULT_LANE, name: "calls", subjects: ["call"], ...keys },
+describe("the keys of a traffic class apply to requests too", () => {
+  const trafficClass = (keys: Partial<TrafficClassOptions>) => [
+    { ...DEFAULT_TRAFFIC_CLASS, name: "calls", subjects: ["call"], ...keys },
   ];
 
   test("max_age, also while the link takes nothing", () => {
-    const { server, us, client, drain } = fullLink(lane({ maxAgeMillis: 5_000 }));
+    const { server, us, client, drain } = fullLink(trafficClass({ maxAgeMillis: 5_000 }));
     const sender = client();
     sender.send("PUB other 100000", ".".repeat(100_000));
     // No further message or flush follows the first one for a while.
@@ -294,7 +298,7 @@ describe("the keys of a lane apply to requests too", () => {
   });
 
   test("max_pending, so that the sender is never paused", () => {
-    const { us, client } = fullLink(lane({ pendingMax: 100_000 }));
+    const { us, client } = fullLink(trafficClass({ pendingMax: 100_000 }));
     expect(sendUntilPaused(client(), "PUB call _INBOX.1", 1_000)).toBe(1_000);
     expect(dropped(us)).toBeGreaterThan(700);
   });
@@ -314,7 +318,9 @@ describe("status", () => {
   });
 
   test("still shows a loss when the link keeps up again, and after a reconnection", () => {
-    const { server, us, client, drain } = fullLink([{ ...DEFAULT_LANE, name: "all", pendingMax: LIMIT / 2 }]);
+    const { server, us, client, drain } = fullLink([
+      { ...DEFAULT_TRAFFIC_CLASS, name: "all", pendingMax: LIMIT / 2 },
+    ]);
     const incidents = new Incidents(server.core);
     sendUntilPaused(client(), "PUB events", 1_000);
     drain(LIMIT * 2);

@@ -4,7 +4,11 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { fillerOf } from "../../../src/wan/queueing/filler.ts";
-import { DEFAULT_LANE, type LinkOptions, ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import {
+  DEFAULT_TRAFFIC_CLASS,
+  type LinkOptions,
+  ONE_TRAFFIC_CLASS,
+} from "../../../src/wan/queueing/options.ts";
 import { bytes, latin } from "../../support/bytes.ts";
 import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
 
@@ -37,7 +41,7 @@ const DELIVERY: Form = ["ONE", `inbox.1 ${ack("worker")}`];
 const OLD_DELIVERY: Form = ["ONE", `inbox.1 ${ackBehind("worker")}`];
 
 /** A link with a backlog, whose peer takes messages in parts. */
-function slowLink(options = ONE_LANE): Link {
+function slowLink(options = ONE_TRAFFIC_CLASS): Link {
   const link = blocked(options);
   link.egress.begunBytesMax = 0;
   while (link.egress.sentBytes < 65_536) link.take(65_536 + 100);
@@ -184,7 +188,7 @@ describe("one publisher's messages keep their order", () => {
       const sent = PUBLISHERS.map((): number[] => []);
       for (const [id, each] of steps.entries()) {
         if (each === "reload")
-          link.queue.configure({ ...ONE_LANE, weights: new Map([["SIX", 1 + (id % 7)]]) });
+          link.queue.configure({ ...ONE_TRAFFIC_CLASS, weights: new Map([["SIX", 1 + (id % 7)]]) });
         else if (typeof each === "number") link.takeBytes(each);
         else {
           const forms = PUBLISHERS[each.publisher]!;
@@ -287,13 +291,13 @@ describe("an account has one share", () => {
     expect(partOfHighIds(link)).toBeWithin(0.45, 0.53);
   });
 
-  test("and no priority of a lane takes that of the system account, or drops its messages", () => {
-    const lanes = [
-      { ...DEFAULT_LANE, name: "first", accounts: ["ONE"], priority: 1_000 },
-      { ...DEFAULT_LANE, name: "rest", priority: -1, maxAgeMillis: 1, pendingMax: 64 * KB },
-      DEFAULT_LANE,
+  test("and no priority of a traffic class takes that of the system account, or drops its messages", () => {
+    const trafficClasses = [
+      { ...DEFAULT_TRAFFIC_CLASS, name: "first", accounts: ["ONE"], priority: 1_000 },
+      { ...DEFAULT_TRAFFIC_CLASS, name: "rest", priority: -1, maxAgeMillis: 1, pendingMax: 64 * KB },
+      DEFAULT_TRAFFIC_CLASS,
     ];
-    const link = slowLink({ ...ONE_LANE, lanes });
+    const link = slowLink({ ...ONE_TRAFFIC_CLASS, trafficClasses });
     send(link, EVENT, range(3_000));
     send(link, ["SYS", "$SYS.SERVER.A.STATSZ"], range(3_000, 100_000));
     link.now += 100;
@@ -307,7 +311,7 @@ describe("live traffic goes before catch-up traffic", () => {
     range(16).map((at): Form => [account, `inbox.${at} ${reply(`c${at}`)}`]);
 
   /** The part of the link that `last` gets, while all forms have a backlog. */
-  function partOf(others: readonly Form[], last: Form, options = ONE_LANE): number {
+  function partOf(others: readonly Form[], last: Form, options = ONE_TRAFFIC_CLASS): number {
     const link = slowLink(options);
     for (const form of others) send(link, form, range(1_600 / others.length), 2 * KB);
     send(link, last, range(1_600, 100_000), 2 * KB);
@@ -351,13 +355,16 @@ describe("live traffic goes before catch-up traffic", () => {
   });
 
   test("weights divide the catch-up traffic between accounts", () => {
-    const options = { ...ONE_LANE, weights: new Map([["ONE", 3]]) };
+    const options = { ...ONE_TRAFFIC_CLASS, weights: new Map([["ONE", 3]]) };
     expect(partOf(consumers("TWO"), OLD_DELIVERY, options)).toBeWithin(0.72, 0.78);
   });
 
-  test("the priority of a lane comes before the class", () => {
-    const lanes = [{ ...DEFAULT_LANE, name: "first", accounts: ["ONE"], priority: 1 }, DEFAULT_LANE];
-    expect(partOf([["TWO", "a"]], OLD_DELIVERY, { ...ONE_LANE, lanes })).toBe(1);
+  test("the priority of a traffic class comes before the band", () => {
+    const trafficClasses = [
+      { ...DEFAULT_TRAFFIC_CLASS, name: "first", accounts: ["ONE"], priority: 1 },
+      DEFAULT_TRAFFIC_CLASS,
+    ];
+    expect(partOf([["TWO", "a"]], OLD_DELIVERY, { ...ONE_TRAFFIC_CLASS, trafficClasses })).toBe(1);
   });
 
   test("a consumer is live again when its old messages have left, and not before", () => {
@@ -388,7 +395,7 @@ describe("a consumer that repeats deliveries which still wait", () => {
     for (const end = link.now + millis; link.now < end; link.now += 1_000) link.take(KB);
   }
 
-  function withCopies(options: LinkOptions = { ...ONE_LANE, sourceDeadlineMillis: DEADLINE }): Link {
+  function withCopies(options: LinkOptions = { ...ONE_TRAFFIC_CLASS, sourceDeadlineMillis: DEADLINE }): Link {
     const link = slowLink(options);
     for (const attempt of [1, 2, 3]) deliver(link, attempt, range(100));
     return link;
@@ -442,7 +449,7 @@ describe("a consumer that repeats deliveries which still wait", () => {
   test.each([
     ["before the deadline", withCopies, (link: Link) => crawl(link, DEADLINE - 3_000)],
     ["after an outage", withCopies, (link: Link) => (link.now += 3 * DEADLINE)],
-    ["in a router", () => withCopies(ONE_LANE), (link: Link) => crawl(link, 3 * DEADLINE)],
+    ["in a router", () => withCopies(ONE_TRAFFIC_CLASS), (link: Link) => crawl(link, 3 * DEADLINE)],
   ])("keeps all copies %s", (_, start, wait) => {
     const link = start();
     wait(link);
@@ -453,8 +460,8 @@ describe("a consumer that repeats deliveries which still wait", () => {
 
 describe("a large backlog is sorted again in slices", () => {
   const COUNT = 60_000;
-  const weights = (weight: number) => ({ ...ONE_LANE, weights: new Map([["SIX", weight]]) });
-  const sortedCount = ({ queue }: Link): number => queue.lanes[0]!.messages;
+  const weights = (weight: number) => ({ ...ONE_TRAFFIC_CLASS, weights: new Map([["SIX", weight]]) });
+  const sortedCount = ({ queue }: Link): number => queue.trafficClasses[0]!.messages;
 
   /** Three publishers take turns, with the ids from 3 on. */
   function backlog(): Link {
@@ -506,7 +513,7 @@ describe("a large backlog is sorted again in slices", () => {
   test("its age and its losses are known meanwhile", () => {
     const link = backlog();
     link.now += 500;
-    link.queue.configure(ONE_LANE, () => true);
+    link.queue.configure(ONE_TRAFFIC_CLASS, () => true);
     send(link, EVENT, [0], 0);
     expect(link.queue.ageMillis()).toBe(500);
     link.egress.clear();
@@ -589,10 +596,10 @@ describe("bad input", () => {
     expect(link.ids).toContain(0);
   });
 
-  test("a forged call of the system account does not put that account into a lane", () => {
+  test("a forged call of the system account does not put that account into a traffic class", () => {
     const link = slowLink({
-      ...ONE_LANE,
-      lanes: [{ ...DEFAULT_LANE, name: "all", priority: 1 }, DEFAULT_LANE],
+      ...ONE_TRAFFIC_CLASS,
+      trafficClasses: [{ ...DEFAULT_TRAFFIC_CLASS, name: "all", priority: 1 }, DEFAULT_TRAFFIC_CLASS],
     });
     send(link, forged("SYS"), range(1_000, 1));
     send(link, ["SYS", "$NRG.V._meta_"], [0]);
@@ -622,7 +629,7 @@ describe("bad input", () => {
       if (id % 5_000 === 4_999) link.takeBytes(150 * KB);
     }
     send(link, ["TWO", "price"], [count]);
-    const [backlog] = link.queue.lanes[0]!.backlogs;
+    const [backlog] = link.queue.trafficClasses[0]!.backlogs;
     expect(backlog!.flows.length).toBeLessThanOrEqual(1_025);
     link.takeBytes(SOON);
     expect(link.ids).toContain(count);

@@ -7,7 +7,7 @@ import { NameTable } from "../../../src/lib/intern.ts";
 import { BacklogBound } from "../../../src/wan/queueing/backlog-bound.ts";
 import { DirtyList, Egress, OFFERED_BYTES_MAX } from "../../../src/wan/queueing/egress.ts";
 import { FlowQueue } from "../../../src/wan/queueing/flow-queue.ts";
-import { type LinkOptions, ONE_LANE } from "../../../src/wan/queueing/options.ts";
+import { type LinkOptions, ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import type { MessagePart } from "../../../src/wan/queueing/part.ts";
 import { bytes, joined, latin } from "../../support/bytes.ts";
 
@@ -145,7 +145,7 @@ export function cameOf(stream: string): { messages: Came[]; lines: string[] } {
 
 /** A link whose transport has taken a part of a large message and nothing more, so that further ones are
  *  sorted. */
-export function blocked(options: LinkOptions = ONE_LANE, pendingMax?: number): Link {
+export function blocked(options: LinkOptions = ONE_TRAFFIC_CLASS, pendingMax?: number): Link {
   const link = new Link(options, pendingMax);
   link.send("ONE", "first", -1, OFFERED_BYTES_MAX);
   link.take(1);

@@ -119,8 +119,8 @@ export interface ExplainedRegion {
   readonly by?: readonly string[];
   readonly queues?: readonly string[];
   readonly rule?: string;
-  /** Only for a tunnel: the lane in which the message waits if the link is full. */
-  readonly lane?: string;
+  /** Only for a tunnel: the traffic class in which the message waits if the link is full. */
+  readonly traffic_class?: string;
   readonly bytes?: number;
   readonly cost_per_million?: number;
   readonly slow?: boolean;

@@ -2,11 +2,11 @@
 
 import type {
   ConnectionInfo,
-  LaneFields,
   RemoteFields,
   ResponseHead,
   SubjectFields,
   TcpFields,
+  TrafficClassFields,
 } from "./parts.ts";
 
 export interface Gatewayz extends ResponseHead {
@@ -55,7 +55,7 @@ export interface GatewayEntry extends GatewayAccounts {
  * The entry of an outbound connection. `connection.cid` is 0 while the region is down, or in a tunnel while
  * no connection to that region passes through it.
  */
-export interface OutboundGateway extends GatewayEntry, RemoteFields, LaneFields {
+export interface OutboundGateway extends GatewayEntry, RemoteFields, TrafficClassFields {
   readonly resumptions?: number;
   readonly usage: UsageByDate;
 }

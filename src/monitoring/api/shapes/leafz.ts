@@ -2,12 +2,12 @@
 
 import type {
   ConnectionFields,
-  LaneFields,
   PendingFields,
   RemoteFields,
   ResponseHead,
   SubjectFields,
   TcpFields,
+  TrafficClassFields,
   WireFields,
 } from "./parts.ts";
 
@@ -24,7 +24,7 @@ export interface Leaf
     PendingFields,
     TcpFields,
     WireFields,
-    LaneFields,
+    TrafficClassFields,
     SubjectFields,
     LeafPeer {
   readonly id: number;

@@ -105,22 +105,22 @@ export interface HistoryEntry {
   readonly reason?: string;
 }
 
-/** The lanes of a link. Both fields are absent if nothing waits for the link, nothing was dropped, and the
- *  configuration has no lanes. */
-export interface LaneFields {
-  readonly lanes?: readonly {
+/** The traffic classes of a link. Both fields are absent if nothing waits for the link, nothing was dropped,
+ *  and the configuration has no traffic classes. */
+export interface TrafficClassFields {
+  readonly traffic_classes?: readonly {
     readonly name: string;
     readonly priority: number;
     readonly pending_msgs: number;
     readonly pending_bytes: number;
     readonly pending_age_ms: number;
   }[];
-  readonly lane_drops?: readonly LaneDrop[];
+  readonly traffic_class_drops?: readonly TrafficClassDrop[];
 }
 
 /** Messages of an account that did not get through a slow link. */
-export interface LaneDrop {
-  readonly lane: string;
+export interface TrafficClassDrop {
+  readonly traffic_class: string;
   readonly account: string;
   readonly cause: "max_age" | "max_pending" | "closed" | "unconfirmed";
   readonly msgs: number;

@@ -10,7 +10,7 @@ import type { Direction } from "../../../server/statistics/region-connection.ts"
 import { type Bottleneck, RECONNECT_MILLIS } from "../../../wan/link-progress.ts";
 import { fillerText } from "../../../wan/queueing/filler.ts";
 import type { FlowQueue } from "../../../wan/queueing/flow-queue.ts";
-import { largestOf } from "../../../wan/queueing/lane.ts";
+import { largestOf } from "../../../wan/queueing/traffic-class.ts";
 import type { Found } from "./kinds.ts";
 
 /** A tunnel judges stalls and waits by its deliveries instead. */

@@ -147,7 +147,7 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
   if (ready.some(({ relay }) => relay.accounts.all.has(id))) return;
   if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
   const about = options.systemAccount;
-  const reason = `the nats-servers have no account "${about}", so rules and lanes apply to their system account`;
+  const reason = `the nats-servers have no account "${about}", so rules and traffic classes apply to their system account`;
   yield { kind: "system account unknown", about, reason };
 }
 
@@ -159,7 +159,8 @@ function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
       versions.add(printableName(accepted.version));
   }
   for (const about of versions) {
-    const effect = "so its messages wait in one order on a congested link, without lanes or weights";
+    const effect =
+      "so its messages wait in one order on a congested link, without traffic classes or weights";
     yield {
       kind: "untested nats-server",
       about,
@@ -188,13 +189,13 @@ function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
   }
 }
 
-/** A lane of its own gives the subject a separate flow, so the account's other messages no longer wait behind
- *  it. */
+/** A traffic class of its own gives the subject a separate flow, so the account's other messages no longer
+ *  wait behind it. */
 function isolationText(account: string, subject: string | null): string {
   if (subject === null) return "";
   const [accounts, subjects] = [account, subject].map((name) => printable(JSON.stringify([name])));
-  const lane = `{name: bulk, accounts: ${accounts}, subjects: ${subjects}}`;
-  return `; to isolate the busiest subject, add ${lane} to gateway.link.lanes`;
+  const trafficClass = `{name: bulk, accounts: ${accounts}, subjects: ${subjects}}`;
+  return `; to isolate the busiest subject, add ${trafficClass} to gateway.link.traffic_classes`;
 }
 
 /**

@@ -23,7 +23,7 @@ const MESSAGE_BYTES = 5_000;
 const MESSAGES_A_TICK = (2 * FULL_BYTES_PER_SECOND * TICK_MILLIS) / 1_000 / MESSAGE_BYTES;
 const LAST_MILLIS = 500;
 const WITHIN_MILLIS = 30_000;
-const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="bulk"/;
+const DROPPED = /^isthmus_(?:gateway|leaf)_traffic_class_dropped_messages_total\{.*traffic_class="bulk"/;
 
 /** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a full link. */
 export async function withBulk(

@@ -39,7 +39,7 @@ export const FULL_BYTES_PER_SECOND = 200_000;
 
 const GATEWAYS = ["east/1", "east/2", "west/1", "west/2", "north", "SOUTH"];
 const LAYOUT: Layout = { ...FACING, accounts: ACCOUNTS, cabled: false };
-const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
+const TRAFFIC_CLASSES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
 /** A nats-server cannot change its password, so SOUTH has a login of its own. */
 const SOUTH_LOGIN = { user: "south", password: "south-pass" };
 const START_MILLIS = 90_000;
@@ -154,12 +154,12 @@ export class Topology {
     return { user: "gateway", password_file: file("password"), other_password_file: file("other") };
   }
 
-  /** Adds what a description cannot say: certificates, logins of gateways, and lanes. */
+  /** Adds what a description cannot say: certificates, logins of gateways, and traffic classes. */
   #completed(member: Member, config: JsonObject): JsonObject {
     const isIsthmus = member.kind === "isthmus";
     const certificate = this.certify(member);
     const tls = certificate === undefined ? {} : { tls: certificate };
-    const link = isIsthmus ? { link: { lanes: LANES } } : {};
+    const link = isIsthmus ? { link: { traffic_classes: TRAFFIC_CLASSES } } : {};
     const add = (key: string, more: (block: JsonObject) => JsonObject): JsonObject => {
       const block = config[key] as JsonObject | undefined;
       return block === undefined ? {} : { [key]: { ...block, ...tls, ...more(block) } };

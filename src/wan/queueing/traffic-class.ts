@@ -1,18 +1,18 @@
-// One lane: which messages belong to it, and how many of them wait.
+// One traffic class: which messages belong to it, and how many of them wait.
 
 import { SubjectList } from "../../access/permissions/subject-list.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
-import type { LaneOptions } from "./options.ts";
+import type { TrafficClassOptions } from "./options.ts";
 
-export class Lane {
+export class TrafficClass {
   bytes = 0;
   messages = 0;
   /** The backlogs in which messages wait. */
   readonly backlogs = new Set<Backlog>();
   readonly #subjects: SubjectList | null;
 
-  constructor(readonly options: LaneOptions) {
+  constructor(readonly options: TrafficClassOptions) {
     this.#subjects = options.subjects === null ? null : new SubjectList(options.subjects);
   }
 

@@ -15,7 +15,7 @@ setDefaultTimeout(90_000);
 guardProcesses();
 
 const LINK = {
-  lanes: [
+  traffic_classes: [
     { name: "alarms", subjects: ["alarms.>"], priority: 10 },
     { name: "logs", subjects: ["logs.>"], priority: -10, max_pending: "64KB" },
   ],
@@ -24,7 +24,7 @@ const SLOW = { delayMillis: 20, bytesPerSecond: 500_000 };
 const BODY = "x".repeat(1_000);
 
 describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
-  if (HAS_STAND_IN) return; // A nats-server has no lanes.
+  if (HAS_STAND_IN) return; // A nats-server has no traffic classes.
   let regions: World;
   beforeAll(async () => {
     const accounts = ["ONE", "TWO"];
@@ -71,16 +71,16 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     await until("the rest arrives", () => much.count() === 1_500, 60_000);
   });
 
-  test("what does not fit into its lane is dropped, counted and shown", async () => {
+  test("what does not fit into its traffic class is dropped, counted and shown", async () => {
     const { monitorUrl } = regions.member("ISTHMUS");
     const logs = await flow("TWO", "logs.>");
     publish(logs, "logs.a", 1_500);
     const dropped = async (): Promise<number> => {
       const metrics = await (await fetch(`${monitorUrl}/metrics`)).text();
-      const of = 'gateway="PEER",region="PEER",lane="logs",account="TWO",cause="max_pending"';
+      const of = 'gateway="PEER",region="PEER",traffic_class="logs",account="TWO",cause="max_pending"';
       const line = metrics
         .split("\n")
-        .find((one) => one.startsWith(`isthmus_gateway_lane_dropped_messages_total{${of}}`));
+        .find((one) => one.startsWith(`isthmus_gateway_traffic_class_dropped_messages_total{${of}}`));
       return Number(line?.split(" ").at(-1) ?? 0);
     };
     await until(
@@ -97,8 +97,10 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
       outbound_gateways: Record<string, object>;
     };
     expect(out["PEER"]).toMatchObject({
-      lanes: [{ name: "alarms" }, { name: "logs", priority: -10 }, { name: "default" }],
-      lane_drops: [{ lane: "logs", account: "TWO", cause: "max_pending", msgs: await dropped() }],
+      traffic_classes: [{ name: "alarms" }, { name: "logs", priority: -10 }, { name: "default" }],
+      traffic_class_drops: [
+        { traffic_class: "logs", account: "TWO", cause: "max_pending", msgs: await dropped() },
+      ],
     });
     expect(regions.member("ISTHMUS").log).toContain(
       "The link is slower than messages come: some are dropped",

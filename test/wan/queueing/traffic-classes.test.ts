@@ -1,5 +1,5 @@
-// What waits for a slow link is sent by lane and account, and every message is sent, dropped or still
-// waiting.
+// What waits for a slow link is sent by traffic class and account, and every message is sent, dropped or
+// still waiting.
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -7,10 +7,10 @@ import { Count } from "../../../src/lib/counters.ts";
 import type { Encoder } from "../../../src/lib/encoder.ts";
 import { OFFERED_BYTES_MAX } from "../../../src/wan/queueing/egress.ts";
 import {
-  DEFAULT_LANE,
-  type LaneOptions,
+  DEFAULT_TRAFFIC_CLASS,
   type LinkOptions,
-  ONE_LANE,
+  ONE_TRAFFIC_CLASS,
+  type TrafficClassOptions,
 } from "../../../src/wan/queueing/options.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { joined, latin } from "../../support/bytes.ts";
@@ -39,14 +39,23 @@ function decoded(wire: Uint8Array): Uint8Array {
   return joined(chunks);
 }
 
-const lane = (name: string, more: Partial<LaneOptions>): LaneOptions => ({ ...DEFAULT_LANE, name, ...more });
+const trafficClass = (name: string, more: Partial<TrafficClassOptions>): TrafficClassOptions => ({
+  ...DEFAULT_TRAFFIC_CLASS,
+  name,
+  ...more,
+});
 
-const LANES: LinkOptions = {
-  lanes: [
-    lane("alarms", { subjects: ["alarms.>"], priority: 10, maxAgeMillis: 2_000 }),
-    lane("logs", { subjects: ["logs.>"], accounts: ["ONE", "TWO"], priority: -10, pendingMax: 50_000 }),
-    lane("news", { subjects: ["news"], pendingMax: 30_000, drops: "newest" }),
-    lane("default", { maxAgeMillis: 5_000 }),
+const TRAFFIC_CLASSES: LinkOptions = {
+  trafficClasses: [
+    trafficClass("alarms", { subjects: ["alarms.>"], priority: 10, maxAgeMillis: 2_000 }),
+    trafficClass("logs", {
+      subjects: ["logs.>"],
+      accounts: ["ONE", "TWO"],
+      priority: -10,
+      pendingMax: 50_000,
+    }),
+    trafficClass("news", { subjects: ["news"], pendingMax: 30_000, drops: "newest" }),
+    trafficClass("default", { maxAgeMillis: 5_000 }),
   ],
   weights: new Map([["TWO", 3]]),
   pricePerGb: 0,
@@ -82,7 +91,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 for (const how of ["with TLS", "without TLS", "encoded", "in parts"] as const) {
   test(`${how}: messages stay whole and in order, and each is sent, dropped or waiting`, () => {
     const property = fc.property(fc.array(step, { maxLength: 80 }), fc.boolean(), (steps, isLost) => {
-      const link = new Link(LANES, 400_000);
+      const link = new Link(TRAFFIC_CLASSES, 400_000);
       const before = countBlocks(link.arena);
       const { egress, queue } = link;
       if (how === "encoded") egress.encodeWith(FRAMES);
@@ -111,7 +120,7 @@ for (const how of ["with TLS", "without TLS", "encoded", "in parts"] as const) {
         last.set(of, id);
       }
     });
-    // The second message waits in a lane when the third one is written.
+    // The second message waits in a traffic class when the third one is written.
     const reordered: Step[] = [
       { account: "ONE", subject: "alarms.fire", size: 0 },
       { take: 0 },
@@ -125,8 +134,8 @@ for (const how of ["with TLS", "without TLS", "encoded", "in parts"] as const) {
 }
 
 describe("behind a slow link", () => {
-  test("protocol lines come first, then lanes by priority", () => {
-    const link = blocked(LANES);
+  test("protocol lines come first, then traffic classes by priority", () => {
+    const link = blocked(TRAFFIC_CLASSES);
     link.send("ONE", "logs.a", 1);
     link.send("ONE", "orders", 2);
     link.send("ONE", "alarms.fire", 3);
@@ -137,8 +146,8 @@ describe("behind a slow link", () => {
     expect(text.indexOf("PONG")).toBeLessThan(text.indexOf("alarms"));
   });
 
-  test("a reply belongs to the lane of its own subject, without the prefix that routes it", () => {
-    const link = blocked(LANES);
+  test("a reply belongs to the traffic class of its own subject, without the prefix that routes it", () => {
+    const link = blocked(TRAFFIC_CLASSES);
     link.send("ONE", "orders", 1);
     link.send("ONE", "_GR_.abcdef.ghijkl.alarms.fire", 2);
     link.takeAll();
@@ -146,7 +155,7 @@ describe("behind a slow link", () => {
   });
 
   test("accounts share the link by weight, whatever they offer", () => {
-    const link = blocked({ ...ONE_LANE, weights: new Map([["TWO", 3]]) });
+    const link = blocked({ ...ONE_TRAFFIC_CLASS, weights: new Map([["TWO", 3]]) });
     const offered = { ONE: 0, TWO: 0, SIX: 0 };
     for (let i = 0; i < 3_000; i++) {
       offered.ONE += link.send("ONE", "a", i, 300);
@@ -155,18 +164,18 @@ describe("behind a slow link", () => {
     }
     while (link.egress.sentBytes < OFFERED_BYTES_MAX + 500_000) link.take(10_000);
     const sent = { ...offered };
-    for (const { account, bytes } of link.queue.lanes[0]!.backlogs)
+    for (const { account, bytes } of link.queue.trafficClasses[0]!.backlogs)
       sent[account.name as keyof typeof sent] -= bytes;
     expect(sent.TWO / sent.ONE).toBeCloseTo(3, 0);
     expect(sent.SIX / sent.ONE).toBeCloseTo(1, 0);
   });
 
   test("an account that sends one large message after the other gets no more than its share", () => {
-    const link = blocked(ONE_LANE);
+    const link = blocked(ONE_TRAFFIC_CLASS);
     const offered = { ONE: 0, TWO: 0 };
     for (let i = 0; i < 4_000; i++) offered.TWO += link.send("TWO", "a", i, 1_000);
     const waiting = (account: string): number =>
-      [...link.queue.lanes[0]!.backlogs].find((each) => each.account.name === account)?.bytes ?? 0;
+      [...link.queue.trafficClasses[0]!.backlogs].find((each) => each.account.name === account)?.bytes ?? 0;
     for (let i = 0; link.egress.sentBytes < OFFERED_BYTES_MAX + 3_000_000; i++) {
       if (waiting("ONE") === 0) offered.ONE += link.send("ONE", "a", i, 50_000);
       link.take(100_000);
@@ -176,32 +185,35 @@ describe("behind a slow link", () => {
     expect((offered.TWO - waiting("TWO")) / (offered.ONE - waiting("ONE"))).toBeCloseTo(1, 0);
   });
 
-  test("an account that uses most of a lane loses first, and every loss has lane, account and cause", () => {
-    const link = blocked({ ...ONE_LANE, lanes: [lane("small", { pendingMax: 10_000 })] });
+  test("an account that uses most of a traffic class loses first, and every loss has a class, account and cause", () => {
+    const link = blocked({
+      ...ONE_TRAFFIC_CLASS,
+      trafficClasses: [trafficClass("small", { pendingMax: 10_000 })],
+    });
     for (let i = 0; i < 100; i++) link.send("ONE", "a", i, 500);
     for (let i = 0; i < 5; i++) link.send("TWO", "a", i, 500);
     link.takeAll();
     const [loss, ...others] = link.queue.drops.losses.counts();
-    expect(loss).toMatchObject({ lane: "small", account: "ONE", cause: "max_pending" });
+    expect(loss).toMatchObject({ trafficClass: "small", account: "ONE", cause: "max_pending" });
     expect(others).toEqual([]);
     const ids = cameOf(latin(link.stream)).messages.filter(({ account }) => account === "ONE");
     expect(ids.at(-1)!.id).toBe(99);
   });
 
-  test("a message that waited longer than its lane allows is dropped when its turn comes", () => {
-    const link = blocked(LANES);
+  test("a message that waited longer than its traffic class allows is dropped when its turn comes", () => {
+    const link = blocked(TRAFFIC_CLASSES);
     for (let i = 0; i < 100; i++) link.send("ONE", "orders", i, 5_000);
     for (let seconds = 0; seconds < 7; seconds++, link.now += 1_000) link.take(100_000);
     link.send("ONE", "orders", 100);
     link.takeAll();
     const ids = cameOf(latin(link.stream)).messages.map(({ id }) => id);
     const [loss] = link.queue.drops.losses.counts();
-    expect(loss).toMatchObject({ lane: "default", account: "ONE", cause: "max_age" });
+    expect(loss).toMatchObject({ trafficClass: "default", account: "ONE", cause: "max_age" });
     expect([ids.at(-1), ids.length + loss!.messages]).toEqual([100, 102]);
   });
 
-  test("without a lane that says so, no message is dropped for its age or for max_pending", () => {
-    const link = blocked(ONE_LANE, 100_000);
+  test("without a traffic class that says so, no message is dropped for its age or for max_pending", () => {
+    const link = blocked(ONE_TRAFFIC_CLASS, 100_000);
     for (let i = 0; i < 100; i++, link.now += 60_000) {
       link.send("ONE", "orders", i, 9_000);
       link.egress.age(link.now, 0);
@@ -210,36 +222,36 @@ describe("behind a slow link", () => {
     expect(link.ids).toEqual([...Array(100).keys()]);
   });
 
-  test("other lanes apply to what waits already", () => {
-    const link = blocked(ONE_LANE);
+  test("other traffic classes apply to what waits already", () => {
+    const link = blocked(ONE_TRAFFIC_CLASS);
     link.send("ONE", "orders", 1);
     link.send("ONE", "alarms.fire", 2);
     link.take(0);
-    link.queue.configure(LANES);
+    link.queue.configure(TRAFFIC_CLASSES);
     link.takeAll();
     expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([-1, 2, 1]);
   });
 
-  test("equal options leave the lanes as they are, because sorting a backlog delays new messages", () => {
-    const { queue } = blocked(LANES);
-    const before = queue.lanes;
-    queue.configure(structuredClone(LANES));
-    expect(queue.lanes).toBe(before);
+  test("equal options leave the traffic classes as they are, because sorting a backlog delays new messages", () => {
+    const { queue } = blocked(TRAFFIC_CLASSES);
+    const before = queue.trafficClasses;
+    queue.configure(structuredClone(TRAFFIC_CLASSES));
+    expect(queue.trafficClasses).toBe(before);
   });
 
   test("messages that wait when the connection ends are counted", () => {
-    const link = blocked(LANES);
+    const link = blocked(TRAFFIC_CLASSES);
     for (let i = 0; i < 10; i++) link.send("ONE", "orders", i, 10_000);
     link.take(0);
     link.egress.clear();
     const [loss] = link.queue.drops.losses.counts();
-    expect(loss).toMatchObject({ lane: "default", account: "ONE", cause: "closed", messages: 10 });
+    expect(loss).toMatchObject({ trafficClass: "default", account: "ONE", cause: "closed", messages: 10 });
     expect(link.queue.drops.counters[Count.Dropped]).toBe(10);
   });
 });
 
 test("without TLS, only a message that was begun is sent before an urgent one", () => {
-  const link = new Link(LANES);
+  const link = new Link(TRAFFIC_CLASSES);
   link.egress.begunBytesMax = 0;
   for (let i = 0; i < 50; i++) link.send("ONE", "orders", i, 1_000);
   link.take(1_500);
@@ -254,7 +266,10 @@ test("without TLS, only a message that was begun is sent before an urgent one", 
 
 test("the transport gets what the link sends in 5 ms at a time, but 4 to 32 KiB", () => {
   const lastBatch = (bytesPerMilli: number): number => {
-    const link = blocked({ ...ONE_LANE, lanes: [lane("default", { maxAgeMillis: 0 })] });
+    const link = blocked({
+      ...ONE_TRAFFIC_CLASS,
+      trafficClasses: [trafficClass("default", { maxAgeMillis: 0 })],
+    });
     for (let i = 0; i < 10_000; i++) link.send("ONE", "a", i, 400);
     let size = 0;
     while (link.egress.pendingBytes > 500_000) {
@@ -271,7 +286,7 @@ test("the transport gets what the link sends in 5 ms at a time, but 4 to 32 KiB"
 });
 
 test("a link that takes everything at once never uses the queue", () => {
-  const link = new Link(LANES);
+  const link = new Link(TRAFFIC_CLASSES);
   for (let i = 0; i < 1_000; i++) {
     link.send("ONE", i % 2 === 0 ? "logs.a" : "alarms.a", i, 100);
     link.now += 15;
