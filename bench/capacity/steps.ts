@@ -11,7 +11,7 @@ import { SMALLEST } from "../../test/lab/topology/sidecars.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { cpuMicros, memoryOf, quiet, resetPeak } from "../../test/lab/usage.ts";
 import { Worker } from "../lib/worker.ts";
-import { accountName } from "../transition/far-region.ts";
+import { accountName } from "../transition/remote-region.ts";
 import { now } from "./probe.ts";
 import type { Size } from "./sizes.ts";
 import { connect, exchange, Subscriber } from "./subscribers.ts";

@@ -1,5 +1,6 @@
 // Messages sent at planned times, independent of the system's speed, so that a pause counts for every message
-// that waited. Records what happened to each. The far end has interest in even numbers and not in odd ones.
+// that waited. Records what happened to each. The remote end has interest in even numbers and not in odd
+// ones.
 
 import { build, type Histogram } from "hdr-histogram-js";
 import { NUMBER_DIGITS } from "./line-sink.ts";

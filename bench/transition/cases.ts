@@ -80,7 +80,7 @@ function threshold(accounts: number, subjects: number): Case {
 }
 
 function moving(subjects: number): Case {
-  return { name: `move to another far server, ${shapeOf(1, subjects)}`, kind: "move", spec: { subjects } };
+  return { name: `move to another remote server, ${shapeOf(1, subjects)}`, kind: "move", spec: { subjects } };
 }
 
 function churn(millis: number): Case {

@@ -5,8 +5,8 @@ import { cpuMicros } from "../../test/lab/usage.ts";
 import { histogram, type Interval, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
 import { spread } from "../lib/stats.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
-import type { TestedSystem } from "./far-region.ts";
-import { type FarRegion, listsOf, loginTo } from "./far-region.ts";
+import type { TestedSystem } from "./remote-region.ts";
+import { listsOf, loginTo, type RemoteRegion } from "./remote-region.ts";
 
 export interface ChurnSpec {
   /** Number of SUBs per second, and of UNSUBs. */
@@ -42,7 +42,11 @@ const BURST = 20_000;
 const WARM_BURSTS = 8;
 const BURSTS = 11;
 
-export async function churn(region: FarRegion, system: TestedSystem, spec: ChurnSpec): Promise<ChurnSample> {
+export async function churn(
+  region: RemoteRegion,
+  system: TestedSystem,
+  spec: ChurnSpec,
+): Promise<ChurnSample> {
   const link = await region.reached();
   const [publisher, subscriber] = [await loginTo(system.client, 0), await loginTo(system.client, 0)];
   for (const chunk of listsOf(0, 1, 0, [WANTED])) link.send(chunk);

@@ -143,7 +143,7 @@ function moveRow(subjects: number, [millis, bytes]: readonly Ratio[]): SummaryRo
   const perSecond = both((system) => millis![system] && (subjects * 1_000) / millis![system]);
   const [time, size] = [millis!, bytes!].map(({ isthmus }) => figureText(isthmus));
   const note = `A tunnel applies the difference after ${time} ms, and caches ${size} bytes beside each subject.`;
-  const name = `another far server, ${grouped(subjects)} lines`;
+  const name = `another remote server, ${grouped(subjects)} lines`;
   return { name, hasTls: true, perSecond, ratio: millis!.ratio, note };
 }
 

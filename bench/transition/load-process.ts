@@ -1,18 +1,18 @@
-// Process that simulates the far region and its clients on a core of its own, controlled over IPC.
+// Process that simulates the remote region and its clients on a core of its own, controlled over IPC.
 
 import { answer } from "../lib/worker.ts";
 import { churn } from "./churn.ts";
-import { FarRegion } from "./far-region.ts";
 import type { Answer, Question } from "./messages.ts";
 import { moveInterest } from "./moving.ts";
 import { receiveInterest } from "./receiving.ts";
+import { RemoteRegion } from "./remote-region.ts";
 import { sendInterest, threshold } from "./sending.ts";
 
-let region: FarRegion | undefined;
+let region: RemoteRegion | undefined;
 
 answer(async (question: Question): Promise<Answer> => {
   if (question.ask === "listen") {
-    region = new FarRegion(question.old, question.tls);
+    region = new RemoteRegion(question.old, question.tls);
     return region.port;
   }
   if (region === undefined) throw new Error("nothing listens yet");

@@ -1,10 +1,10 @@
-// Messages between the bench and the process that simulates the far region and its clients.
+// Messages between the bench and the process that simulates the remote region and its clients.
 
 import type { Tls } from "../lib/tls.ts";
 import type { ChurnSample, ChurnSpec } from "./churn.ts";
-import type { TestedSystem } from "./far-region.ts";
 import type { MovingSample, MovingSpec } from "./moving.ts";
 import type { ReceivingSample, ReceivingSpec } from "./receiving.ts";
+import type { TestedSystem } from "./remote-region.ts";
 import type { SendingSample, SendingSpec, ThresholdSample } from "./sending.ts";
 
 export type Question =

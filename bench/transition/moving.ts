@@ -1,16 +1,23 @@
-// Measures a change of the far server, whose region has much interest. A nats-server dials again and gets all
-// of it anew. Behind a tunnel it keeps its connection, and gets the difference. Runs in the load process.
+// Measures a change of the remote server, whose region has much interest. A nats-server dials again and gets
+// all of it anew. Behind a tunnel it keeps its connection, and gets the difference. Runs in the load process.
 
 import { settledBytes } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
-import { accountsHeld, type FarRegion, listsOf, type TestedSystem, wantedSubject } from "./far-region.ts";
+import {
+  accountsHeld,
+  listsOf,
+  type RemoteRegion,
+  type TestedSystem,
+  wantedSubject,
+} from "./remote-region.ts";
 
 export interface MovingSpec {
   readonly subjects: number;
 }
 
 export interface MovingSample {
-  /** For each change: from the end of the far socket until the nats-server has the new server's interest. */
+  /** For each change: from the end of the remote socket until the nats-server has the new server's
+   *  interest. */
   readonly millis: readonly number[];
   /** Growth of resident memory for each further entry, less the bytes of its subject. */
   readonly entryBytes: number;
@@ -26,7 +33,7 @@ const WITHIN_MILLIS = 60_000;
 
 /** `pid` is that of the program that is dialing: the tunnel, if there is one. */
 export async function moveInterest(
-  region: FarRegion,
+  region: RemoteRegion,
   { pid, monitor }: TestedSystem,
   { subjects }: MovingSpec,
 ): Promise<MovingSample> {

@@ -4,8 +4,8 @@
 import { cpuMicros, settledBytes } from "../../test/lab/usage.ts";
 import { histogram, type Interval, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
-import type { TestedSystem } from "./far-region.ts";
-import { accountName, accountsHeld, type FarRegion, listsOf, loginTo, warmed } from "./far-region.ts";
+import type { TestedSystem } from "./remote-region.ts";
+import { accountName, accountsHeld, listsOf, loginTo, type RemoteRegion, warmed } from "./remote-region.ts";
 
 export interface ReceivingSpec {
   readonly accounts: number;
@@ -73,7 +73,7 @@ export const SINGLE_SUBJECTS_MAX = 10_000;
 const SETTLE_MILLIS = 400;
 
 export async function receiveInterest(
-  region: FarRegion,
+  region: RemoteRegion,
   system: TestedSystem,
   spec: ReceivingSpec,
 ): Promise<ReceivingSample> {

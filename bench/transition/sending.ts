@@ -5,9 +5,9 @@ import { cpuMicros } from "../../test/lab/usage.ts";
 import { LineSink } from "../lib/line-sink.ts";
 import { histogram, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
-import type { TestedSystem } from "./far-region.ts";
-import { accountName, type FarRegion, loginTo, wantedSubject, warmed } from "./far-region.ts";
 import { LIVE_PER_SECOND, type LiveSample } from "./receiving.ts";
+import type { TestedSystem } from "./remote-region.ts";
+import { accountName, loginTo, type RemoteRegion, wantedSubject, warmed } from "./remote-region.ts";
 
 export interface SendingSpec {
   readonly accounts: number;
@@ -49,7 +49,7 @@ const COMPLETE = '"gateway_cmd":3,"gateway_cmd_payload":"Q';
 
 /** The subscriptions of each account belong to one client. */
 export async function sendInterest(
-  region: FarRegion,
+  region: RemoteRegion,
   system: TestedSystem,
   spec: SendingSpec,
 ): Promise<SendingSample> {
@@ -80,7 +80,7 @@ export async function sendInterest(
 }
 
 async function sendRound(
-  region: FarRegion,
+  region: RemoteRegion,
   system: TestedSystem,
   spec: SendingSpec,
   expected: LineSink,
@@ -126,7 +126,7 @@ async function sendRound(
 /** Dials, and waits until the interest of every account has arrived. The lines are parsed afterwards, because
  *  parsing each takes longer than the system needs to write it. */
 async function connected(
-  region: FarRegion,
+  region: RemoteRegion,
   system: TestedSystem,
   { accounts, live }: SendingSpec,
 ): Promise<{ end: WireEnd; received: Uint8Array[] }> {
@@ -166,7 +166,7 @@ function timesIn(text: Buffer, mark: string): number {
 /** As an old server, sends to 1,001 subjects without interest in each account, and waits for the complete
  *  command. */
 export async function threshold(
-  region: FarRegion,
+  region: RemoteRegion,
   system: TestedSystem,
   spec: SendingSpec,
 ): Promise<ThresholdSample> {

@@ -12,9 +12,9 @@ import { type Both, oneCorePair, type System, startGateway } from "../lib/system
 import type { Tls } from "../lib/tls.ts";
 import { Worker } from "../lib/worker.ts";
 import { type Case, transitionCases } from "./cases.ts";
-import { accountName, type TestedSystem } from "./far-region.ts";
 import { type CaseResult, lossesOf, ratiosOf, seriesOf, summaryOf } from "./figures.ts";
 import type { Answer, Question } from "./messages.ts";
+import { accountName, type TestedSystem } from "./remote-region.ts";
 
 const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 /** How long the JIT continues to compile under load. */

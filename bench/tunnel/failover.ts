@@ -1,4 +1,4 @@
-// A far server or its tunnel stops, dies or falls silent, or a whole region does. What do the clients of
+// A remote server or its tunnel stops, dies or falls silent, or a whole region does. What do the clients of
 // other servers notice? Without tunnels, each fault of a tunnel happens to the nats-server.
 
 import { delay, during, freeze } from "../../test/lab/faults/faults.ts";
@@ -8,13 +8,13 @@ import { gatewayz } from "../../test/lab/monitoring/gatewayz.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { Flow } from "../../test/lab/traffic/flow.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
-import { type Fared, farHost, WATCHED_PER_SECOND, Watched } from "../../test/lab/traffic/watched.ts";
+import { type Fared, remoteHost, WATCHED_PER_SECOND, Watched } from "../../test/lab/traffic/watched.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Both, both, isthmus } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
-import { wantedSubject } from "../transition/far-region.ts";
+import { wantedSubject } from "../transition/remote-region.ts";
 import {
   type Case,
   closedRow,
@@ -49,26 +49,26 @@ const FROZEN_MILLIS = 8_000;
 const RECONNECT_SPREAD_MILLIS = 2_000;
 
 export const FAILOVER_CASES: readonly Case[] = [
-  farCase("rolling restart", "A rolling restart of the far nats-servers", {
+  remoteCase("rolling restart", "A rolling restart of the remote nats-servers", {
     ...ROLLING,
     begin: ({ server }) => server.restart(),
   }),
-  farCase("rolling upgrade", "A rolling upgrade of their tunnels", {
+  remoteCase("rolling upgrade", "A rolling upgrade of their tunnels", {
     ...ROLLING,
     begin: ({ tunnel }) => tunnel.restart(),
   }),
-  farCase("killed server", "A far nats-server is killed", {
+  remoteCase("killed server", "A remote nats-server is killed", {
     ...KILLED,
     begin: ({ server }) => server.kill(),
   }),
-  farCase("killed tunnel", "Its tunnel is killed", { ...KILLED, begin: ({ tunnel }) => tunnel.kill() }),
-  farCase("frozen tunnel", `Its tunnel freezes for ${FROZEN_MILLIS / 1_000} s`, {
+  remoteCase("killed tunnel", "Its tunnel is killed", { ...KILLED, begin: ({ tunnel }) => tunnel.kill() }),
+  remoteCase("frozen tunnel", `Its tunnel freezes for ${FROZEN_MILLIS / 1_000} s`, {
     lostMax: () => 0,
     gapMillisMax: (millis) => millis + RECONNECT_SPREAD_MILLIS,
     begin: ({ tunnel }) => during(freeze(tunnel), FROZEN_MILLIS),
   }),
   // A host that has lost power looks like a paused one, which may still deliver old messages.
-  farCase("silent host", "Its host falls silent and never returns", {
+  remoteCase("silent host", "Its host falls silent and never returns", {
     gapMillisMax: (millis) => millis + RECONNECT_SPREAD_MILLIS,
     begin: ({ server, tunnel }, west) => [freeze(server), silence(west, tunnel)],
   }),
@@ -78,7 +78,7 @@ export const FAILOVER_CASES: readonly Case[] = [
   regionCase("silent region", "It falls silent", 4_000, (members) => members.map(freeze)),
   {
     name: "failover: interest",
-    says: "A far server is killed, with 100,000 subscriptions",
+    says: "A remote server is killed, with 100,000 subscriptions",
     measure: interest,
   },
 ];
@@ -88,7 +88,7 @@ function killAtEnd(stack: AsyncDisposableStack, { world }: SuperCluster): void {
   stack.defer(async () => void (await Promise.all(world.members().map((member) => member.kill()))));
 }
 
-function farCase(name: string, says: string, { begin, times = 1, lostMax, gapMillisMax }: Failure): Case {
+function remoteCase(name: string, says: string, { begin, times = 1, lostMax, gapMillisMax }: Failure): Case {
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
     requirePacketNetwork();
     await using stack = new AsyncDisposableStack();
@@ -99,7 +99,7 @@ function farCase(name: string, says: string, { begin, times = 1, lostMax, gapMil
       const watched = await Watched.start(cluster);
       for (let i = 0; i < times; i++) {
         await watched.flowing(2_000);
-        const { server, tunnel } = await farHost(cluster);
+        const { server, tunnel } = await remoteHost(cluster);
         await begin({ server, tunnel: system === "nats" ? server : tunnel }, sites!.west);
       }
       return await watched.recovered();
@@ -168,7 +168,7 @@ async function jobsLeave(cluster: SuperCluster, fail: (all: Member[]) => unknown
 const SUBSCRIPTIONS = 100_000;
 const [GONE, NEW] = [1_000, 500];
 
-/** The far server is frozen while the interest changes, so that only the next one can tell of it. */
+/** The remote server is frozen while the interest changes, so that only the next one can tell of it. */
 async function interest(options: SuiteOptions): Promise<Outcome> {
   const millisOf = async (system: keyof Both<unknown>): Promise<number> => {
     await using stack = new AsyncDisposableStack();
@@ -188,7 +188,7 @@ async function interest(options: SuiteOptions): Promise<Outcome> {
     const subscriptions = subscribe(0, SUBSCRIPTIONS);
     await knows(others + SUBSCRIPTIONS);
     await Bun.sleep(3_000);
-    const { server } = await farHost(cluster);
+    const { server } = await remoteHost(cluster);
     freeze(server);
     for (const subscription of subscriptions.slice(0, GONE)) subscription.unsubscribe();
     subscribe(1, NEW);

@@ -5,7 +5,7 @@ import type { JetStreamClient } from "@nats-io/jetstream";
 import { during, freeze } from "../../test/lab/faults/faults.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { deliveryOf } from "../../test/lab/traffic/delivery.ts";
-import { farHost, Watched } from "../../test/lab/traffic/watched.ts";
+import { remoteHost, Watched } from "../../test/lab/traffic/watched.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
@@ -54,7 +54,7 @@ function caseOf(what: "server" | "host", seconds: number): SharingCase<Setup> {
     const measured = await together(async (system) => {
       const { cluster, writer } = setup[system];
       const watched = await Watched.start(cluster);
-      const { server, tunnel } = await farHost(cluster);
+      const { server, tunnel } = await remoteHost(cluster);
       const paused = what === "host" && system === "isthmus" ? [server, tunnel] : [server];
       const writing = write(writer, seconds + 2 * MARGIN_SECONDS, seconds + ACK_SECONDS);
       await Bun.sleep(MARGIN_SECONDS * 1_000);

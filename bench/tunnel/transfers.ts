@@ -34,7 +34,7 @@ type Transfer = (cluster: SuperCluster, west: NatsConnection) => Promise<() => P
 /** Plain publishes, which nothing repeats if they are lost. */
 const burst: Transfer = async (cluster, west) => {
   const [payloads, east] = [payloadsOf("random", BURST.bytes), await cluster.client("east")];
-  await addFarStream(cluster, west);
+  await addRemoteStream(cluster, west);
   return async () => {
     for (let at = 0; at < BURST.count; at++) west.publish(STREAM, payloads[at % payloads.length]);
     await reaches(west, east, TRANSFER_MILLIS_MAX);
@@ -44,7 +44,7 @@ const burst: Transfer = async (cluster, west) => {
 /** nats-server abandons a batch when none of its messages has come for 10 s. */
 const batch: Transfer = async (cluster, west) => {
   const payloads = payloadsOf("random", BATCH.bytes);
-  const publisher = (await addFarStream(cluster, west)).jetstream();
+  const publisher = (await addRemoteStream(cluster, west)).jetstream();
   return async () => {
     const staged = await publisher.startBatch(STREAM, payloads[0]);
     for (let at = 1; at < BATCH.count - 1; at++) staged.add(STREAM, payloads[at % payloads.length]);
@@ -71,7 +71,7 @@ const move: Transfer = async (cluster, west) => {
 
 export const TRANSFER_CASES: readonly Case[] = [
   {
-    ...caseOf("transfer: burst", "A burst of 100 MB into a far stream", burst, BURST.count),
+    ...caseOf("transfer: burst", "A burst of 100 MB into a remote stream", burst, BURST.count),
     group: "uploads",
   },
   { ...caseOf("transfer: batch", "An atomic batch of 32 MB", batch, BATCH.count), group: "uploads" },
@@ -110,7 +110,7 @@ function caseOf(name: string, says: string, transfer: Transfer, sent: number): C
   return { name, says, measure };
 }
 
-async function addFarStream(cluster: SuperCluster, west: NatsConnection) {
+async function addRemoteStream(cluster: SuperCluster, west: NatsConnection) {
   const manager = await managerOf(west);
   await manager.streams.add({ name: STREAM, subjects: [STREAM], allow_atomic: true, ...placedOn("east-1") });
   // The stream's interest has reached west when that of a later subscription of its server has.

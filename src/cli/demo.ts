@@ -75,7 +75,7 @@ async function show(real: NatsServers | null, say: Say): Promise<void> {
   say(`\n${row("", ["plain gateways", "with tunnels"])}`);
   await showFullLink(sides, real !== null, say);
   say("2. West's receiving server restarts; another one stays up.");
-  say(lostRow(await sides.restartFarServer()));
+  say(lostRow(await sides.restartRemoteServer()));
   say(`3. The WAN drops all connections for ${CUT_MILLIS / 1_000} s.`);
   say(lostRow(await sides.cutWan(CUT_MILLIS)));
   say(row("4. Bytes that crossed the WAN", sides.crossedBytes.map(bytes)));

@@ -51,7 +51,7 @@ account down in west for 2 min 5 s: EU, US
 test("during an outage, a tunnel's table loses optional columns instead of the end of a cell", () => {
   const sent = { wire_bytes: 2e9, saved_bytes: 6e9, cost: 0.04, saved_cost: 0.12, bytes_per_second: 118_000 };
   const totals = { ...sent, lost_messages: 7, unconfirmed_messages: 46, unknown_loss_incidents: 2 };
-  const link = { from: "frankfurt", to: "virginia", state: "stopped", hop: "far server" } as const;
+  const link = { from: "frankfurt", to: "virginia", state: "stopped", hop: "remote server" } as const;
   const superCluster: Superclusterz = {
     ...{ now: "", server_name: "fra-1", region: "frankfurt", version: "1.2.3", month: "2026-01" },
     ...{ regions: [], problems: [], totals, links: [{ ...link, totals, uncounted: ["fra-2"] }] },
@@ -61,13 +61,13 @@ test("during an outage, a tunnel's table loses optional columns instead of the e
 cost: 0.040 spent and 0.12 saved, in the currency of your price per GB
 all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents
 
-LINK                  DELIVERY             DELAY  RATE      LOST  UNCONFIRMED
-frankfurt → virginia  stopped: far server  ?      118 kB/s  7     46
+LINK                  DELIVERY                DELAY  RATE      LOST  UNCONFIRMED
+frankfurt → virginia  stopped: remote server  ?      118 kB/s  7     46
 The totals leave out some traffic of fra-2, which no tunnel has reported.
 `,
   );
   const whole = superClusterLines(superCluster, 80, true).join("\n");
-  expect(whole).toMatch(/far server +\? +118 kB\/s +≥ 2 GB +75 % +0.040 /);
+  expect(whole).toMatch(/remote server +\? +118 kB\/s +≥ 2 GB +75 % +0.040 /);
 });
 
 test("a long first line still names the server", () => {

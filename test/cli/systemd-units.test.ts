@@ -207,7 +207,7 @@ test("any word is read as it was quoted", () => {
   );
 });
 
-test("a gateway that the far side refuses after a moment is not back", async () => {
+test("a gateway that the remote side refuses after a moment is not back", async () => {
   let polls = 0;
   const ask = async () => ({ outbound: polls++ % 3 === 0 ? ["west"] : [], inbound: [] });
   expect((await awaitRegions({ outbound: ["west"], inbound: [] }, ask, 500)).missing).toEqual(["to west"]);

@@ -1,4 +1,4 @@
-// Far regions and tunnels that misuse a failover.
+// Distant regions and tunnels that misuse a failover.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
@@ -11,7 +11,7 @@ setDefaultTimeout(60_000);
 
 const SMALL_BUDGET = { budget: { memory: "32MB" }, max_pending: "4MB", link: { compression: "off" } };
 
-/** Also checks that the near tunnel has freed what the connection held. */
+/** Also checks that the local tunnel has freed what the connection held. */
 function reasonOf(world: Failing): string {
   expect(world.dialer.isClosed).toBe(true);
   world.toWest.stop();
@@ -95,7 +95,7 @@ describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
   });
 });
 
-describe("a far tunnel", () => {
+describe("a remote tunnel", () => {
   const stopped = noticeLine("stopped");
 
   test.each([
@@ -173,7 +173,7 @@ describe("a dialer", () => {
     const world = new Failing({ rate: 100_000, delayMillis: 0.5, gateway: SMALL_BUDGET }).connect();
     const { remoteEnd } = world;
     const far = world.far[world.current.host]!;
-    // The link takes no output, so the near tunnel never hears of the stop.
+    // The link takes no output, so the local tunnel never hears of the stop.
     Object.assign(remoteEnd.accepted.resumable!.sent!, { write: () => 0 });
     remoteEnd.remoteEnd!.stop(far.core.now());
     let most = 0;

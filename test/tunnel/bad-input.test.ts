@@ -209,7 +209,7 @@ describe("after the login", () => {
     other.dialer.send(message("APP a"));
     world.pass(500);
     expect([ends.dialer.isClosed, ends.acceptor.isClosed]).toEqual([true, true]);
-    // The error keeps the near tunnel from hiding the fault by a move.
+    // The error keeps the local tunnel from hiding the fault by a move.
     const errors = sender === "acceptor" ? ["-ERR 'tunnel: Protocol Violation'"] : [];
     expect(receiver.lines.slice(before).map(({ verb, rest }) => `${verb} ${rest}`)).toEqual(errors);
     expect(other.acceptor.messages).toEqual(["APP a"]);

@@ -40,7 +40,7 @@ class Batching extends Tunneled {
     return consumed.mock.calls.length;
   }
 
-  /** Returns how long it takes until the near tunnel has written these bytes. */
+  /** Returns how long it takes until the local tunnel has written these bytes. */
   delayOf(text: string): number {
     const { egress } = this.dialed;
     const [begun, end] = [this.clock.now(), egress.position + text.length];

@@ -92,9 +92,9 @@ test.each([EVENT, ""])("a round trip of seconds is late", (lines) => {
 });
 
 test.each([
-  ["freeze", "far server: server not responding"],
-  ["busy", "far server: server not responding"],
-  ["freeze tunnel", "far tunnel: tunnel not responding"],
+  ["freeze", "remote server: server not responding"],
+  ["busy", "remote server: server not responding"],
+  ["freeze tunnel", "remote tunnel: tunnel not responding"],
 ] as const)("during a %s, the process that does not answer is named, and not the WAN", (kind, problem) => {
   const world = calm();
   world.cause(kind, 20_000);
@@ -107,7 +107,7 @@ test("a failover after a crash is listed for a minute, with its whole pause", ()
   const left = world.session.serverName;
   world.cause("kill tunnel", 200_000);
   world.watch(WANTED_MILLIS, EVENT);
-  expect(world.problems).toMatchObject([{ kind: "recent failover", hop: "far tunnel", about: left }]);
+  expect(world.problems).toMatchObject([{ kind: "recent failover", hop: "remote tunnel", about: left }]);
   expect(world.delivery.state).toBe("in time");
   const [, seconds] = /continues at "\w+" after ([\d.]+) s/.exec(world.trace.tail(1, ["continues at"]))!;
   expect(Number(seconds)).toBeWithin(0.1, 1);
@@ -191,7 +191,7 @@ test("a link that fills max_backlog holds up all accounts, also for a mirror", (
 test("refused connections are not blamed on the WAN", () => {
   const world = calm();
   for (const host of [0, 1, 2]) world.cause("kill tunnel", 60_000, { server: host, host });
-  expect(world.watch(10_000)).toEqual(["far tunnel: region down"]);
+  expect(world.watch(10_000)).toEqual(["remote tunnel: region down"]);
 });
 
 test("refusals that follow a silence are blamed on no hop", () => {

@@ -28,7 +28,7 @@ export class Failing extends Regions {
     return this.west.servers.filter((server) => server !== this.peer);
   }
 
-  /** The connection as the far tunnel has it. */
+  /** The connection as the remote tunnel has it. */
   get remoteEnd() {
     return this.far[this.current.host]!.tunnel.connectionsOf("east", "inbound").at(-1)!;
   }

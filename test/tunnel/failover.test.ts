@@ -1,9 +1,9 @@
-// What a connection does when its far server or the way there fails.
+// What a connection does when its remote server or the way there fails.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
-import { WINDOW_BYTES } from "../simulation/tunnel/failover/far-server.ts";
+import { WINDOW_BYTES } from "../simulation/tunnel/failover/remote-server.ts";
 import { PlayedGateway, urlOf } from "../simulation/tunnel/played-gateway.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";

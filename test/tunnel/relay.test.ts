@@ -131,7 +131,7 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(acceptor.isClosed).toBe(false);
     tunnel.reload({ entry: { budget } });
     world.pass(1_000);
-    // If the far tunnel closes, the near one logs in again, and so gets all interest anew.
+    // If the remote tunnel closes, the local one logs in again, and so gets all interest anew.
     expect([acceptor.isClosed, dialer.isClosed]).toEqual([true, side === "sending"]);
   });
 });

@@ -76,8 +76,8 @@ export class Comparison {
     return copies.map((copyMillis, at) => ({ copyMillis, requestMillis: times[at]! }));
   }
 
-  restartFarServer(): Promise<OrderCounts[]> {
-    return this.#ordersDuring(({ farServer }) => farServer.restart());
+  restartRemoteServer(): Promise<OrderCounts[]> {
+    return this.#ordersDuring(({ remoteServer }) => remoteServer.restart());
   }
 
   cutWan(millis: number): Promise<OrderCounts[]> {

@@ -54,7 +54,7 @@ export class SuperCluster {
   private constructor(
     readonly wan: Wan,
     /** The server of west that receives east's messages. It has no clients. */
-    readonly farServer: Server,
+    readonly remoteServer: Server,
     private readonly clientHosts: Readonly<Record<RegionName, Host>>,
   ) {}
 

@@ -82,7 +82,8 @@ export function isLate(watch: Watch, link: WatchedLink): boolean {
   return lateMillis(watch, link) >= LATE_MILLIS;
 }
 
-/** By how much the far region has answered later than our own and a round trip: the median of the polls. */
+/** By how much the remote region has answered later than our own and a round trip: the median of the
+ *  polls. */
 function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: WatchedLink): number {
   const home = system.home.region;
   if (from !== home && to !== home) return 0;

@@ -32,7 +32,7 @@ export interface Transfer {
   readonly kind: "mirror" | "source" | "consumer";
   readonly account: string;
   readonly name: string;
-  /** One end is not known for a consumer, and if the far stream has not been listed. */
+  /** One end is not known for a consumer, and if the remote stream has not been listed. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly rate: Amount;

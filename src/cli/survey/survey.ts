@@ -190,7 +190,7 @@ function missingDetails(
     .some((each) => each.server.region === link.to && each.account === (account || each.account));
   const share = Math.round((100 * wireOf(unsampled)) / wireOf(parts));
   const advice = wasTried
-    ? "requests, queue groups and far streams are not sampled"
+    ? "requests, queue groups and remote streams are not sampled"
     : `add --sample with a login${account && ` of ${account}`} in ${link.to}`;
   remarks.push(`how ${share} % of the bytes compress: ${advice}`);
   const guessed = wireOf(unsampled) - sumOf(unsampled, ({ rate }) => rate.bytes);

@@ -12,7 +12,7 @@ const RESPONSE_MILLIS = 2_000;
 const ANNOUNCEMENT_MILLIS = 10_000;
 const POLL_MILLIS = 100;
 
-/** A far server refuses a login only after the connection has begun, so a gateway must last this long. */
+/** A remote server refuses a login only after the connection has begun, so a gateway must last this long. */
 const STABLE_MILLIS = 1_000;
 
 export const NO_REGIONS: GatewayRegions = { outbound: [], inbound: [] };

@@ -87,7 +87,10 @@ export function ServersPanel({ region }: { region: SuperClusterRegion }): JSX.El
 
 const DELIVERIES: readonly Column<Delivery>[] = [
   { title: "To", cell: ({ to }) => <PageLink path={[to]} /> },
-  { title: "Far server", cell: ({ to_server }) => <Name text={to_server ?? "not connected"} of="plain" /> },
+  {
+    title: "Remote server",
+    cell: ({ to_server }) => <Name text={to_server ?? "not connected"} of="plain" />,
+  },
   ...DELIVERY,
 ];
 

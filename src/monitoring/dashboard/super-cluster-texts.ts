@@ -40,12 +40,12 @@ export function stateOf({ state, deliveries = [] }: SuperClusterServer): ServerS
 }
 
 /**
- * The state of a server in an overview. Faults at the far end are left to the links; else one failed region
- * would mark all servers of the others.
+ * The state of a server in an overview. Faults at the remote end are left to the links; else one failed
+ * region would mark all servers of the others.
  */
 export function ownStateOf(server: SuperClusterServer): ServerState {
   const deliveries = (server.deliveries ?? []).flatMap(({ hop, ...delivery }) =>
-    hop === undefined || hop === "far tunnel" || hop === "far server" ? [] : [delivery],
+    hop === undefined || hop === "remote tunnel" || hop === "remote server" ? [] : [delivery],
   );
   return stateOf({ ...server, deliveries });
 }

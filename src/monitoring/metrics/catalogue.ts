@@ -180,12 +180,12 @@ const TUNNELS = {
   ),
   isthmus_link_delay_seconds: gauge(
     "from to",
-    "Time from our nats-server to the far one, for the messages that wait longest. Absent if unknown.",
+    "Time from our nats-server to the remote one, for the messages that wait longest. Absent if unknown.",
   ),
   isthmus_link_rtt_seconds: gauge("from to", "Round trip between the two, without the tunnel's queue."),
   isthmus_link_last_arrival_age_seconds: gauge(
     "from to",
-    "Time since the far server was last known to read.",
+    "Time since the remote server was last known to read.",
   ),
   isthmus_link_wire_bytes_total: counter("from to", "Bytes on the wire, after compression and with TLS."),
   isthmus_link_plain_bytes_total: counter("from to", "The same before compression."),

@@ -339,7 +339,7 @@ export class SuperClusterMonitor {
     return result;
   }
 
-  /** The price of a link is that of its far end, seen from here. */
+  /** The price of a link is that of its remote end, seen from here. */
   #priceOf(price: number | undefined): PriceOf {
     const { regions } = this.source.core;
     return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;

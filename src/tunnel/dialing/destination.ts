@@ -49,12 +49,12 @@ const HOST_NAME = /^[\w.-]{1,253}$/;
 
 /** The part of the path that is suspected when a peer is silent. "mtu" means that new connections complete
  *  their handshake and then stall too, which suggests that large packets are being dropped. */
-export type SuspectedHop = "network" | "mtu" | "far tunnel" | "far server";
+export type SuspectedHop = "network" | "mtu" | "remote tunnel" | "remote server";
 
 /** Describes a failover away from a failed peer. Messages were held from `since` until `endedAt`. */
 export interface LastFailover {
   readonly server: string;
-  readonly suspect: "far tunnel" | "far server";
+  readonly suspect: "remote tunnel" | "remote server";
   readonly why: string;
   readonly since: Millis;
   readonly endedAt: Millis;

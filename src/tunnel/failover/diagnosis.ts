@@ -23,11 +23,11 @@ interface Evidence {
 export function suspectOf(connection: Evidence): SuspectedHop {
   const { dialed, failover, relay } = connection;
   const { progress, greeting, peerTunnel } = dialed;
-  if (failover.isServerAtFault) return "far server";
+  if (failover.isServerAtFault) return "remote server";
   if (failover.resumedAt > relay.toAcceptor.unansweredSince && progress.tcp?.isStuck) return "mtu";
-  const silentProcess = peerTunnel === null ? "far server" : "far tunnel";
+  const silentProcess = peerTunnel === null ? "remote server" : "remote tunnel";
   // If another server answers, the network works. A host that acknowledges nothing is down as a whole.
-  if (failover.hasOtherAnswered) return progress.tcp?.isStuck ? "far server" : silentProcess;
+  if (failover.hasOtherAnswered) return progress.tcp?.isStuck ? "remote server" : silentProcess;
   const hasOthers = realUrlsIn(greeting).length > 1;
   // A frozen process does not reset its sockets. If the process has died, its host refuses the next dial.
   const isRefused = failover.dialFailure?.kind === "refused";

@@ -168,7 +168,7 @@ export class TunnelFailover implements SocketFailover {
    *  after a silence may be healthy and have given up on us. */
   #blamePeer(): void {
     const { peerTunnel, serverName, serverId } = this.session;
-    const suspect = peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
+    const suspect = peerTunnel === null || this.isServerAtFault ? "remote server" : "remote tunnel";
     this.#failedPeer ??= { server: serverName || serverId, suspect };
   }
 

@@ -1,6 +1,6 @@
 // Batching by the round trip: a busy link to another region gathers messages for a short window, and sends
-// them in one write. Each write wakes the far Isthmus and its nats-server, which costs more than the bytes.
-// A token bucket tells busy from quiet, so a message on a quiet link does not wait. See decision 65.
+// them in one write. Each write wakes the remote Isthmus and its nats-server, which costs more than the
+// bytes. A token bucket tells busy from quiet, so a message on a quiet link does not wait. See decision 65.
 
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import {

@@ -76,7 +76,7 @@ function crossing(
   test("a stream reaches the importers at both ends, once each and under their own subject", async () => {
     const { exp, imp, farImp } = await join();
     const [near, far] = [await collect(imp, "im.>"), await collect(farImp, "im.st.*")];
-    await until("the far importer's interest is known", async () => {
+    await until("the remote importer's interest is known", async () => {
       exp.publish("st.probe", "probe");
       await exp.flush();
       return far.texts.includes("probe");

@@ -19,7 +19,7 @@ export class Crossing {
 
   constructor(
     readonly link: TestedLink,
-    /** From the near end to the far one. */
+    /** From the local end to the remote one. */
     readonly places: readonly string[],
     private readonly world: () => World,
   ) {
@@ -46,7 +46,7 @@ export class Crossing {
     return Promise.all(Array.from({ length: count }, (_, index) => this.client(place, index)));
   }
 
-  /** A client at the first server of the near end, and one at the last server of the far end. */
+  /** A client at the first server of the local end, and one at the last server of the remote end. */
   ends(): Promise<[near: NatsConnection, far: NatsConnection]> {
     return Promise.all([this.client(this.from), this.client(this.to, this.#serverCount(this.to) - 1)]);
   }
@@ -63,7 +63,7 @@ export class Crossing {
         }));
   }
 
-  /** If the link has a tap: exactly `count` messages left the near end, each one like `line`. */
+  /** If the link has a tap: exactly `count` messages left the local end, each one like `line`. */
   expectCarried(subject: string, count: number, line: Partial<MessageLine> = {}): void {
     if (this.link.wire === undefined) return;
     const carried = this.carried(subject);
@@ -71,7 +71,7 @@ export class Crossing {
     for (const each of carried) expect(each).toMatchObject(line);
   }
 
-  /** The LS+ and LS- lines with this subject that the near end received, one connection after the other. */
+  /** The LS+ and LS- lines with this subject that the local end received, one connection after the other. */
   leafInterest(subject: string): string[] {
     return leafInterest(this.link.wire!.frames(this.world(), this.from, "received"), subject);
   }

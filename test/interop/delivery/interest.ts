@@ -1,4 +1,4 @@
-// The contract of delivery for interest: messages cross a link only while the far end has a subscriber.
+// The contract of delivery for interest: messages cross a link only while the remote end has a subscriber.
 
 import { expect, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -74,7 +74,7 @@ function groupInterest(way: Crossing): void {
   });
 }
 
-/** If the link has a tap: once the far end's interest is known, no message to this subject crosses. */
+/** If the link has a tap: once the remote end's interest is known, no message to this subject crosses. */
 async function expectNoneCrosses(
   way: Crossing,
   near: NatsConnection,

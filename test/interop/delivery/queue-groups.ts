@@ -23,7 +23,7 @@ export function queueGroups(way: Crossing): void {
 }
 
 function farMembers(way: Crossing): void {
-  test("the members at the far end share the messages that match their wildcard", async () => {
+  test("the members at the remote end share the messages that match their wildcard", async () => {
     const [publisher, members] = [await way.client(way.from), await way.clients(way.to, 3)];
     const stem = unique("work");
     const crew = await Promise.all(members.map((member) => collect(member, `${stem}.*`, "crew")));

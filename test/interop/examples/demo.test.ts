@@ -86,7 +86,7 @@ function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: 
   test("gateways lose orders at the restart and in the cut, and send more than twice the bytes", () => {
     // Each row has lost and sent with gateways, and then with tunnels.
     const [restart, cut] = rowsOf(demos[kind], "orders lost");
-    // A far server that stops may lose what it has just read.
+    // A remote server that stops may lose what it has just read.
     expect(restart![2]).toBeLessThan(restart![0]! / 2);
     expect(cut![0]).toBeGreaterThan(cut![1]! / 2);
     expect(cut!.slice(2)).toEqual([0, cut![1]!]);

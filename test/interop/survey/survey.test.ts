@@ -125,7 +125,7 @@ describe("isthmus survey", () => {
     expect(verdict).toMatchObject({ kind: "unclear", reasons: [expect.stringContaining("own responses")] });
   });
 
-  test("goes on when a far server restarts, and does not blame the link", async () => {
+  test("goes on when a remote server restarts, and does not blame the link", async () => {
     await using cluster = await up({ servers: 2 });
     using _ = await events(cluster, "APP", 200, "JSON", 1_000);
     const polls = await listen(

@@ -17,7 +17,7 @@ guardProcesses();
 /** Waits until messages are stopped at this hop, and a critical problem says so. */
 function stoppedAt(
   scenario: DeliveryScenario,
-  hop: "local server" | "WAN" | "far tunnel" | "far server",
+  hop: "local server" | "WAN" | "remote tunnel" | "remote server",
   kind: string,
 ) {
   return scenario.untilShown({ state: "stopped", hop }, { hop, kind, critical: true });
@@ -34,13 +34,13 @@ describeUnless(whyNoTunnels() ?? whyNoWan(), "the hop at fault", () => {
     await scenario.untilShown({ hop: "local tunnel" }, { hop: "local tunnel", kind: "tunnel was frozen" });
   });
 
-  test.concurrent("a frozen far server, and a frozen far tunnel", async () => {
+  test.concurrent("a frozen remote server, and a frozen remote tunnel", async () => {
     await using scenario = await DeliveryScenario.up();
     const far = await scenario.far();
     scenario.publish("far", 10_000);
-    await during(freeze(far.server), stoppedAt(scenario, "far server", "server not responding"));
+    await during(freeze(far.server), stoppedAt(scenario, "remote server", "server not responding"));
     await scenario.untilCalm();
-    await during(freeze(far.tunnel), stoppedAt(scenario, "far tunnel", "tunnel not responding"));
+    await during(freeze(far.tunnel), stoppedAt(scenario, "remote tunnel", "tunnel not responding"));
   });
 
   test.concurrent("routes that pass no packet, before the nats-server closes them", async () => {

@@ -1,4 +1,4 @@
-// A gateway connection outlives its far server. bench/tunnel/failover.ts measures how long that takes.
+// A gateway connection outlives its remote server. bench/tunnel/failover.ts measures how long that takes.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
@@ -12,7 +12,7 @@ import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { farHost, farServer, WATCHED_PER_SECOND, Watched } from "../../lab/traffic/watched.ts";
+import { remoteHost, remoteServer, WATCHED_PER_SECOND, Watched } from "../../lab/traffic/watched.ts";
 import { until } from "../../lab/wait.ts";
 import { connectionIds, whyNoTunnels, withGateway } from "./checks.ts";
 
@@ -46,7 +46,7 @@ type Fault = readonly [name: string, fail: (far: HostTunnel) => unknown, expecte
 /** Each fault hits the host at which the connection ends by then. */
 async function survives(cluster: SuperCluster, faults: readonly Fault[]): Promise<void> {
   for (const [name, fail, expected] of faults) {
-    const far = await farHost(cluster);
+    const far = await remoteHost(cluster);
     const hadTunnel = far.isEnabled;
     expect({ name, ...(await faredIn(cluster, () => fail(far))) }).toMatchObject({ name, ...expected });
     await Promise.all([far.server.kill(), far.tunnel.kill()]);
@@ -73,11 +73,11 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("when the far server stops, is killed or pauses", async () => {
+  test("when the remote server stops, is killed or pauses", async () => {
     await survives(cluster, SERVER_FAULTS);
   });
 
-  test("when the far tunnel stops, is killed or pauses", async () => {
+  test("when the remote tunnel stops, is killed or pauses", async () => {
     await survives(cluster, [
       ["stop", ({ tunnel }) => tunnel.stop(), LOSSLESS],
       ["kill", ({ tunnel }) => tunnel.kill(), CONTINUED],
@@ -86,7 +86,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
     ]);
   });
 
-  test("and learns what has changed in the far region's interest meanwhile", async () => {
+  test("and learns what has changed in the remote region's interest meanwhile", async () => {
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     const knows = (...subjects: string[]) =>
       until(
@@ -97,7 +97,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
     const gone = [await collect(west, "app.gone"), await collect(west, "app.gone.jobs", "workers")];
     await collect(west, "app.stays");
     await knows("app.gone", "app.gone.jobs", "app.stays");
-    const [ids, far] = [await connectionIds(cluster.servers("east")), await farServer(cluster)];
+    const [ids, far] = [await connectionIds(cluster.servers("east")), await remoteServer(cluster)];
     freeze(far);
     for (const { unsubscribe } of gone) unsubscribe();
     await collect(west, "app.new");
@@ -111,11 +111,15 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
   });
 
   test("and leaves a server in lame duck mode while that still has its client", async () => {
-    const far = await farServer(cluster);
+    const far = await remoteServer(cluster);
     const client = await cluster.world.client(far.name, { account: "APP" });
     const fared = await faredIn(cluster, async () => {
       far.process.signal("SIGUSR2");
-      await until("the connection has moved", async () => (await farServer(cluster)) !== far, WITHIN_MILLIS);
+      await until(
+        "the connection has moved",
+        async () => (await remoteServer(cluster)) !== far,
+        WITHIN_MILLIS,
+      );
     });
     expect(fared).toMatchObject(LOSSLESS);
     await client.flush();
@@ -124,14 +128,14 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
 });
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server keeps its connection", () => {
-  test("when a far server without a tunnel stops, is killed or pauses", async () => {
+  test("when a remote server without a tunnel stops, is killed or pauses", async () => {
     await using cluster = await SuperCluster.up({ ...LAYOUT, tunnels: 0 });
     await cluster.hosts("east")[0]!.enable();
     await cluster.linked(WITHIN_MILLIS);
     await survives(cluster, SERVER_FAULTS);
   });
 
-  test("through tunnels on hosts of their own, when the far one stops or is killed", async () => {
+  test("through tunnels on hosts of their own, when the remote one stops or is killed", async () => {
     await using cluster = await SuperCluster.up({ tunnels: (region) => (region === "west" ? 2 : 1) });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     const ids = await connectionIds(cluster.servers("east"));
@@ -197,11 +201,11 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     expect(cluster.tunnels("east")[0]!.log).not.toContain("not resumed within");
   });
 
-  test("while the far tunnel is paused, which then discards the old messages in its socket", async () => {
+  test("while the remote tunnel is paused, which then discards the old messages in its socket", async () => {
     // The servers in west keep the default pings, so they would still accept those messages.
     const top = (region: string) => (region === "east" ? { ping_interval: "2s", ping_max: 2 } : {});
     await using cluster = await SuperCluster.up({ ...LAYOUT, top });
-    const [east, far] = [cluster.servers("east")[0]!, await farHost(cluster)];
+    const [east, far] = [cluster.servers("east")[0]!, await remoteHost(cluster)];
     const fared = await faredIn(cluster, async () => {
       const { cid } = (await outbound(east, "west"))!;
       const hasRedialed = async () => ((await outbound(east, "west"))?.cid ?? cid) !== cid;

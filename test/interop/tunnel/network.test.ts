@@ -36,7 +36,7 @@ describeUnless(missing, "tunnels on a packet network", () => {
     expect(cluster.tunnels("east")[0]!.log).not.toContain("BBR");
   });
 
-  test("continue a connection at another tunnel when the far one's host falls silent", async () => {
+  test("continue a connection at another tunnel when the remote one's host falls silent", async () => {
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     const flow = await Flow.established(east, west);
     await collect(west, "bulk");

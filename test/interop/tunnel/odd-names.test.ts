@@ -7,7 +7,7 @@ import { connectRaw } from "../../lab/raw/raw-client.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { farServer } from "../../lab/traffic/watched.ts";
+import { remoteServer } from "../../lab/traffic/watched.ts";
 import { until } from "../../lab/wait.ts";
 import { connectionIds, whyNoTunnels } from "./checks.ts";
 import { WAIT_MILLIS } from "./same/deployment.ts";
@@ -77,7 +77,7 @@ async function outcome(tunnels: 0 | "beside") {
   west.send(Buffer.from(SUBSCRIPTIONS, "latin1"));
   const first = await exchange(east, west, "first");
   const ids = await connectionIds(cluster.servers("east"));
-  await (await farServer(cluster)).kill();
+  await (await remoteServer(cluster)).kill();
   const second = await exchange(east, west, "second");
   return { first, second, isSameConnection: `${await connectionIds(cluster.servers("east"))}` === `${ids}` };
 }

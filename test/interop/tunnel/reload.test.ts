@@ -1,5 +1,5 @@
 // Rules, traffic classes and regions of running tunnels. East and west have one each. North has none, so its
-// nats-server is the far end of theirs; it starts last.
+// nats-server is the remote end of theirs; it starts last.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Member } from "../../lab/member.ts";

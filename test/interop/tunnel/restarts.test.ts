@@ -45,7 +45,7 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
     await cluster.world.closeClients();
   }
 
-  test("when a far tunnel is killed, its connections continue at the other one", async () => {
+  test("when a remote tunnel is killed, its connections continue at the other one", async () => {
     const logs = cluster.tunnels("east").map((tunnel) => tunnel.logFromNow());
     const ids = await connectionIds(cluster.servers("east"));
     for (const tunnel of cluster.tunnels("west")) {

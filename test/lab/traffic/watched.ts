@@ -65,7 +65,7 @@ export class Watched {
 
 /** The nats-server in west at which the connection of east's first server ends. The dialer cannot tell:
  *  behind a tunnel it goes on naming the first one. */
-export async function farServer(cluster: SuperCluster): Promise<Member> {
+export async function remoteServer(cluster: SuperCluster): Promise<Member> {
   const { server_id: id } = await monitor<{ server_id: string }>(cluster.servers("east")[0]!, "varz");
   const only = async (): Promise<Member | false> => {
     const found: Member[] = [];
@@ -77,7 +77,7 @@ export async function farServer(cluster: SuperCluster): Promise<Member> {
 }
 
 /** The same server, with the tunnel beside it. */
-export async function farHost(cluster: SuperCluster): Promise<HostTunnel> {
-  const far = await farServer(cluster);
+export async function remoteHost(cluster: SuperCluster): Promise<HostTunnel> {
+  const far = await remoteServer(cluster);
   return cluster.hosts("west").find(({ server }) => server === far)!;
 }

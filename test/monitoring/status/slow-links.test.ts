@@ -27,7 +27,7 @@ function blamed(isMoving: boolean): string[] {
   return [...accounts];
 }
 
-test("an account fills a link that sends, but not one whose far end is frozen", () => {
+test("an account fills a link that sends, but not one whose remote end is frozen", () => {
   expect([blamed(true), blamed(false)]).toEqual([["$G"], []]);
 });
 

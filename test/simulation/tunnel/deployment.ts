@@ -23,8 +23,8 @@ const DRAIN_MILLIS: Millis = 90_000;
 /** Time for a late copy, or for a rest of an old connection, to show. */
 const AFTER_MILLIS: Millis = 3_000;
 const WINDOW_BYTES = 32_768;
-/** What one connection has under way outside the backlog: three sockets, a message that the near tunnel
- *  is reading, and the parts that the far one has of several others. */
+/** What one connection has under way outside the backlog: three sockets, a message that the local tunnel
+ *  is reading, and the parts that the remote one has of several others. */
 const UNDER_WAY_BYTES = 3 * WINDOW_BYTES + 5 * BODY_BYTES_MAX;
 
 export class TunnelDeployment extends World {
@@ -36,7 +36,7 @@ export class TunnelDeployment extends World {
   /** The loss records of all connections, also of those that have ended. */
   readonly #losses = new Set<Losses>();
   readonly #wan: Path[] = [];
-  /** Bytes that the far tunnels may have taken for paused nats-servers. */
+  /** Bytes that the remote tunnels may have taken for paused nats-servers. */
   #pausedBytes = 0;
 
   constructor(readonly trial: TunnelTrial) {

@@ -1,5 +1,5 @@
 // Finds the hop that stops or delays the messages of an outbound connection. The evidence is the heartbeats
-// to both nats-servers, the queue, TCP's statistics, and the notices of the far tunnel.
+// to both nats-servers, the queue, TCP's statistics, and the notices of the remote tunnel.
 
 import { aliveAt } from "../../../connection/session/keepalive.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
@@ -122,7 +122,7 @@ function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
   return ownOverload(connection, millis, now) ?? { ...fault, about: server, reason };
 }
 
-// ---- the way to the far server ----
+// ---- the way to the remote server ----
 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
 function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
@@ -141,18 +141,18 @@ function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): 
   const suspect = suspectOf(connection);
   if (!isStuck && !isServerAtFault) {
     const effect = `its server has not answered for ${secondsText(now - since)}`;
-    if (now - slowAt.tunnel < SILENT_MILLIS) return farOverload(connection, "tunnel", effect);
+    if (now - slowAt.tunnel < SILENT_MILLIS) return remoteOverload(connection, "tunnel", effect);
     const overload = overloadedInSilence(connection, since, now);
     if (overload !== null) return overload;
   }
-  if (suspect !== "far server" && dialFailure !== null && isRefusal(dialFailure))
+  if (suspect !== "remote server" && dialFailure !== null && isRefusal(dialFailure))
     return { ...faultOfDial(tunnel, destination, dialFailure, suspect), since };
   const server = serverNameOf(connection.dialed);
-  if (suspect === "far server") {
+  if (suspect === "remote server") {
     const reason = `${fact}: its nats-server ${server} does not answer`;
     return { ...stopped, hop: suspect, kind: "server not responding", about: server, reason };
   }
-  if (suspect === "far tunnel") {
+  if (suspect === "remote tunnel") {
     const reason = `${fact}: the host of ${server} acknowledges packets, but its tunnel does not answer`;
     return { ...stopped, hop: suspect, kind: "tunnel not responding", about: server, reason };
   }
@@ -190,7 +190,7 @@ function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | nu
   const cause = causeOfDelay(connection, effect, isLossy, now) ?? ownOverload(connection, millis, now);
   // A nats-server without a tunnel sends no notice, but its kernel answers in time.
   const isServer = connection.dialed.peerTunnel === null && !isStuck && !isBehindProxy(connection);
-  return cause ?? (isServer ? farOverload(connection, "server", effect) : ofNetwork);
+  return cause ?? (isServer ? remoteOverload(connection, "server", effect) : ofNetwork);
 }
 
 function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
@@ -208,7 +208,7 @@ function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
   return { ...cause, since: lossSince ?? overdue!.since };
 }
 
-/** Returns the cause of a delay between the tunnel and the far server, if there is evidence of one. */
+/** Returns the cause of a delay between the tunnel and the remote server, if there is evidence of one. */
 function causeOfDelay(
   connection: AdmittedOutbound,
   effect: string,
@@ -224,13 +224,17 @@ function causeOfDelay(
   }
   const { slowAt } = connection.failover;
   const part = slowAt.tunnel > slowAt.server ? "tunnel" : "server";
-  if (now - slowAt[part] < WINDOW_MILLIS) return farOverload(connection, part, effect);
+  if (now - slowAt[part] < WINDOW_MILLIS) return remoteOverload(connection, part, effect);
   if (!isLossy) return null;
   const reason = `the link to ${region} loses ${Math.round(100 * retransmitted)} % of its packets: ${effect}`;
   return { state: "late", hop: "WAN", kind: "heavy packet loss", about: region, reason };
 }
 
-function farOverload(connection: AdmittedOutbound, part: "tunnel" | "server", effect: string): DeliveryFault {
+function remoteOverload(
+  connection: AdmittedOutbound,
+  part: "tunnel" | "server",
+  effect: string,
+): DeliveryFault {
   const about = serverNameOf(connection.dialed);
   const cause =
     part === "server"
@@ -238,7 +242,7 @@ function farOverload(connection: AdmittedOutbound, part: "tunnel" | "server", ef
       : `the tunnel of ${about} lacks processor time`;
   return {
     state: "late",
-    hop: `far ${part}`,
+    hop: `remote ${part}`,
     kind: `${part} overloaded`,
     about,
     reason: `${cause}: ${effect}`,

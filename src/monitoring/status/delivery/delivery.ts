@@ -77,8 +77,8 @@ function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now
     if (fault === null) return lastMillis;
     return Math.max(lastMillis, each.repeatedMillis(now), each.pendingMillis(now));
   }) as [Millis, Millis];
-  // What the far end adds to a round trip, it adds on the way there.
-  const backMillis = (fault?.hop?.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
+  // What the remote end adds to a round trip, it adds on the way there.
+  const backMillis = (fault?.hop?.startsWith("remote") ? trips[0]!.shortestMillis : far) / 2;
   const queueMillis = Math.max(0, connection.queue.ageMillis());
   return {
     ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),

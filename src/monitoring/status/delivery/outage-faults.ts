@@ -25,7 +25,7 @@ export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"
 
 type Failure = Pick<RemoteOutage, "reason" | "why">;
 
-/** The far end has answered, but with a refusal. */
+/** The remote end has answered, but with a refusal. */
 export function isRefusal({ reason, why }: Failure): boolean {
   if (reason === "Dial Failed") return why.includes("connection refused");
   return reason !== NEVER_TRIED && !/Stale|Timeout/.test(reason) && !SILENT_HANDSHAKE.test(why);
@@ -113,11 +113,11 @@ export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
 function hopOf({ state, hasTunnel }: Destination, failure: Failure, silentHop: Hop | null): Hop | null {
   const { reason, why } = failure;
   if (reason === NEVER_TRIED) return state === "connected" ? "local server" : null;
-  if (reason === "Destination Down") return "far server";
+  if (reason === "Destination Down") return "remote server";
   if (!isRefusal(failure)) return silentHop ?? "WAN";
   // A tunnel closes its port while its nats-server is down. After a silence, the refusal may come from a host
   // that has restarted, or from a router on the way.
-  if (reason === "Dial Failed") return silentHop === "WAN" ? null : (silentHop ?? "far server");
+  if (reason === "Dial Failed") return silentHop === "WAN" ? null : (silentHop ?? "remote server");
   if (reason === "Wrong Gateway" || why.includes(REFUSED_CERTIFICATE)) return "local tunnel";
-  return hasTunnel ? "far tunnel" : "far server";
+  return hasTunnel ? "remote tunnel" : "remote server";
 }

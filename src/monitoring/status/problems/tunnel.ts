@@ -77,7 +77,7 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
     const { name: about } = destination;
     const since = timeText(world.clock, outage.since!);
     const reason = outageText(`a server of ${about}`, outage);
-    const hop = isCluster ? "local server" : "far server";
+    const hop = isCluster ? "local server" : "remote server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
   }
 }

@@ -29,7 +29,7 @@ async function withStream(cluster: SuperCluster, name: string, config: Partial<S
 }
 
 /** Fills the link for about two seconds, with the messages of `publish` near the end. Returns while they
- *  still wait. Noise follows them, so that the far server has processed them before what comes next. */
+ *  still wait. Noise follows them, so that the remote server has processed them before what comes next. */
 async function behindBacklog(from: NatsConnection, to: NatsConnection, publish = () => {}): Promise<void> {
   const subject = unique("backlog");
   const arrived = await collect(to, subject);

@@ -56,8 +56,8 @@ function narrowRoutes(scenario: DeliveryScenario, bytesPerSecond: number): Repai
   return packets.narrowPorts(scenario.sites.east, ports, bytesPerSecond);
 }
 
-/** Changes the far server's gateway block, and restarts it with its tunnel. */
-async function restartFar(
+/** Changes the remote server's gateway block, and restarts it with its tunnel. */
+async function restartRemote(
   scenario: DeliveryScenario,
   change: (gateway: JsonObject) => JsonObject,
 ): Promise<void> {
@@ -88,7 +88,7 @@ const OF_WAN: readonly Omit<DeliveryCase, "hop">[] = [
   },
   { title: "clients send twice what the link takes", cause: (scenario) => fill(scenario, 2 * MB) },
   {
-    title: "a firewall closes the far gateway port",
+    title: "a firewall closes the remote gateway port",
     cause({ sites }) {
       packets.dialOutOnly(sites.west);
       packets.forget(sites.west, "reset");
@@ -130,63 +130,63 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   },
   ...OF_WAN.map((each) => ({ ...each, hop: "WAN" as const })),
   {
-    title: "the only far tunnel is frozen",
-    hop: "far tunnel",
+    title: "the only remote tunnel is frozen",
+    hop: "remote tunnel",
     cause: async (e) => freeze((await e.far()).tunnel),
   },
   {
-    title: "one of two far tunnels is frozen",
-    hop: "far tunnel",
+    title: "one of two remote tunnels is frozen",
+    hop: "remote tunnel",
     layout: TWO,
     cause: async (e) => freeze((await e.far()).tunnel),
   },
   {
-    title: "one of two far tunnels is killed",
-    hop: "far tunnel",
+    title: "one of two remote tunnels is killed",
+    hop: "remote tunnel",
     layout: TWO,
     cause: async (e) => (await e.far()).tunnel.kill(),
   },
   {
-    title: "the far tunnel has 1 % of a core",
-    hop: "far tunnel",
+    title: "the remote tunnel has 1 % of a core",
+    hop: "remote tunnel",
     cause: async (e) => starve(e, (await e.far()).tunnel),
   },
   {
-    title: "the far tunnel refuses the login",
-    hop: "far tunnel",
+    title: "the remote tunnel refuses the login",
+    hop: "remote tunnel",
     cause: (scenario) =>
-      restartFar(scenario, (gateway) => ({
+      restartRemote(scenario, (gateway) => ({
         ...gateway,
         authorization: { user: "gateway", password: "another" },
       })),
   },
   {
-    title: "the far certificate has expired",
-    hop: "far tunnel",
+    title: "the remote certificate has expired",
+    hop: "remote tunnel",
     cause(scenario) {
       const tls = scenario.cluster.authority!.tls("expired", { names: "DNS:west.test", days: -1 });
-      return restartFar(scenario, (gateway) => ({ ...gateway, tls }));
+      return restartRemote(scenario, (gateway) => ({ ...gateway, tls }));
     },
   },
   {
-    title: "the only far server is frozen",
-    hop: "far server",
+    title: "the only remote server is frozen",
+    hop: "remote server",
     cause: async (e) => freeze((await e.far()).server),
   },
   {
-    title: "one of two far servers is frozen",
-    hop: "far server",
+    title: "one of two remote servers is frozen",
+    hop: "remote server",
     layout: TWO,
     cause: async (e) => freeze((await e.far()).server),
   },
   {
-    title: "the only far server is killed",
-    hop: "far server",
+    title: "the only remote server is killed",
+    hop: "remote server",
     cause: async (e) => (await e.far()).server.kill(),
   },
   {
-    title: "the far server stutters",
-    hop: "far server",
+    title: "the remote server stutters",
+    hop: "remote server",
     cause: async (e) => stutter((await e.far()).server),
   },
   {
@@ -214,7 +214,7 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   },
   { title: "1 % of the packets are lost", hop: null, cause: ({ sites }) => packets.lose(sites.west, 0.01) },
   {
-    title: "one of two far servers stops",
+    title: "one of two remote servers stops",
     hop: null,
     layout: TWO,
     cause: async (e) => (await e.far()).server.stop(),

@@ -124,7 +124,7 @@ export class FailoverDeployment extends Regions {
     this.pass(4_000);
   }
 
-  /** The messages that the near tunnel has read, and that have not arrived. */
+  /** The messages that the local tunnel has read, and that have not arrived. */
   get #lostCount(): number {
     const read = this.sessions.reduce((sum, { counters }) => sum + counters[Count.OutMessages]!, 0);
     return read - this.ledger.arrivedCount;

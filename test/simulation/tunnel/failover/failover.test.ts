@@ -1,5 +1,5 @@
-// Connections that outlive their far server. `SIM_SEEDS=50` adds new seeds; `bun run sim tunnel-replay SEED`
-// shows one.
+// Connections that outlive their remote server. `SIM_SEEDS=50` adds new seeds; `bun run sim tunnel-replay
+// SEED` shows one.
 
 import { afterAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { TunnelFailover } from "../../../../src/tunnel/failover/failover.ts";

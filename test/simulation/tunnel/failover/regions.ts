@@ -14,8 +14,8 @@ import type { Path } from "../../network.ts";
 import { World } from "../../world.ts";
 import { natsConf, PlayedGateway, urlOf } from "../played-gateway.ts";
 import { TunnelRun } from "../tunnel-run.ts";
-import { FarRegion, FarServer, WINDOW_BYTES } from "./far-server.ts";
-import { Redialer } from "./near-server.ts";
+import { Redialer } from "./local-server.ts";
+import { RemoteRegion, RemoteServer, WINDOW_BYTES } from "./remote-server.ts";
 
 export interface Layout {
   readonly seed: number;
@@ -32,7 +32,7 @@ export interface Layout {
   readonly gateway: object;
   /** The URLs of west in east's nats.conf; by default those of all its servers. */
   readonly westUrls?: string[];
-  /** Added to the top level of the near tunnel. */
+  /** Added to the top level of the local tunnel. */
   readonly top?: Readonly<Record<string, unknown>>;
 }
 
@@ -49,8 +49,8 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 export const STOP_MILLIS: Millis = 2_000;
 
 export class Regions extends World {
-  readonly west = new FarRegion("west");
-  readonly north = new FarRegion("north");
+  readonly west = new RemoteRegion("west");
+  readonly north = new RemoteRegion("north");
   readonly east: PlayedGateway;
   readonly toWest: Redialer;
   readonly toNorth: Redialer;
@@ -64,13 +64,13 @@ export class Regions extends World {
     super(layout.seed);
     const names = Array.from({ length: layout.servers }, (_, i) => `west${i + 1}`);
     const isDedicated = layout.tunnels === "shared" || layout.tunnels === "balanced";
-    const [nearHost, hosts] = isDedicated
+    const [localHost, hosts] = isDedicated
       ? ["gw.east", names.map((_, i) => `gw${i + 1}.west`)]
       : ["east", names];
     for (const one of hosts) for (const other of [...hosts, ...names]) this.#path(one, other);
-    this.#path("east", nearHost);
-    this.#path(nearHost, "north1", layout.delayMillis);
-    this.wan = hosts.map((host) => this.#path(nearHost, host, layout.delayMillis, layout.rate));
+    this.#path("east", localHost);
+    this.#path(localHost, "north1", layout.delayMillis);
+    this.wan = hosts.map((host) => this.#path(localHost, host, layout.delayMillis, layout.rate));
     this.#startServer(this.north, natsConf("north1", "north"));
     const [near, file] = isDedicated ? this.#deployDedicated(names, hosts) : this.#deployBesideServers(names);
     const east = new PlayedGateway(this, file);
@@ -114,7 +114,7 @@ export class Regions extends World {
     return [...this.connections].map(({ dialed }) => dialed!);
   }
 
-  /** The messages to west that the near tunnel counts as lost. */
+  /** The messages to west that the local tunnel counts as lost. */
   get countedLost(): number {
     return this.sessions.reduce((sum, { egress }) => sum + egress.queue!.drops.losses.messages, 0);
   }
@@ -138,7 +138,7 @@ export class Regions extends World {
     else this.#atServer(kind, this.west.servers[server]!, millis);
   }
 
-  #atServer(kind: FaultKind, server: FarServer, millis: Millis): void {
+  #atServer(kind: FaultKind, server: RemoteServer, millis: Millis): void {
     const { clock } = this;
     if (kind === "freeze") server.freeze(millis);
     else if (kind === "busy") server.beBusy(millis);
@@ -216,8 +216,8 @@ export class Regions extends World {
     return [tunnelOn("gw.east", ["east"], gateways, layout.top), natsConf("east", "east", remotes)];
   }
 
-  #startServer(region: FarRegion, file: ClusterFile): void {
-    new FarServer(this, region, new PlayedGateway(this, file)).start();
+  #startServer(region: RemoteRegion, file: ClusterFile): void {
+    new RemoteServer(this, region, new PlayedGateway(this, file)).start();
   }
 
   #acceptAt(east: PlayedGateway): void {

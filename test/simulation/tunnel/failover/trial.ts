@@ -40,11 +40,11 @@ export const STORIES: readonly Story[] = [
   three(["kill", 9_000], ["silent host", 8_000, "Draining"]),
   three(["lame duck", 9_000], ["partition", 9_000, "Draining"]),
   one(["freeze", 5_000]),
-  // The far tunnel ends the link at its write deadline.
+  // The remote tunnel ends the link at its write deadline.
   one(["freeze", 24_000]),
   one(["lame duck", 26_000], ["busy", 24_000, "Leaving"]),
   one(["black hole", 4_000], ["reset", 0, "Suspect"]),
-  // The far tunnel gives up waiting for the release.
+  // The remote tunnel gives up waiting for the release.
   one(["partition", 13_000], ["kill", 1_000, 500]),
   one(["lame duck", 1_000]),
   ...(["black hole", "reset", "freeze", "close at tunnel"] as const).map((kind) =>

@@ -1,4 +1,4 @@
-// A far region, reduced to its interest, and to nats-servers that accept gateway connections, stop and
+// A remote region, reduced to its interest, and to nats-servers that accept gateway connections, stop and
 // freeze. Source: server/gateway.go of nats-server.
 
 import type { Millis } from "../../../../src/lib/clock.ts";
@@ -16,10 +16,10 @@ const PING_MILLIS: Millis = 5_000;
 const STATSZ_MILLIS: Millis = 10_000;
 const SNAPSHOT_MILLIS_MAX: Millis = 300;
 
-export class FarRegion {
+export class RemoteRegion {
   /** Each as `account subject`, or `account subject group`. */
   readonly interest = new Set(["SYS >"]);
-  readonly servers: FarServer[] = [];
+  readonly servers: RemoteServer[] = [];
   /** `isLate`: the server had been given the message before it thawed. */
   onMessage: (line: Line, isLate: boolean) => void = () => {};
 
@@ -44,7 +44,7 @@ interface Inbound {
   lateBytes: number;
 }
 
-export class FarServer {
+export class RemoteServer {
   isUp = false;
   /** What differs from an ordinary server of the region, from its next connection on. */
   quirks: Partial<RawIdentity> = {};
@@ -59,7 +59,7 @@ export class FarServer {
 
   constructor(
     private readonly world: World,
-    private readonly region: FarRegion,
+    private readonly region: RemoteRegion,
     private readonly gateway: PlayedGateway,
   ) {
     this.#random = world.fork();

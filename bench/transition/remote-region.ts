@@ -20,7 +20,7 @@ export interface TestedSystem {
 /** Number of lines encoded at a time. */
 const CHUNK_LINES = 10_000;
 
-export class FarRegion {
+export class RemoteRegion {
   /** The connection that the system dialed: it receives our interest and carries the system's messages. */
   accepted: WireEnd | null = null;
   /** The interest that each new connection gets after its handshake. */
