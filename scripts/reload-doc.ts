@@ -46,7 +46,7 @@ within 3 seconds, the reload proceeds with a warning, and succeeds. **Reload the
 holds, also for messages that wait for a slow region: they count as denied. Only these can still arrive:
 
 - What the link had already taken: the bytes in the socket and on the wire, and at most 64 KiB and one
-  message more. A resumable link that is cut sends them when it resumes, within \`resume.max_time\`.
+  message more. A resumable link that is down sends them when it resumes, within \`resume.max_time\`.
 - What had already entered from the region, and waits for a receiver on this side.
 
 When an account gets its first \`allow\` list or loses its last one, requests that are under way get no

@@ -3,7 +3,7 @@
 
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoNatsCli } from "../../test/lab/tools/nats-cli.ts";
-import { ROUND_TRIP_MILLIS, startFullLink } from "../../test/lab/topology/full-link.ts";
+import { ROUND_TRIP_MILLIS, startCongestedLink } from "../../test/lab/topology/congested-link.ts";
 import { NATS } from "../../test/lab/topology/link-world.ts";
 import { whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
 import * as transfers from "../../test/lab/traffic/transfers.ts";
@@ -100,7 +100,7 @@ async function measure(
   // With TLS, a nats-server closes a link that does not take a whole backlog within write_deadline.
   const leafnodes = hasSidecars ? {} : { write_deadline: "10m" };
   const bytesPerSecond = (megabitsPerSecond * 1e6) / 8;
-  await using regions = await startFullLink({ bytesPerSecond, hasSidecars, leafnodes });
+  await using regions = await startCongestedLink({ bytesPerSecond, hasSidecars, leafnodes });
   const begin = await transfer(regions, megabytes * 1e6);
   const requests = await transfers.otherAccountRequests(regions);
   const startedAt = performance.now();

@@ -1,5 +1,4 @@
-// Cost of sending many subscriptions to another region: when the regions connect, and again after a
-// cut.
+// Cost of sending many subscriptions to another region: when the regions connect, and again after an outage.
 
 import type { Kind } from "../../test/lab/member.ts";
 import { connectRaw } from "../../test/lab/raw/raw-client.ts";
@@ -39,8 +38,8 @@ export async function interest(kind: Kind, quick: boolean): Promise<Measured> {
     const values = {
       "sent at connect": first.bytes / 1_000,
       "sent at connect, time": first.seconds,
-      "sent again after a cut": again.bytes / 1_000,
-      "sent again after a cut, time": again.seconds,
+      "sent again after an outage": again.bytes / 1_000,
+      "sent again after an outage, time": again.seconds,
     };
     return { values, points: [] };
   } finally {

@@ -58,7 +58,7 @@ export const SITUATIONS: readonly Situation[] = [
       { name: "age p99", unit: "s" },
       { name: "not delivered", unit: "messages" },
     ],
-    plot: { title: "Age of urgent messages beside bulk on a full link", unit: "s" },
+    plot: { title: "Age of urgent messages beside bulk on a congested link", unit: "s" },
     measure: urgent,
   },
   {
@@ -101,8 +101,8 @@ export const SITUATIONS: readonly Situation[] = [
     figures: [
       { name: "sent at connect", unit: "kB" },
       { name: "sent at connect, time", unit: "s" },
-      { name: "sent again after a cut", unit: "kB" },
-      { name: "sent again after a cut, time", unit: "s" },
+      { name: "sent again after an outage", unit: "kB" },
+      { name: "sent again after an outage, time", unit: "s" },
     ],
     isBusy: true,
     measure: interest,

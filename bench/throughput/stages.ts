@@ -46,7 +46,7 @@ export type Pipe = (bytes: Uint8Array) => void;
 /** Takes buf[from, to), which holds whole lines. */
 type LinePipe = (buf: Uint8Array, from: number, to: number) => void;
 
-/** The parameters of a tunnel on a link that is not full. */
+/** The parameters of a tunnel on a link that is not congested. */
 const PARAMS = { [constants.ZSTD_c_compressionLevel]: FAST_LEVEL, [constants.ZSTD_c_windowLog]: 17 };
 const OUT = new Uint8Array(1 << 20);
 

@@ -1,4 +1,4 @@
-// An application that goes on with its work in east while the link is full. Its service and one stream
+// An application that goes on with its work in east while the link is congested. Its service and one stream
 // are in west. Its new consumers are in its own region, but need the meta leader, which is in west.
 
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";

@@ -1,6 +1,6 @@
-// What tunnels cost at a steady rate on a link that is not full: the CPU time of all servers and the delay,
-// beside the same two nats-servers with plain gateways. Messages and rounds are those of the sidecar suite.
-// The suite `throughput` measures the cost at the maximum rate.
+// What tunnels cost at a steady rate on a link that is not congested: the CPU time of all servers and the
+// delay, beside the same two nats-servers with plain gateways. Messages and rounds are those of the sidecar
+// suite. The suite `throughput` measures the cost at the maximum rate.
 
 import { progress } from "../lib/progress.ts";
 import { figureText, spreadText } from "../lib/ratios.ts";

@@ -37,7 +37,7 @@ const LOADS: readonly Load[] = [
   { contents: "binary records", size: 1_024, perSecond: 1_500, verdict: "expensive" },
   { contents: "binary records", size: 32, perSecond: 2_000, verdict: "not needed" },
   { contents: "noise", size: 1_000, perSecond: 1_000, verdict: "not needed" },
-  { contents: "JSON", size: 1_000, perSecond: 4_000, verdict: "full" },
+  { contents: "JSON", size: 1_000, perSecond: 4_000, verdict: "congested" },
 ];
 
 export const SURVEY_CASES: readonly Case[] = [

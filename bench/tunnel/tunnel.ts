@@ -1,5 +1,6 @@
-// A super-cluster whose gateways pass through tunnels, beside the same super-cluster without them: on a full
-// link, in outages, in failovers, and on a link that is not full. Each figure is judged by its goal.
+// A super-cluster whose gateways pass through tunnels, beside the same super-cluster without them: on a
+// congested link, in outages, in failovers, and on a link that is not congested. Each figure is judged by its
+// goal.
 
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
@@ -8,11 +9,11 @@ import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { NATS_LINE } from "../lib/systems.ts";
 import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
+import { CONGESTED_LINK_CASES } from "./congested-link.ts";
 import { COST_CASE } from "./cost.ts";
 import { COUNTS_CASE } from "./counts.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
-import { FULL_LINK_CASES } from "./full-link.ts";
 import { IDLE_PEER_CASES } from "./idle-peers.ts";
 import { LIVE_CASES } from "./live.ts";
 import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
@@ -28,7 +29,7 @@ import { WAY_IN_CASE } from "./way-in.ts";
 
 /** The first one is that of a quick run. */
 const CASES: readonly Case[] = [
-  ...FULL_LINK_CASES,
+  ...CONGESTED_LINK_CASES,
   ...LIVE_CASES,
   ...TRANSFER_CASES,
   ...FLOOD_CASES,

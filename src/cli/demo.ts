@@ -73,7 +73,7 @@ async function show(real: NatsServers | null, say: Say): Promise<void> {
     say(`Port ${DASHBOARD_PORT} is in use, so the dashboard gets port ${portOf(dashboard)}.`);
   const sides = await Comparison.start(real ?? STAND_INS, ports, dashboard, ARCHIVE_BYTES);
   say(`\n${row("", ["plain gateways", "with tunnels"])}`);
-  await showFullLink(sides, real !== null, say);
+  await showCongestedLink(sides, real !== null, say);
   say("2. West's receiving server restarts; another one stays up.");
   say(lostRow(await sides.restartRemoteServer()));
   say(`3. The WAN drops all connections for ${CUT_MILLIS / 1_000} s.`);
@@ -92,7 +92,7 @@ The shop runs until Ctrl-C. Open http://${dashboard}/ui/, or try:
   ${program} survey --seconds 5 -s ${sides.plain.urlOf("east", "SYS")}`);
 }
 
-async function showFullLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {
+async function showCongestedLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {
   const load = hasMirror ? "JetStream mirror" : "burst, in place of a mirror,";
   say(`1. Another tenant's ${load} copies ${bytes(ARCHIVE_BYTES)} of JSON.`);
   const found = await sides.fillLink();

@@ -66,8 +66,8 @@ export const ROUTE_INTEREST_MAX = 16_000_000;
 export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
 
 /** Maximum time in milliseconds for which reading from a connection is paused, while a large message waits
- *  for memory or a full link makes no progress. After that, messages are dropped. The pause must stay below
- *  10 s, because the sender would then close the connection. 10 s is both nats-server's default
+ *  for memory or a congested link makes no progress. After that, messages are dropped. The pause must stay
+ *  below 10 s, because the sender would then close the connection. 10 s is both nats-server's default
  *  write_deadline and the timeout of a resumable link's connection. */
 export const INPUT_PAUSE_MILLIS = 8_000;
 

@@ -9,7 +9,7 @@ import type { AdmittedConnection } from "../tunnel/connection.ts";
 import { outageAt } from "../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import { RegionView, type ServerReport } from "./region-view.ts";
-import { FullLinks } from "./statistics/full-links.ts";
+import { CongestedLinks } from "./statistics/congested-links.ts";
 import { type RegionConnection, tunneledConnection } from "./statistics/region-connection.ts";
 import type { PastTraffic } from "./statistics/totals.ts";
 
@@ -22,7 +22,7 @@ interface Parts {
 export class TunnelRegions extends RegionView {
   readonly storesInterest = false;
   readonly usage: WireUsage;
-  readonly fullLinks = new FullLinks();
+  readonly congestedLinks = new CongestedLinks();
   readonly #countedBytes = new WeakMap<AdmittedConnection, number>();
 
   constructor(
@@ -92,7 +92,7 @@ export class TunnelRegions extends RegionView {
   }
 
   tick(now: Millis): void {
-    this.fullLinks.tick(() => this.connections, now);
+    this.congestedLinks.tick(() => this.connections, now);
     if (this.usage.isOver(dateOf(this.core.world.clock))) this.updateCounts();
   }
 

@@ -22,7 +22,7 @@ const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
 const SAME_OUTCOMES = "test/interop/tunnel/same-outcomes.test.ts";
 
 /** The simulation of tunnels must find it, and so must these tests of the comparison with plain gateways. */
-function onFullLink(mutation: Omit<Mutation, "tests">, namePattern: string): Mutation[] {
+function onCongestedLink(mutation: Omit<Mutation, "tests">, namePattern: string): Mutation[] {
   return [
     { ...mutation, tests: ["test/simulation/tunnel/tunnel.test.ts", "in seed [1-7]$"] },
     { ...mutation, tests: [SAME_OUTCOMES, namePattern] },
@@ -163,7 +163,7 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "src/wan/queueing/sorted-messages.ts",
     from: "const trafficClasses = isExempt",
     to: "const trafficClasses = false",
-    tests: ["test/tunnel/full-link.test.ts", "system account loses nothing"],
+    tests: ["test/tunnel/congested-link.test.ts", "system account loses nothing"],
   },
   {
     what: "a tunnel passes the interest in denied subjects",
@@ -228,7 +228,7 @@ export const MUTATIONS: readonly Mutation[] = [
     to: "i < 0;",
     tests: [FAILOVER, "in seed [1-7]$"],
   },
-  ...onFullLink(
+  ...onCongestedLink(
     {
       what: "a call waits in the account on the wire instead of the caller's, and passes its client's messages",
       file: "src/wan/queueing/publisher.ts",
@@ -237,7 +237,7 @@ export const MUTATIONS: readonly Mutation[] = [
     },
     "acknowledges its jobs",
   ),
-  ...onFullLink(
+  ...onCongestedLink(
     {
       what: "a consumer's heartbeats and statuses pass its deliveries",
       file: "src/wan/queueing/backlog.ts",
@@ -246,7 +246,7 @@ export const MUTATIONS: readonly Mutation[] = [
     },
     "ordered consumer|fetches",
   ),
-  ...onFullLink(
+  ...onCongestedLink(
     {
       what: "the old backlog is still sent after a nats-server has dialed anew",
       file: "src/tunnel/tunnel.ts",
@@ -255,7 +255,7 @@ export const MUTATIONS: readonly Mutation[] = [
     },
     "with 1 tunnels",
   ),
-  ...onFullLink(
+  ...onCongestedLink(
     {
       what: "the old backlog is still sent after a nats-server has dialed another tunnel",
       file: "src/tunnel/redial.ts",

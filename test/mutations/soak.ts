@@ -60,11 +60,11 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
     finding: /were lost after the promised time/,
   },
   {
-    what: "not counted: a full link says nothing of each tenth message that it drops",
+    what: "not counted: a congested link says nothing of each tenth message that it drops",
     file: "src/wan/queueing/losses.ts",
     from: "count.messages += messages;",
     to: "count.messages += this.messages % 10 === 0 ? 0 : messages;",
-    options: ["--hours=0", "--only=full link"],
+    options: ["--hours=0", "--only=congested link"],
     finding: /and the servers counted/,
   },
 ];

@@ -53,7 +53,7 @@ const loadsBothCores = matching(
 /** `npm test` leaves these out, to end within five minutes on two cores. */
 const isSlow = matching(
   "test/simulation/**",
-  "test/tunnel/**/{bad-*,failover,fast-link,full-link}.test.ts",
+  "test/tunnel/**/{bad-*,failover,fast-link,congested-link}.test.ts",
   "test/cli/**/{life,process,watch}.test.ts",
   "**/{*-fuzz,*-property,backpressure,fast-path*,flows,hostile*,repeated,server-load}.test.ts",
 );

@@ -20,7 +20,7 @@ export interface Fault {
   readonly kind: FaultKind;
   /** The affected regions. Faults inside one region use the first. */
   readonly between: readonly [string, string];
-  /** Duration; ignored for a cut. */
+  /** Duration; ignored for an outage. */
   readonly millis: Millis;
 }
 

@@ -172,7 +172,7 @@ test.each([
   ["a client's messages", "APP 0", ["WAN: link too slow"], ["WAN: link too slow"]],
   ["a consumer's deliveries", `APP inbox ${ACK}`, [], ["WAN: link too slow"]],
   ["a mirror's", `APP $JS.M.x ${ACK}`, [], []],
-])("on a full link, %s", (_what, words, early, later) => {
+])("on a congested link, %s", (_what, words, early, later) => {
   const world = calm({ rate: 200 });
   const lines = message(words, 4_000).repeat(10);
   expect(world.watch(WANTED_MILLIS, lines)).toEqual(early);

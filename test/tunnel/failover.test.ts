@@ -115,7 +115,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     },
   );
 
-  test("a full link is not silence", () => {
+  test("a congested link is not silence", () => {
     const world = new Failing({ tunnels, rate: 40 }).connect();
     world.publish(5_000);
     world.pass(12_000);

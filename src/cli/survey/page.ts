@@ -148,7 +148,7 @@ function mapOf({ regions, links }: Survey): Markup {
     ${arrows.toReversed().map(({ arrow }) => arrow)}${circles}${arrows.map(({ label }) => label)}</svg>`;
 }
 
-/** The rate of a link over time, and its backlog if it is full. Each has its own scale, from 0. */
+/** The rate of a link over time, and its backlog if it is congested. Each has its own scale, from 0. */
 function chartOf(link: SurveyLink, seconds: number): Markup {
   const { width, height } = CHART;
   const topOf = (values: readonly (number | null)[]): number => Math.max(1, ...values.map(Number));
@@ -162,7 +162,7 @@ function chartOf(link: SurveyLink, seconds: number): Markup {
     return html`<path class="${kind}" d="${lines}"/>`;
   };
   const { bytes_per_second: rates, pending_bytes: pending } = link.history;
-  const hasBacklog = link.state === "full" && topOf(pending) > 1;
+  const hasBacklog = link.state === "congested" && topOf(pending) > 1;
   const backlog = hasBacklog
     ? html` <span class="pending">pending up to ${bytes(topOf(pending))}</span>`
     : "";

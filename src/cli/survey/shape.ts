@@ -9,7 +9,7 @@ export interface Survey {
   /** Of 1,000,000,000 bytes. */
   readonly price_per_gb: number;
   readonly regions: readonly SurveyRegion[];
-  /** One for each direction between two regions: the full ones first, then by their bytes. */
+  /** One for each direction between two regions: the congested ones first, then by their bytes. */
   readonly links: readonly SurveyLink[];
   readonly totals: SurveyTraffic;
   /** By their bytes. Mirrors, sources and consumers are part of their account's bytes. */
@@ -49,8 +49,8 @@ export interface SurveyTraffic {
 export interface SurveyLink extends SurveyTraffic {
   readonly from: string;
   readonly to: string;
-  /** unstable: it has lost connections, though it is not full and no server has stopped. */
-  readonly state: "full" | "unstable" | "ok";
+  /** unstable: it has lost connections, though it is not congested and no server has stopped. */
+  readonly state: "congested" | "unstable" | "ok";
   readonly signs: readonly string[];
   /** The shortest that a server has measured. */
   readonly rtt_ms?: number;
@@ -75,7 +75,7 @@ export interface SurveyCause extends SurveyTraffic {
 }
 
 export interface SurveyVerdict {
-  readonly kind: "too busy" | "full" | "expensive" | "unstable" | "not needed" | "unclear";
+  readonly kind: "too busy" | "congested" | "expensive" | "unstable" | "not needed" | "unclear";
   readonly title: string;
   /** Whole sentences. */
   readonly reasons: readonly string[];

@@ -1,4 +1,4 @@
-// Says whether a link is full, and what else points to trouble between the regions.
+// Says whether a link is congested, and what else points to trouble between the regions.
 
 import { bytes, duration, many } from "../../monitoring/api/format.ts";
 import { BUSY_RATE_MIN, type WatchedLink } from "./gateway-counters.ts";
@@ -13,7 +13,7 @@ const LATE_MILLIS = 500;
 /** No round trip on earth takes this long, not even by satellite. */
 const RTT_MILLIS_MAX = 1_500;
 
-/** Fewer polls do not tell a full link from a hiccup. */
+/** Fewer polls do not tell a congested link from a hiccup. */
 export const POLLS_MIN = 6;
 
 /** `rate`, `reverseRate`: the bytes a second on this link, and in the other direction. */
@@ -41,12 +41,12 @@ export function stateOf(
     if (lostCount > 0 && watch.slowConsumers.has(link.from)) signs.push("a slow consumer");
   }
   const mayBeOurLoad = watch.system.regionsOverBudget.some((region) => [link.from, link.to].includes(region));
-  const isFull = signs.length > 0 && !mayBeOurLoad;
+  const isCongested = signs.length > 0 && !mayBeOurLoad;
   if (lostCount > 0) signs.push(`${many(lostCount, "connection")} lost`);
   const hasStopped = [link.from, link.to]
     .flatMap((region) => watch.gateways.serversOf(region))
     .some(({ hasRestarted, poll }) => hasRestarted || poll < watch.pollCount - 1);
-  return { state: isFull ? "full" : lostCount > 0 && !hasStopped ? "unstable" : "ok", signs };
+  return { state: isCongested ? "congested" : lostCount > 0 && !hasStopped ? "unstable" : "ok", signs };
 }
 
 /** The signs that belong to no single link. */

@@ -101,7 +101,7 @@ function linksOf(watch: Watch, parts: readonly Part[], pricePerGb: number): Surv
       },
     };
   });
-  const rankOf = ({ state }: SurveyLink): number => ["full", "unstable", "ok"].indexOf(state);
+  const rankOf = ({ state }: SurveyLink): number => ["congested", "unstable", "ok"].indexOf(state);
   return links.sort((a, b) => rankOf(a) - rankOf(b) || b.bytes_per_second - a.bytes_per_second);
 }
 
@@ -124,7 +124,7 @@ function causesOf(parts: readonly Part[], pricePerGb: number): SurveyCause[] {
   return [...accounts, ...transfers].sort((a, b) => b.bytes_per_second - a.bytes_per_second);
 }
 
-/** Why a link may be full although it shows no sign; "" if there is no such doubt. */
+/** Why a link may be congested although it shows no sign; "" if there is no such doubt. */
 function blindSpotOf(watch: Watch, linkCount: number): string {
   const { system, gateways, failure, pollCount } = watch;
   if (system.isRefused)
@@ -141,10 +141,10 @@ function blindSpotOf(watch: Watch, linkCount: number): string {
     gateways.serversOf(region).every(({ poll }) => poll === pollCount - 1);
   const silent = gateways.regions.filter((region) => !isHeard(region));
   if (silent.length > 0 || linkCount === 0)
-    return `Too few responses came from ${listOf(silent)}. A link may be full, or a server down; run the survey there.`;
-  if (pollCount < POLLS_MIN) return "It was too short to rule out a full link; raise --seconds.";
+    return `Too few responses came from ${listOf(silent)}. A link may be congested, or a server down; run the survey there.`;
+  if (pollCount < POLLS_MIN) return "It was too short to rule out a congested link; raise --seconds.";
   const late = gateways.links.filter((link) => isLate(watch, link)).map(linkName);
-  return late.length === 0 ? "" : `Responses are late on ${listOf(late)}. A thin link may be full.`;
+  return late.length === 0 ? "" : `Responses are late on ${listOf(late)}. A thin link may be congested.`;
 }
 
 function missingServers({ gateways, pollCount, failure, seconds }: Watch): string[] {

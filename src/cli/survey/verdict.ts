@@ -32,8 +32,8 @@ const BEST_SAVED_SHARE = 0.85;
 
 type Findings = Omit<Survey, "verdict">;
 
-/** `blindSpot`: a sentence on why the survey cannot rule out a full link; "" if it can. `hasTunnels`: every
- *  link has some. */
+/** `blindSpot`: a sentence on why the survey cannot rule out a congested link; "" if it can. `hasTunnels`:
+ *  every link has some. */
 export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolean): SurveyVerdict {
   const loads = loadsOf(found);
   const cores = sumOf(loads, coresFor);
@@ -65,28 +65,25 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
   }
   const needs = needsText(tunnels);
   const saving = savingText(found);
-  const [full, unstable] = ["full", "unstable"].map((state) => links.filter((link) => link.state === state));
-  if (full!.length > 0) {
-    const change = queueingText(found);
-    return verdict("full", `Tunnels would help: ${subjectOf(full!)} full.`, change, saving, needs);
+  const congested = links.filter(({ state }) => state === "congested");
+  const unstable = links.filter(({ state }) => state === "unstable");
+  if (congested.length > 0) {
+    const title = `Tunnels would help: ${subjectOf(congested)} congested.`;
+    return verdict("congested", title, queueingText(found), saving, needs);
   }
   const worth = WORTH_MIN + CORE_PRICE * cores;
-  if ((totals.saved_cost ?? 0) >= worth)
-    return verdict("expensive", "Tunnels would save money.", blindSpot || "No link is full.", saving, needs);
-  if (unstable!.length > 0) {
+  if ((totals.saved_cost ?? 0) >= worth) {
+    const congestion = blindSpot || "No link is congested.";
+    return verdict("expensive", "Tunnels would save money.", congestion, saving, needs);
+  }
+  if (unstable.length > 0) {
     const change = "They resume a connection after a network outage of up to about 30 s, without loss.";
-    return verdict(
-      "unstable",
-      `Tunnels would help: ${subjectOf(unstable!)} unstable.`,
-      change,
-      saving,
-      needs,
-    );
+    return verdict("unstable", `Tunnels would help: ${subjectOf(unstable)} unstable.`, change, saving, needs);
   }
   if (blindSpot !== "") return verdict("unclear", "The survey cannot tell.", blindSpot);
   const unsampled = 1 - totals.sampled_bytes_per_second / (totals.bytes_per_second || 1);
   const best = (totals.saved_cost ?? 0) + BEST_SAVED_SHARE * unsampled * totals.cost;
-  const facts = `No link is full, and ${bytesPerSecond(Math.round(totals.bytes_per_second))} cost ${money(totals.cost)} a month.`;
+  const facts = `No link is congested, and ${bytesPerSecond(Math.round(totals.bytes_per_second))} cost ${money(totals.cost)} a month.`;
   if (best >= worth) {
     const advice = `Tunnels could save up to ${money(best)}; --sample measures how much.`;
     return verdict("unclear", "It depends on how your messages compress.", facts, advice, needs);
@@ -142,7 +139,7 @@ function subjectOf(links: readonly SurveyLink[]): string {
   return `${listOf(links.map(linkName))} ${links.length === 1 ? "is" : "are"}`;
 }
 
-/** Promises no more than docs/reference/tunnel-differences.md does under "When a link is full". */
+/** Promises no more than docs/reference/tunnel-differences.md does under "When a link is congested". */
 function queueingText({ regions }: Findings): string {
   if (!regions.every(({ servers }) => servers.every(({ version }) => isTestedNats(version))))
     return "But fair queuing stays off, because this Isthmus was not tested with your nats-server version.";

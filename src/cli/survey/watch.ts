@@ -1,5 +1,5 @@
 // Watches a super-cluster for a time: polls its gateways, reads accounts, streams and statistics at the start
-// and at the end, and samples meanwhile. It never waits long for a response, since a link may be full.
+// and at the end, and samples meanwhile. It never waits long for a response, since a link may be congested.
 
 import type { Endpoint } from "../load/endpoint.ts";
 import { AccountCounters, countsAccounts } from "./account-counters.ts";

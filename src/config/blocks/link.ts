@@ -49,7 +49,7 @@ function trafficClass<const K extends object>(more: K) {
     ),
     max_age: key(
       duration(AGE),
-      "Time after which a waiting message is dropped, also a request, also on a cut link (default: never).",
+      "Time after which a waiting message is dropped, also a request, also on a disconnected link (default: never).",
     ),
     max_pending: key(
       size(PENDING),
@@ -112,7 +112,7 @@ export const GATEWAY_LINK = block({
   ),
   weights: key(
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
-    "Shares of accounts in a link that is full. An account without an entry has the weight 1.",
+    "Shares of accounts in a link that is congested. An account without an entry has the weight 1.",
   ),
   fair_queue: key(
     flag(),

@@ -14,7 +14,7 @@ const LIMITED_SHARE = 0.1;
  *  slowly, not that its window is too small. */
 const WINDOW_BYTES_MIN = 32 * 1024;
 /** From this share of retransmitted bytes on, the cause is packet loss. The losses that CUBIC and Reno cause
- *  themselves, by probing for bandwidth on a full link, stay below this share. */
+ *  themselves, by probing for bandwidth on a congested link, stay below this share. */
 const RETRANSMITTED_SHARE = 0.005;
 
 export class BottleneckFinder {

@@ -57,7 +57,7 @@ const OF_CONNECTIONS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region missing",
   "server down",
   "cluster down",
-  "account fills link",
+  "link congested",
   "backlog high",
   "link too slow",
 ]);

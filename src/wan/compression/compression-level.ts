@@ -1,5 +1,5 @@
 // Chooses the zstd level of one direction of a resumable link: the fast level, a higher one while the link is
-// full or metered and CPU time is available, and no compression while the CPU is the bottleneck.
+// congested or metered and CPU time is available, and no compression while the CPU is the bottleneck.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { ResumableOptions } from "../options.ts";
@@ -11,9 +11,9 @@ const HIGH_LEVEL = 9;
 /** With `auto`, links with a shorter round trip are not compressed unless their traffic is billed by
  *  volume. */
 export const NEAR_MILLIS: Millis = 5;
-/** A link is full when it has refused bytes for this long. Shorter waits are bursts. */
+/** A link is congested when it has refused bytes for this long. Shorter waits are bursts. */
 const FULL_MILLIS: Millis = 500;
-/** How long a link still counts as full after it was full, and how long the level stays low after a high
+/** How long a link still counts as congested after it was, and how long the level stays low after a high
  *  load. */
 const HOLD_MILLIS: Millis = 60_000;
 

@@ -22,7 +22,7 @@ export interface Tables {
   bytes: number;
 }
 
-/** For this time the largest queue is not searched again: a thousand full links may each drop every
+/** For this time the largest queue is not searched again: a thousand congested links may each drop every
  *  message. */
 const LARGEST_MILLIS: Millis = 10;
 

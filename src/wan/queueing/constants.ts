@@ -108,7 +108,7 @@ export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
  *  and several full ones get equal parts. Source: Choudhury and Hahne, "Dynamic
  *  queue length thresholds for shared-memory packet switches", 1998. */
 export const FREE_MULTIPLE = 4;
-/** A link may always hold this much, so that an ordinary burst passes while other links are full. */
+/** A link may always hold this much, so that an ordinary burst passes while other links are congested. */
 export const LINK_BYTES_MIN = 256 * 1024;
 /** A tunnel pauses its nats-server only if the link sends this much within that server's write deadline,
  *  which is 6.7 MB per second by default. A paused server still reads up to 64 KB from each publisher every

@@ -1,4 +1,4 @@
-// A connection in its role as a source of messages. Tracks the full links for which its input is paused.
+// A connection in its role as a source of messages. Tracks the congested links for which its input is paused.
 
 import type { ClusterBacklog, Output } from "../../access/budgets/cluster-backlog.ts";
 import type { Millis } from "../../lib/clock.ts";

@@ -84,7 +84,7 @@ test("a link that is closed at once while its input is paused is over", () => {
   expect(dialer.events).toEqual(["over: Client Closed: "]);
 });
 
-test("after a cut, a refused login is one failed attempt", () => {
+test("after an outage, a refused login is one failed attempt", () => {
   const { time, dialer, acceptor, first, move } = connected();
   first.near.close("Read Error");
   dialer.write(Buffer.from("lost"));
@@ -128,7 +128,7 @@ test("a large chunk takes longer than ten seconds over a thin link, and arrives"
 
 test.each([
   ["keeps up stays at the fast level", 1e9, [1]],
-  ["is full gets a higher level, and the peer follows", 20_000, [1, 9]],
+  ["is congested gets a higher level, and the peer follows", 20_000, [1, 9]],
 ])("a link that %s", (_what, bytesPerSecond, levels) => {
   using encode = spyOn(ZstdEncoder.prototype, "encode");
   const time = new Time();

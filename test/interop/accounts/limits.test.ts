@@ -193,7 +193,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     there.publish(`${stem}.x`, "0123456789");
     await got.has(1);
     there.publish(`${stem}.x`, "01234567890");
-    await until("the link is cut", () => /maximum (message )?payload/i.test(hub.log));
+    await until("the link is down", () => /maximum (message )?payload/i.test(hub.log));
     expect(got.count).toBe(1);
   });
 });

@@ -34,7 +34,7 @@ export function keepsContract(link: TestedLink): void {
     if (link.wire?.protocol === "gateway") oldInboxes(ways);
     const { taps } = link;
     if (taps === undefined) return;
-    test("after a cut, all messages arrive once and in order", async () => {
+    test("after an outage, all messages arrive once and in order", async () => {
       await losesNothing(await ways[0]!.ends(), taps(world));
     });
   });

@@ -34,7 +34,7 @@ export interface TestedLink {
   readonly account?: string;
   /** Absent if no tap can read the link. */
   readonly wire?: TappedWire;
-  /** Only for a link that continues after a cut: the taps before all its connections. */
+  /** Only for a link that continues after an outage: the taps before all its connections. */
   taps?(world: World): LinkTap[];
   start(): Promise<World>;
   /** Only for a link that owns more than its world: it is called instead of closing the world. */

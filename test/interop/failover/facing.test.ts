@@ -2,7 +2,7 @@
 //
 // Just after a failover, the cluster still has the interest that the old server had from the other region.
 // It must not return there: a nats-server takes that for a loop, and closes the connection for 30 seconds.
-// And a resumable link between two Isthmus servers keeps messages while it is cut. They must not arrive
+// And a resumable link between two Isthmus servers keeps messages while it is down. They must not arrive
 // later, behind those that the next server has forwarded.
 
 import { setDefaultTimeout, test } from "bun:test";

@@ -1,5 +1,5 @@
-// JetStream's transfers over a full link between real nats-servers, with TLS. The limits of the sidecars are
-// scaled down with the transfers, so that each exceeds `max_pending`.
+// JetStream's transfers over a congested link between real nats-servers, with TLS. The limits of the sidecars
+// are scaled down with the transfers, so that each exceeds `max_pending`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
@@ -7,7 +7,7 @@ import { whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
-import { startFullLink } from "../../lab/topology/full-link.ts";
+import { startCongestedLink } from "../../lab/topology/congested-link.ts";
 import { type WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import * as transfers from "../../lab/traffic/transfers.ts";
 
@@ -16,38 +16,42 @@ guardProcesses();
 
 const BYTES = 6_000_000;
 
-describeUnless(whyNoWanWorld() ?? whyNoNatsCli() ?? whyNoIsthmus(), "a full link between sidecars", () => {
-  let regions: WanWorld;
-  beforeAll(async () => {
-    regions = await startFullLink({
-      bytesPerSecond: 2_500_000,
-      hasSidecars: true,
-      gateway: { max_pending: "2MB" },
-      // The guide's advice, which a busy machine needs even for these transfers.
-      leafnodes: { write_deadline: "10m" },
+describeUnless(
+  whyNoWanWorld() ?? whyNoNatsCli() ?? whyNoIsthmus(),
+  "a congested link between sidecars",
+  () => {
+    let regions: WanWorld;
+    beforeAll(async () => {
+      regions = await startCongestedLink({
+        bytesPerSecond: 2_500_000,
+        hasSidecars: true,
+        gateway: { max_pending: "2MB" },
+        // The guide's advice, which a busy machine needs even for these transfers.
+        leafnodes: { write_deadline: "10m" },
+      });
     });
-  });
-  afterAll(() => regions[Symbol.asyncDispose]());
+    afterAll(() => regions[Symbol.asyncDispose]());
 
-  async function statusOf(name: string): Promise<Statusz> {
-    return (await (await fetch(`${regions.world.member(name).monitorUrl}/statusz`)).json()) as Statusz;
-  }
+    async function statusOf(name: string): Promise<Statusz> {
+      return (await (await fetch(`${regions.world.member(name).monitorUrl}/statusz`)).json()) as Statusz;
+    }
 
-  test.each([
-    ["an object that is put", transfers.objectPut],
-    ["an object that is read", transfers.objectGet],
-    ["one pull", transfers.pull],
-    ["a mirror", transfers.mirror],
-    ["a source", transfers.source],
-    ["a batch of direct gets", transfers.directGets],
-    ["async publishing", transfers.asyncPublish],
-  ])("%s loses nothing, while another account's requests succeed", async (_, transfer) => {
-    const active = (await statusOf("east/1")).regions[0]!.report!.active;
-    const begin = await transfer(regions, BYTES);
-    const requests = await transfers.otherAccountRequests(regions);
-    await begin().finally(() => requests.stop());
-    expect((await requests.stop()).filter((millis) => !Number.isFinite(millis))).toEqual([]);
-    const { losses, regions: seen } = await statusOf(active);
-    expect([losses, seen[0]!.report!.active]).toEqual([undefined, active]);
-  });
-});
+    test.each([
+      ["an object that is put", transfers.objectPut],
+      ["an object that is read", transfers.objectGet],
+      ["one pull", transfers.pull],
+      ["a mirror", transfers.mirror],
+      ["a source", transfers.source],
+      ["a batch of direct gets", transfers.directGets],
+      ["async publishing", transfers.asyncPublish],
+    ])("%s loses nothing, while another account's requests succeed", async (_, transfer) => {
+      const active = (await statusOf("east/1")).regions[0]!.report!.active;
+      const begin = await transfer(regions, BYTES);
+      const requests = await transfers.otherAccountRequests(regions);
+      await begin().finally(() => requests.stop());
+      expect((await requests.stop()).filter((millis) => !Number.isFinite(millis))).toEqual([]);
+      const { losses, regions: seen } = await statusOf(active);
+      expect([losses, seen[0]!.report!.active]).toEqual([undefined, active]);
+    });
+  },
+);

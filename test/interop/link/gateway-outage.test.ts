@@ -59,7 +59,7 @@ testUnless(whyNoCertificates(), "the same with TLS and compression", async () =>
   }
 });
 
-test("almost no interest is sent again after a cut, although the regions have 50,000 subscriptions", async () => {
+test("almost no interest is sent again after an outage, although the regions have 50,000 subscriptions", async () => {
   const all = await linked();
   const [near, far] = await Promise.all(NAMES.map((name) => all.client(name)));
   for (let i = 0; i < 50_000; i++) far!.subscribe(seededId(), { callback: () => {} });

@@ -83,7 +83,7 @@ testUnless(whyNoCertificates(), "the same with TLS and compression", async () =>
   }
 });
 
-test("almost no interest is sent again after a cut, although the hub has 20,000 subscriptions", async () => {
+test("almost no interest is sent again after an outage, although the hub has 20,000 subscriptions", async () => {
   const { all, hub, edge } = await linked();
   for (let i = 0; i < 20_000; i++) hub.subscribe(seededId(), { callback: () => {} });
   await hub.flush();

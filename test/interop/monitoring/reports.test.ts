@@ -208,7 +208,7 @@ describeWith("a region of nats-servers", ["isthmus", "2.15"], () => {
 });
 
 describeWith("a report", ["isthmus"], () => {
-  test("does not count while its link is cut, and is up to date when the link has resumed", async () => {
+  test("does not count while its link is down, and is up to date when the link has resumed", async () => {
     const common = { kind: "isthmus", cabled: true } as const;
     const world = await World.start({
       clusters: [

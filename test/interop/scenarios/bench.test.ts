@@ -56,7 +56,7 @@ testUnless(
 
 testUnless(
   missing,
-  "mirrors and another tenant's requests cross a full link with tunnels and without",
+  "mirrors and another tenant's requests cross a congested link with tunnels and without",
   async () => {
     expectOneScreen(await bench("tunnel"), 2);
   },

@@ -14,7 +14,7 @@ import { World } from "../../lab/topology/world.ts";
 const HOSTILE = `<img src=x onerror=alert(1)>"'</svg>\x1b[2J\u202e\n`;
 const REGIONS = [HOSTILE, "__proto__", ...Array.from({ length: 8 }, (_, at) => `region-${at}`)];
 
-/** Answers for 9 servers in each region. The links from the first region are full. */
+/** Answers for 9 servers in each region. The links from the first region are congested. */
 function play(client: NatsConnection): void {
   const begunAt = Date.now();
   const answerOf = (name: string, region: string, index: number): object => {
@@ -113,9 +113,10 @@ describeInBrowser("the report of a survey", () => {
     expect(out).toMatch(/^10 regions, 90 servers.*all 90 links.*Tunnels would help/s);
     expect(out).not.toMatch(/[\x00-\x09\x0b-\x1f\u202e]/);
     expect(await page.locator("h1").textContent()).toContain("<img src=x onerror=alert(1)>");
-    expect([await page.locator("#map .link").count(), await page.locator("#map .link.full").count()]).toEqual(
-      [90, 9],
-    );
+    expect([
+      await page.locator("#map .link").count(),
+      await page.locator("#map .link.congested").count(),
+    ]).toEqual([90, 9]);
     const boxes = await Promise.all(
       (await page.locator("#map circle").all()).map((circle) => circle.boundingBox()),
     );

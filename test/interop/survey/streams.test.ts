@@ -71,7 +71,7 @@ describe("a survey of JetStream", () => {
     const homes = ["east", "west"].flatMap((region) => cluster.servers(region));
     const surveys = await Promise.all(homes.map((home) => survey(home, 2 * SECONDS, ["APP"])));
     for (const { causes, verdict } of surveys) {
-      expect(verdict.kind).toBe("full");
+      expect(verdict.kind).toBe("congested");
       const mirror = causes.find(({ kind }) => kind === "mirror");
       expect(mirror, JSON.stringify(causes)).toMatchObject({
         name: expect.stringMatching(/COPY|of ORDERS/),

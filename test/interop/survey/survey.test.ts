@@ -82,7 +82,7 @@ describe("isthmus survey", () => {
     expect([blind!.verdict.kind, sampled!.verdict.kind]).toEqual(["unclear", "not needed"]);
   });
 
-  test("finds a full link from either end", async () => {
+  test("finds a congested link from either end", async () => {
     await using cluster = await up();
     throttle(cluster.taps("east"), 200_000);
     for (const tap of cluster.taps()) tap.cut();
@@ -95,15 +95,15 @@ describe("isthmus survey", () => {
     const [east, west] = await Promise.all(cluster.servers().map((server) => survey(server, SECONDS)));
     const link = linkOf(west!, "west", "east");
     expect([west!.verdict.kind, link.state, linkOf(west!, "east", "west").state]).toEqual([
-      "full",
-      "full",
+      "congested",
+      "congested",
       "ok",
     ]);
     expect(link.signs[0]).toMatch(/^up to .* pending$/);
     // The responses of west wait behind the backlog, but east counts what arrives of the 1 MB per second.
     expect(linkOf(east!, "west", "east").bytes_per_second).toBeWithin(1, 500_000);
     expect(east!.verdict.title + east!.verdict.reasons[0]).toMatch(
-      /west → east is full|from west. A link may be full/,
+      /west → east is congested|from west. A link may be congested/,
     );
   });
 

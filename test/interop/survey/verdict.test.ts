@@ -6,7 +6,7 @@ import { verdictOf } from "../../../src/cli/survey/verdict.ts";
 
 type Findings = Parameters<typeof verdictOf>[0];
 
-/** The verdict for a full link between two regions with this many servers each. */
+/** The verdict for a congested link between two regions with this many servers each. */
 function verdictFor(servers: number, messages: number, size: number) {
   const regionOf = (name: string) => ({
     name,
@@ -14,7 +14,7 @@ function verdictFor(servers: number, messages: number, size: number) {
     silent_servers: 0,
   });
   const totals = { messages_per_second: messages, bytes_per_second: messages * size, cost: 1_000 };
-  const links = [{ from: "east", to: "west", state: "full", ...totals }];
+  const links = [{ from: "east", to: "west", state: "congested", ...totals }];
   return verdictOf(
     { regions: ["east", "west"].map(regionOf), links, totals } as unknown as Findings,
     "",
@@ -33,5 +33,5 @@ test.each([
       expect.any(String),
     ],
   });
-  expect(verdictFor(5, messages, size).kind).toBe("full");
+  expect(verdictFor(5, messages, size).kind).toBe("congested");
 });

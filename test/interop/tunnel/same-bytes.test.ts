@@ -100,7 +100,7 @@ function coreCases(): void {
 }
 
 function linkCases(): void {
-  test("on a full link, where one account overtakes another", async () => {
+  test("on a congested link, where one account overtakes another", async () => {
     const tap = recorded.cluster.taps("west")[0]!;
     const { dialer, acceptor } = recorded.connection("east", "west");
     const [bulk, other] = links[0]!;
@@ -117,7 +117,7 @@ function linkCases(): void {
     expect([markers(dialer).join(), markers(acceptor).join()]).toEqual(["first,second", "second,first"]);
   });
 
-  test("when the link is cut with messages under way", async () => {
+  test("when the link is down with messages under way", async () => {
     const taps = recorded.cluster.taps();
     for (const tap of taps) tap.unplug();
     await Promise.all(links.flat().map((link) => send(link, oddOperations(100))));

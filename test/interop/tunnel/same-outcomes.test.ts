@@ -1,5 +1,5 @@
-// The differential test of a full link: a program of clients sees through tunnels what it sees through plain
-// gateways. The second expectation of each test only shows that the program has reached its situation.
+// The differential test of a congested link: a program of clients sees through tunnels what it sees through
+// plain gateways. The second expectation of each test only shows that the program has reached its situation.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject } from "../../lab/member.ts";

@@ -163,7 +163,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await reaches(senders[0]!, receiver);
     const timer = setInterval(() => senders[0]!.publish("bulk.1", seededBytes(50_000)), 20);
     try {
-      expect(await untilProblem(east, "account fills link")).toMatchObject({
+      expect(await untilProblem(east, "link congested")).toMatchObject({
         accounts: ["APP"],
         about: "west",
         reason: expect.stringMatching(/mostly its clients' messages; .* subjects: \["bulk.1"\]/),
@@ -181,13 +181,13 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       );
       expect([code, out]).toEqual([
         1,
-        expect.stringMatching(/^notice: account fills link in east for .*: APP$/m),
+        expect.stringMatching(/^notice: link congested in east for .*: APP$/m),
       ]);
     } finally {
       clearInterval(timer);
       bulk.unsubscribe();
     }
-    await untilNoProblem([east], "account fills link");
+    await untilNoProblem([east], "link congested");
   });
 
   test("denied messages are counted, and those for a queue group are a problem", async () => {

@@ -1,5 +1,5 @@
-// Transfers of JetStream between the regions of topology/full-link.ts, in the account SHOP. Each prepares its
-// data, and returns the transfer itself. That throws if anything is missing or came twice.
+// Transfers of JetStream between the regions of topology/congested-link.ts, in the account SHOP. Each
+// prepares its data, and returns the transfer itself. That throws if anything is missing or came twice.
 
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";

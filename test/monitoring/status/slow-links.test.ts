@@ -5,7 +5,7 @@ import { Keepalive } from "../../../src/connection/session/keepalive.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { dialFault } from "../../../src/lib/system-error.ts";
 import { remedyOf } from "../../../src/monitoring/status/problems/kinds.ts";
-import { FullLinks } from "../../../src/server/statistics/full-links.ts";
+import { CongestedLinks } from "../../../src/server/statistics/congested-links.ts";
 import { ownConnection } from "../../../src/server/statistics/region-connection.ts";
 import { TestServer } from "../../support/test-server.ts";
 
@@ -16,7 +16,7 @@ function blamed(isMoving: boolean): string[] {
   const queue = connection.session.egress.queue!;
   const line = bytesOf("RMSG $G x 1\r\na\r\n");
   queue.add(line, 0, line.length);
-  const links = new FullLinks();
+  const links = new CongestedLinks();
   const accounts = new Set<string>();
   for (let step = 0; step < 30; step++) {
     server.now += 250;

@@ -84,7 +84,7 @@ test("a message that an allow list denies for its reply is counted under its sub
   expect(rowsOf(server)).toEqual({ "inbound denied orders.new": 1 });
 });
 
-test("what a full link drops is not counted as sent", () => {
+test("what a congested link drops is not counted as sent", () => {
   const { server, region, client } = box(true, 256 * 1024);
   region.readableBytes = 0;
   for (let round = 0; round < 10; round++) {

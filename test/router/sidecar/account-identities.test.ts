@@ -152,7 +152,7 @@ test("the identity of the peer counts after the peer has gone, until it has remo
   expect(logIn(WRONG).closing).toBeNull();
 });
 
-test("a new tenant gets no interest that was sent for the old one, also not from a link that is cut", () => {
+test("a new tenant gets no interest that was sent for the old one, also not from a link that is down", () => {
   const { server, logIn, connect } = sidecar(["ACC"]);
   logIn(RIGHT).close("Client Closed");
   server.wait(1_500);

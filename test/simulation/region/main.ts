@@ -17,7 +17,7 @@ const USAGE = `bun run sim COMMAND
   rules [count] [rule…]    leaves out each rule, and prints the first seed that notices
   border [count] [first]   runs a hostile region, and prints the seeds that fail for each kind of violation
   border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed
-  tunnel [count] [first]   runs tunnels on a full link and through failovers, and prints the seeds that fail
+  tunnel [count] [first]   runs tunnels through congestion and failovers, and prints the seeds that fail
   tunnel-replay SEED       prints the faults, log lines and arrivals of one seed`;
 
 const TABLE_PERIOD_MILLIS = 20;

@@ -1,5 +1,5 @@
 // The commands `tunnel` and `tunnel-replay` of `bun run sim`. Each returns whether all is well. A seed has
-// two trials: one of a full link, and one of a failover.
+// two trials: one of a congested link, and one of a failover.
 
 import { TunnelDeployment } from "./deployment.ts";
 import { FailoverDeployment } from "./failover/deployment.ts";

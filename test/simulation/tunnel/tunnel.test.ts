@@ -1,4 +1,4 @@
-// Tunnels on a full link. `SIM_SEEDS=50` adds new seeds; `bun run sim tunnel-replay SEED` shows one.
+// Tunnels on a congested link. `SIM_SEEDS=50` adds new seeds; `bun run sim tunnel-replay SEED` shows one.
 
 import { expect, test } from "bun:test";
 import { seeds } from "../support.ts";
@@ -7,7 +7,7 @@ import { type TunnelTrial, tunnelTrialOf } from "./trial.ts";
 
 const FIRST_SEEDS = Array.from({ length: 30 }, (_, i) => i + 1);
 
-test.each(seeds(FIRST_SEEDS))("a full link changes nothing but the waiting in seed %d", (seed) => {
+test.each(seeds(FIRST_SEEDS))("a congested link changes nothing but the waiting in seed %d", (seed) => {
   expect([...new TunnelDeployment(tunnelTrialOf(seed)).run().violations.values()]).toEqual([]);
 });
 

@@ -144,7 +144,7 @@ export class Workload {
   }
 }
 
-/** Longer than the window of the compression, so that a compressed link is full too. */
+/** Longer than the window of the compression, so that a compressed link is congested too. */
 const NOISE_BYTES = 6 * 2 ** 20;
 let noise: string | undefined;
 

@@ -53,14 +53,14 @@ test("a link that keeps up stays at level 1, also if it is blocked for moments",
   expect(link.run(200, 0.4)).toEqual([1]);
 });
 
-test("a full link gets level 9 until it has had room for a minute", () => {
+test("a congested link gets level 9 until it has had room for a minute", () => {
   const link = new Link();
   expect(link.run(5, 0.05, full)).toEqual([1, 9]);
   expect(link.run(55, 0.05)).toEqual([9]);
   expect(link.run(10, 0.05)).toEqual([9, 1]);
 });
 
-test("a full link stays at level 1 if the thread has no time for more, and is never uncompressed", () => {
+test("a congested link stays at level 1 if the thread has no time for more, and is never uncompressed", () => {
   const link = new Link();
   link.run(5, 0.2);
   expect(link.run(200, 0.2, full)).toEqual([1]);
@@ -85,7 +85,7 @@ test("compression stops while the thread is the limit, but not for a burst", () 
   expect(link.run(5, 0.2)).toEqual([0, 1]);
 });
 
-test("a link that is full without compression gets it back, although the thread is the limit then", () => {
+test("a link that is congested without compression gets it back, although the thread is the limit then", () => {
   const link = new Link();
   expect(link.run(50, 0.6, (level) => ({ isBlocked: level === 0 }))).toEqual([1, 0, 1]);
 });

@@ -1,4 +1,4 @@
-// On a full link, messages pause their source and are not dropped.
+// On a congested link, messages pause their source and are not dropped.
 
 import { describe, expect, test } from "bun:test";
 import { DEFAULT_BUDGET } from "../../../src/access/budgets/region-budget.ts";
@@ -34,7 +34,7 @@ function pausable<P extends Peer<Session>>(peer: P): P {
 }
 
 /** A server whose link to the region us takes nothing until the test lets it. */
-function fullLink(trafficClasses: readonly TrafficClassOptions[] = [], more: TestServerOptions = {}) {
+function congestedLink(trafficClasses: readonly TrafficClassOptions[] = [], more: TestServerOptions = {}) {
   const link = { ...ONE_TRAFFIC_CLASS, trafficClasses: [...trafficClasses, DEFAULT_TRAFFIC_CLASS] };
   const links = { others: link, remotes: new Map() };
   const gateway = { remotes: [{ name: "us", urls: [url("us")] }], pendingMax: LIMIT, links, ...more.gateway };
@@ -71,7 +71,7 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
   test.each(["PUB orders _INBOX.1", "PUB orders"])(
     "a sender of %p is read as fast as the link takes it",
     (line) => {
-      const { server, us, client, drain } = fullLink([], { fastPath });
+      const { server, us, client, drain } = congestedLink([], { fastPath });
       const sender = client();
       let most = 0;
       for (let sent = 0; sent < 1_500; server.wait(1_000)) {
@@ -86,7 +86,7 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
 
   test("a region is not read while its messages wait for our own cluster", () => {
     const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 8 * LIMIT }, remotes: new Map() };
-    const { server, inbound } = fullLink([], { fastPath, gateway: { budgets }, route: {} });
+    const { server, inbound } = congestedLink([], { fastPath, gateway: { budgets }, route: {} });
     const route = server.route("other");
     route.send("RS+ ACC events");
     route.readableBytes = 0;
@@ -98,13 +98,13 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
 });
 
 test("events and requests of one sender arrive in their order", () => {
-  const { client, drain } = fullLink();
+  const { client, drain } = congestedLink();
   const sender = client();
   for (const id of range(100)) sendUntilPaused(sender, id % 3 === 0 ? "PUB a _INBOX.1" : "PUB a", 1, id);
   expect(drain(500_000)).toEqual(range(100));
 });
 
-test("max_backlog bounds all links together, and a full link leaves room to the others", () => {
+test("max_backlog bounds all links together, and a congested link leaves room to the others", () => {
   const limits = {
     pingMillis: 120_000,
     pingMax: 2,
@@ -112,7 +112,7 @@ test("max_backlog bounds all links together, and a full link leaves room to the 
     link: ONE_TRAFFIC_CLASS,
     maxControlLine: 65_536,
   };
-  const { server, us, client, drain } = fullLink([], { backlogBytesMax: LIMIT, leaf: { limits } });
+  const { server, us, client, drain } = congestedLink([], { backlogBytesMax: LIMIT, leaf: { limits } });
   us.send("RS- ACC2 >");
   const leaf = server.spoke("edge", LOGINS.ACC2);
   leaf.send("LS+ edge");
@@ -129,7 +129,7 @@ test("max_backlog bounds all links together, and a full link leaves room to the 
 });
 
 test("another account with a small backlog is not paused, and neither is a client that stays local", () => {
-  const { us, client, drain } = fullLink();
+  const { us, client, drain } = congestedLink();
   const [uploader, other, local] = [client(), client("ACC2"), client()];
   const sent = sendUntilPaused(uploader, "PUB upload _INBOX.1", 1_000, 1_000);
   expect(sendUntilPaused(other, "PUB pay _INBOX.1", 5)).toBe(5);
@@ -141,7 +141,7 @@ test("another account with a small backlog is not paused, and neither is a clien
 });
 
 test("a route keeps one order, whatever its subjects look like", () => {
-  const { server, client } = fullLink([], { route: {} });
+  const { server, client } = congestedLink([], { route: {} });
   const route = server.route("other");
   route.send("RS+ ACC >");
   route.readableBytes = 0;
@@ -155,7 +155,7 @@ test("a route keeps one order, whatever its subjects look like", () => {
 });
 
 test("the pause ends when the link closes", () => {
-  const { us, client } = fullLink();
+  const { us, client } = congestedLink();
   const sender = client();
   sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   us.disconnect();
@@ -163,7 +163,7 @@ test("the pause ends when the link closes", () => {
 });
 
 test("a reload keeps the pause, and the messages in their order", () => {
-  const { us, client, drain } = fullLink();
+  const { us, client, drain } = congestedLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   us.session.egress.queue!.configure({ ...ONE_TRAFFIC_CLASS, weights: new Map([["ACC", 2]]) });
@@ -172,7 +172,7 @@ test("a reload keeps the pause, and the messages in their order", () => {
 });
 
 test("a stalled link pauses nobody, and loses the end of an upload as a whole", () => {
-  const { server, us, client, drain } = fullLink();
+  const { server, us, client, drain } = congestedLink();
   const sender = client();
   const before = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   server.wait(INPUT_PAUSE_MILLIS);
@@ -186,7 +186,7 @@ test("a stalled link pauses nobody, and loses the end of an upload as a whole", 
 });
 
 test("a link whose peer acknowledges is not stalled, although its socket takes nothing", () => {
-  const { server, us, client } = fullLink();
+  const { server, us, client } = congestedLink();
   const sender = client();
   sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   for (let seconds = 1; seconds <= 12; seconds++, server.wait(1_000))
@@ -195,7 +195,7 @@ test("a link whose peer acknowledges is not stalled, although its socket takes n
 });
 
 test("senders that each add one request and then wait do not grow the backlog without a bound", () => {
-  const { us, client } = fullLink();
+  const { us, client } = congestedLink();
   for (let i = 0; i < 60; i++) client().send("PUB upload _INBOX.1 500000", ".".repeat(500_000));
   expect(us.session.egress.pendingBytes).toBeWithin(LIMIT * 4, LIMIT * 5.25);
   expect(dropped(us)).toBeGreaterThan(0);
@@ -203,13 +203,13 @@ test("senders that each add one request and then wait do not grow the backlog wi
 
 test("a region under an allow list pauses nobody, and what it does not take is dropped and counted", () => {
   const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted: true }, remotes: new Map() };
-  const { us, client, drain } = fullLink([], { gateway: { budgets } });
+  const { us, client, drain } = congestedLink([], { gateway: { budgets } });
   expect(sendUntilPaused(client(), "PUB orders _INBOX.1", 1_000)).toBe(1_000);
   expect(us.session.egress.pendingBytes).toBeLessThan(LIMIT * 1.5);
   expect(drain(50_000).length + dropped(us)).toBe(1_000);
 });
 
-describe("a full link to a leaf node", () => {
+describe("a congested link to a leaf node", () => {
   function fullLeaf(isUntrusted = false) {
     const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted }, remotes: new Map() };
     const limits = {
@@ -219,7 +219,7 @@ describe("a full link to a leaf node", () => {
       link: ONE_TRAFFIC_CLASS,
       maxControlLine: 65_536,
     };
-    const all = fullLink([], { leaf: { limits }, gateway: { budgets } });
+    const all = congestedLink([], { leaf: { limits }, gateway: { budgets } });
     const leaf = all.server.spoke("edge", LOGINS.ACC);
     leaf.send("LS+ edge", "LS+ jobs workers 1");
     leaf.readableBytes = 0;
@@ -285,7 +285,7 @@ describe("the keys of a traffic class apply to requests too", () => {
   ];
 
   test("max_age, also while the link takes nothing", () => {
-    const { server, us, client, drain } = fullLink(trafficClass({ maxAgeMillis: 5_000 }));
+    const { server, us, client, drain } = congestedLink(trafficClass({ maxAgeMillis: 5_000 }));
     const sender = client();
     sender.send("PUB other 100000", ".".repeat(100_000));
     // No further message or flush follows the first one for a while.
@@ -298,7 +298,7 @@ describe("the keys of a traffic class apply to requests too", () => {
   });
 
   test("max_pending, so that the sender is never paused", () => {
-    const { us, client } = fullLink(trafficClass({ pendingMax: 100_000 }));
+    const { us, client } = congestedLink(trafficClass({ pendingMax: 100_000 }));
     expect(sendUntilPaused(client(), "PUB call _INBOX.1", 1_000)).toBe(1_000);
     expect(dropped(us)).toBeGreaterThan(700);
   });
@@ -306,7 +306,7 @@ describe("the keys of a traffic class apply to requests too", () => {
 
 describe("status", () => {
   test("names a link on which requests wait for long", () => {
-    const { server, us, client } = fullLink();
+    const { server, us, client } = congestedLink();
     sendUntilPaused(client(), "PUB upload _INBOX.1", 1_000);
     for (let seconds = 0; seconds < 12; seconds++, server.wait(1_000)) us.resumeReading(10_000);
     expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
@@ -318,7 +318,7 @@ describe("status", () => {
   });
 
   test("still shows a loss when the link keeps up again, and after a reconnection", () => {
-    const { server, us, client, drain } = fullLink([
+    const { server, us, client, drain } = congestedLink([
       { ...DEFAULT_TRAFFIC_CLASS, name: "all", pendingMax: LIMIT / 2 },
     ]);
     const incidents = new Incidents(server.core);

@@ -3,12 +3,12 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { fillerOf } from "../../../src/wan/queueing/filler.ts";
 import {
   DEFAULT_TRAFFIC_CLASS,
   type LinkOptions,
   ONE_TRAFFIC_CLASS,
 } from "../../../src/wan/queueing/options.ts";
+import { topTalkerOf } from "../../../src/wan/queueing/top-talker.ts";
 import { bytes, latin } from "../../support/bytes.ts";
 import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
 
@@ -226,10 +226,10 @@ describe("a message does not wait for another publisher's backlog", () => {
     ["a catch-up, for another one", ["SYS", "$JSC.R.a"], ["SYS", "$JSC.R.b"]],
     ["a server's statistics, for a catch-up", ["SYS", "$JSC.R.a"], ["SYS", "$SYS.SERVER.A.STATSZ"]],
     ["an account's Raft, for its clients", EVENT, ["ONE", "$NRG.AE.S-R3F-a"]],
-  ])("%s", (_, filler, other) => {
+  ])("%s", (_, topTalker, other) => {
     for (const size of [10 * KB, 2 * MB]) {
       const link = slowLink();
-      send(link, filler, range((4 * MB) / size, 1), size);
+      send(link, topTalker, range((4 * MB) / size, 1), size);
       link.takeBytes(100 * KB);
       send(link, other, [0], 100);
       link.takeBytes(SOON);
@@ -555,7 +555,7 @@ describe("bad input", () => {
     send(link, ["SYS", "$SYS.SERVER.A.STATSZ"], [1]);
     link.takeBytes(SOON);
     expect(link.ids).toContainValues([0, 1]);
-    expect(fillerOf([link.queue])).toMatchObject({ flow: "calls that name no known account" });
+    expect(topTalkerOf([link.queue])).toMatchObject({ flow: "calls that name no known account" });
   });
 
   const forged = (account: string): Form => ["TWO", "a", caller(account)];
@@ -672,5 +672,5 @@ test.each<[Form, string, string]>([
   send(link, ["TWO", "a"], range(10));
   send(link, ["ONE", `inbox.2 ${ack("other")}`], range(10));
   send(link, form, range(100));
-  expect(fillerOf([link.queue])).toMatchObject({ account, flow });
+  expect(topTalkerOf([link.queue])).toMatchObject({ account, flow });
 });

@@ -6,8 +6,8 @@ import { expect, spyOn, test } from "bun:test";
 import * as callers from "../../../src/protocol/caller.ts";
 import { EncoderPool } from "../../../src/wan/compression/compression.ts";
 import { carriedBy } from "../../../src/wan/compression/line-owners.ts";
-import { fillerOf } from "../../../src/wan/queueing/filler.ts";
 import { overdueIn } from "../../../src/wan/queueing/overdue.ts";
+import { topTalkerOf } from "../../../src/wan/queueing/top-talker.ts";
 import { ChunkWriter } from "../../../src/wan/resumption/chunk-writer.ts";
 import { seededInteger } from "../../lab/seed.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -64,7 +64,7 @@ test("headers are searched twice at most, however long a message waits and in ho
   while (queue.bytes > 0) {
     link.now += 3_000;
     overdueIn(queue, 0, link.now);
-    fillerOf([queue])?.busiestSubject();
+    topTalkerOf([queue])?.busiestSubject();
     link.takeBytes(100_000);
   }
   const searchedBytes = search.mock.calls.reduce((sum, [, from, to]) => sum + to - from, 0);

@@ -79,7 +79,7 @@ test("an unknown frame, a second Open and a chunk before the answer end the conn
   expect(sender().feed(chunk, () => "chunk")).toBe("chunk");
 });
 
-test("a link is full while the peer has not acknowledged as much as it may keep", () => {
+test("a link is congested while the peer has not acknowledged as much as it may keep", () => {
   const resumable = new ResumableLink(ID, 200);
   resumable.dialed();
   for (let i = 0; i < 2; i++) resumable.write(FrameType.Plain, new Uint8Array(100));

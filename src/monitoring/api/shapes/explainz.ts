@@ -119,7 +119,7 @@ export interface ExplainedRegion {
   readonly by?: readonly string[];
   readonly queues?: readonly string[];
   readonly rule?: string;
-  /** Only for a tunnel: the traffic class in which the message waits if the link is full. */
+  /** Only for a tunnel: the traffic class in which the message waits if the link is congested. */
   readonly traffic_class?: string;
   readonly bytes?: number;
   readonly cost_per_million?: number;

@@ -9,14 +9,15 @@ import type { AdmittedOutbound } from "../../../tunnel/connection.ts";
 import type { LastFailover, SuspectedHop } from "../../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../../tunnel/failover/diagnosis.ts";
 import type { Tunnel } from "../../../tunnel/tunnel.ts";
-import { fillerText } from "../../../wan/queueing/filler.ts";
 import { LATE_MILLIS } from "../../../wan/queueing/overdue.ts";
+import { topTalkerText } from "../../../wan/queueing/top-talker.ts";
 import type { Hop } from "../../api/shapes/delivery.ts";
 import { SILENT_HANDSHAKE } from "../remote-state.ts";
 import { serverNameOf } from "../tunnel-status.ts";
 import { type DeliveryFault, faultOfDial, isHeardFrom, isRefusal } from "./outage-faults.ts";
 
-/** From this share of retransmitted bytes on, TCP mostly waits for its timeouts. A full link loses less. */
+/** From this share of retransmitted bytes on, TCP mostly waits for its timeouts. A congested link loses
+ *  less. */
 const HEAVY_LOSS_SHARE = 0.08;
 
 /** A link that sends this share of its `max_rate` is held back by it. */
@@ -114,7 +115,7 @@ function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
   const server = serverNameOf(accepted);
   if (now - queueMonitor.fullAt < WINDOW_MILLIS) {
     const effect = `so the messages of all accounts wait for ${secondsText(millis)} in ${server}`;
-    const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([connection.queue])}`;
+    const reason = `the link to ${region} has filled max_backlog, ${effect}${topTalkerText([connection.queue])}`;
     return { state: "late", hop: "local tunnel", kind: "backlog full", about: region, reason };
   }
   const reason = `the nats-server ${server} takes ${secondsText(millis)} to answer its tunnel`;
@@ -200,7 +201,7 @@ function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
   if (overdue === null && lossSince === null) return null;
   const effect =
     overdue === null || lossSince !== null
-      ? `${messages} messages for ${region} were dropped${fillerText([queue])}`
+      ? `${messages} messages for ${region} were dropped${topTalkerText([queue])}`
       : `in account ${printableName(overdue.account)}, ${overdue.flow} wait for ${secondsText(overdue.waitedMillis)}`;
   const isLossy = (connection.dialed.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
   const reason = `the link to ${region} is slower than messages come: ${effect}`;

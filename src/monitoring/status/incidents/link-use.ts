@@ -49,7 +49,7 @@ export function useOf(core: AnyCore, session: Session): LinkUse {
   return hasFailed(session) && outbounds.some(isSuccessor) ? "replaced" : "forwarding";
 }
 
-/** Since when the link is cut or makes no progress, while messages wait for it; NEVER if it works. */
+/** Since when the link is down or makes no progress, while messages wait for it; NEVER if it works. */
 export function silentSince({ disconnectedAt, progress }: Session): Millis {
   return Math.min(disconnectedAt, progress.stalledSince);
 }

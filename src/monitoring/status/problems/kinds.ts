@@ -58,7 +58,7 @@ export const REMEDIES = {
     "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
   "untested nats-server":
     "upgrade Isthmus, or write gateway.link.fair_queue: true if you accept that messages might be reordered",
-  "account fills link":
+  "link congested":
     "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
   "jobs denied":
     "let the queue group subscribe only to subjects that may cross, or give each region a group of its own",

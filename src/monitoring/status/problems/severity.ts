@@ -30,7 +30,7 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
 const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "account unmatched",
   "service not shared",
-  "account fills link",
+  "link congested",
   "tunnel at capacity",
   "old remote server",
   "untested nats-server",

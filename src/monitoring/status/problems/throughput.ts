@@ -8,8 +8,8 @@ import type { LeafSession } from "../../../router/leaf/session.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
 import type { Direction } from "../../../server/statistics/region-connection.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../../wan/link-progress.ts";
-import { fillerText } from "../../../wan/queueing/filler.ts";
 import type { FlowQueue } from "../../../wan/queueing/flow-queue.ts";
+import { topTalkerText } from "../../../wan/queueing/top-talker.ts";
 import { largestOf } from "../../../wan/queueing/traffic-class.ts";
 import type { Found } from "./kinds.ts";
 
@@ -104,7 +104,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
     yield {
       kind: "link too slow",
       ...whose,
-      reason: `the link to ${whose.about} is slower than messages come: ${effect}${fillerText(queues)}`,
+      reason: `the link to ${whose.about} is slower than messages come: ${effect}${topTalkerText(queues)}`,
       code: "Link Too Slow",
       ...(since === NEVER ? {} : { since: timeText(core.world.clock, since) }),
     };
@@ -119,7 +119,7 @@ function* highBacklog(core: AnyCore): Iterable<Found> {
   const [[whose, queues]] = largestOf(links, ([, all]) => all.reduce((sum, each) => sum + each.heldBytes, 0));
   const used = `waiting messages take ${Math.round((100 * usedBytes) / bytesMax)} % of max_backlog`;
   const effect = queues.some(({ isOverBound }) => isOverBound) ? ", which is full" : "";
-  const reason = `${used}, most of them for the link to ${whose.about}${effect}${fillerText(queues)}`;
+  const reason = `${used}, most of them for the link to ${whose.about}${effect}${topTalkerText(queues)}`;
   yield { kind: "backlog high", ...whose, ...(core.isTunnel ? { hop: "WAN" } : {}), reason };
 }
 

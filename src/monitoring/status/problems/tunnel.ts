@@ -23,7 +23,7 @@ export const TUNNEL_CHECKS = [
   systemAccount,
   untestedServers,
   atCapacity,
-  fullLinks,
+  congestedLinks,
   deniedJobs,
   otherRules,
   otherAccounts,
@@ -136,7 +136,8 @@ function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
 }
 
 /**
- * Finds a misspelled system account. Without this check, the mistake would show only when the link is full.
+ * Finds a misspelled system account. Without this check, the mistake would show only when the link is
+ * congested.
  */
 function* systemAccount(core: TunnelCore): Iterable<Found> {
   const { connections, options } = core.tunnel;
@@ -175,11 +176,11 @@ function* atCapacity({ tunnel }: TunnelCore): Iterable<Found> {
   yield { kind: "tunnel at capacity", hop: "local tunnel", reason };
 }
 
-function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
-  for (const { gateway: about, account, flow, subject, since } of regions.fullLinks.all.values()) {
+function* congestedLinks({ regions, world }: TunnelCore): Iterable<Found> {
+  for (const { gateway: about, account, flow, subject, since } of regions.congestedLinks.all.values()) {
     const reason = `it sends more than the link to ${about} takes, mostly ${flow}${isolationText(account, subject)}`;
     yield {
-      kind: "account fills link",
+      kind: "link congested",
       hop: "WAN",
       account,
       about,

@@ -25,7 +25,8 @@ const LAST_MILLIS = 500;
 const WITHIN_MILLIS = 30_000;
 const DROPPED = /^isthmus_(?:gateway|leaf)_traffic_class_dropped_messages_total\{.*traffic_class="bulk"/;
 
-/** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a full link. */
+/** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a congested
+ *  link. */
 export async function withBulk(
   topology: Topology,
   from: Place,

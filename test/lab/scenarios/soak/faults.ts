@@ -207,7 +207,7 @@ const SLOW: readonly Fault[] = [
 
 function full(from: Place, to: Place, narrow: Part, parts: readonly Part[]): Fault {
   return {
-    name: "full link: twice its rate is offered",
+    name: "congested link: twice its rate is offered",
     effect: "delay",
     parts,
     holds: [`taps of ${narrow}`, "bulk"],

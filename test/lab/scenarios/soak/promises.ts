@@ -22,7 +22,8 @@ export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
 const TRAVEL_MILLIS = 250;
 const LATE_MILLIS = 1_000;
-/** What a slow or full link may add. Source: slow-links.md: other messages pass the bulk traffic class. */
+/** What a slow or congested link may add. Source: slow-links.md: other messages pass the bulk traffic
+ *  class. */
 const SLOW_MILLIS = 1_000;
 
 /**

@@ -41,7 +41,7 @@ export function reportOf(runs: readonly Run[]): string {
   return [
     runsTable(runs),
     faultsTable(rounds),
-    `Full links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
+    `Congested links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
     holdingsTable(longest),
     memoryTable(longest),
     broken.length === 0

@@ -34,7 +34,7 @@ export type Part = (typeof PLACES)[Place][number];
 
 /** The second one has the messages that fill a link. */
 export const ACCOUNTS = ["APP", "BULK"] as const;
-/** The rate of a full link. */
+/** The rate of a congested link. */
 export const FULL_BYTES_PER_SECOND = 200_000;
 
 const GATEWAYS = ["east/1", "east/2", "west/1", "west/2", "north", "SOUTH"];

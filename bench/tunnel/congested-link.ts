@@ -83,7 +83,7 @@ const READERS = [
   ["ordered consumers", orderedConsumers],
 ] as const;
 
-export const FULL_LINK_CASES: readonly Case[] = [
+export const CONGESTED_LINK_CASES: readonly Case[] = [
   caseOf("tenants: mirrors, JSON", "Three mirrors of JSON catch up", mirrors("json"), TENANTS, true),
   caseOf("tenants: mirrors, noise", "Three mirrors of noise catch up", mirrors("random"), TENANTS),
   caseOf("tenants: events, JSON", "Events in JSON at twice the link's rate", events("json"), TENANTS),
@@ -245,7 +245,7 @@ function summaryOf(measured: Both<Measured>): Section {
   const failed = both((system) => failedText(measured[system].calls[0]!));
   const wan = whyNoWan() === undefined ? "" : " (a proxy)";
   return {
-    title: `Super-cluster, tunnels or its own gateways: TLS, a full link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
+    title: `Super-cluster, tunnels or its own gateways: TLS, a congested link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
     rows: [
       {
         name: "mirrors of JSON catch up",
@@ -272,7 +272,7 @@ function seriesOf(measured: Both<Measured>): Series[] {
   return (["nats", "isthmus"] as const).map((system) => ({
     name: `${title}: ${names[system]}`,
     unit: "seconds",
-    xUnit: "seconds since the link is full",
+    xUnit: "seconds since the link is congested",
     linear: true,
     points: measured[system].calls[0]!.times,
   }));

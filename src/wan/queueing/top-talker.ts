@@ -16,7 +16,7 @@ const SAMPLE_MESSAGES = 16;
 /** Of a longer subject, only the tokens within this many bytes are shown. */
 const SUBJECT_BYTES_MAX = 64;
 
-export interface Filler {
+export interface TopTalker {
   readonly account: string;
   /** The account's largest flow, in words, such as "a mirror of stream ORDERS". */
   readonly flow: string;
@@ -32,7 +32,7 @@ export interface Filler {
 
 /** Returns the account with the largest backlog in the queues of one link; null if no message waits in a
  *  fair queue. */
-export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
+export function topTalkerOf(queues: readonly FlowQueue[]): TopTalker | null {
   const backlogs = queues
     .filter(({ isFair }) => isFair)
     .flatMap((queue) =>
@@ -86,11 +86,11 @@ function patternsOf(buf: Uint8Array, { subjectFrom, subjectTo }: WrittenLine): s
   return subjectTo - from <= SUBJECT_BYTES_MAX ? [start, ...patterns] : patterns;
 }
 
-/** The end of a reason that names the filler; "" if no message waits. */
-export function fillerText(queues: readonly FlowQueue[]): string {
-  const filler = fillerOf(queues);
-  if (filler === null) return "";
-  const { account, flow, bytes, linkBytes } = filler;
+/** The end of a reason that names the top talker; "" if no message waits. */
+export function topTalkerText(queues: readonly FlowQueue[]): string {
+  const topTalker = topTalkerOf(queues);
+  if (topTalker === null) return "";
+  const { account, flow, bytes, linkBytes } = topTalker;
   const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
   return `; account ${account} has ${share} that wait, mostly ${flow}`;
 }

@@ -13,11 +13,11 @@ import { NATS } from "./link-world.ts";
 import { socketOf } from "./sidecars.ts";
 import { type Sites, WanWorld } from "./wan-world.ts";
 
-const FULL_LINK_ACCOUNTS = ["SHOP", "PAY"] as const;
+const CONGESTED_LINK_ACCOUNTS = ["SHOP", "PAY"] as const;
 export const ROUND_TRIP_MILLIS = 50;
 const BUFFER_MILLIS = 50;
 
-export interface FullLinkLayout {
+export interface CongestedLinkLayout {
   readonly bytesPerSecond: number;
   readonly hasSidecars: boolean;
   /** Added to the gateway block of the sidecars. */
@@ -27,7 +27,7 @@ export interface FullLinkLayout {
 }
 
 /** Starts the servers, and waits until messages of both accounts cross in both directions. */
-export async function startFullLink(layout: FullLinkLayout): Promise<WanWorld> {
+export async function startCongestedLink(layout: CongestedLinkLayout): Promise<WanWorld> {
   const regions = await WanWorld.start({
     roundTripMillis: ROUND_TRIP_MILLIS,
     prepare: ({ east }) => narrow(east, layout.bytesPerSecond, BUFFER_MILLIS),
@@ -35,7 +35,7 @@ export async function startFullLink(layout: FullLinkLayout): Promise<WanWorld> {
       describe(layout, sites, { east: tls(sites.east), west: tls(sites.west) }, dir),
   });
   try {
-    for (const account of FULL_LINK_ACCOUNTS) {
+    for (const account of CONGESTED_LINK_ACCOUNTS) {
       const [east, west] = [await regions.client("EAST", account), await regions.client("WEST", account)];
       await Promise.all([reaches(east, west, 60_000), reaches(west, east, 60_000)]);
     }
@@ -47,12 +47,12 @@ export async function startFullLink(layout: FullLinkLayout): Promise<WanWorld> {
 }
 
 function describe(
-  { hasSidecars, gateway, leafnodes }: FullLinkLayout,
+  { hasSidecars, gateway, leafnodes }: CongestedLinkLayout,
   sites: Sites,
   tls: Readonly<Record<keyof Sites, JsonObject>>,
   dir: string,
 ): Description {
-  const accounts = FULL_LINK_ACCOUNTS;
+  const accounts = CONGESTED_LINK_ACCOUNTS;
   const cluster = (region: keyof Sites): ClusterSpec => ({
     name: region.toUpperCase(),
     kind: NATS,

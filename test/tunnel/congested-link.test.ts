@@ -1,4 +1,4 @@
-// What a tunnel sends first over a full link, what it drops, and when it stops reading.
+// What a tunnel sends first over a congested link, what it drops, and when it stops reading.
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { TESTED_NATS_LINES } from "../../src/lib/version.ts";
@@ -10,7 +10,7 @@ import { LOGIN, message, Tunneled } from "./tunneled.ts";
 setDefaultTimeout(60_000);
 
 /** A link of 1 MB/s without compression, on which 1,000 messages take a second. */
-function fullLink(link: object = {}, top = {}) {
+function congestedLink(link: object = {}, top = {}) {
   const world = new Tunneled({ gateway: { link: { compression: "off", ...link } }, top });
   const ends = world.connect();
   world.wan.rate = 1_000;
@@ -23,7 +23,7 @@ function count(messages: readonly string[], start: string): number {
 
 describe("without configuration", () => {
   test("Raft and a response of JetStream's API pass an account's backlog, and a stream that catches up", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     dialer.send((message("APP bulk") + message("SYS $JSC.R.abc")).repeat(2_000));
     world.pass(500);
     const before = acceptor.messages.length;
@@ -37,7 +37,7 @@ describe("without configuration", () => {
   });
 
   test("a message of 8 MB holds up no other account, and arrives whole", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     dialer.send(message("APP large", 8_000_000));
     world.pass(500);
     dialer.send(message("PAY request reply"));
@@ -51,7 +51,7 @@ describe("without configuration", () => {
   });
 
   test("accounts share the link in bytes, whatever the sizes of their messages", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     dialer.send((message("LARGE a", 20_000) + message("SMALL a").repeat(10)).repeat(300));
     world.pass(3_000);
     const [large, small] = ["LARGE", "SMALL"].map((name) => count(acceptor.messages, name));
@@ -66,7 +66,7 @@ describe("with traffic classes of the user that drop everything early", () => {
   ];
 
   test.each(["SYS", "OWNER"])("a Raft group of %s loses nothing", (account) => {
-    const { world, dialer, acceptor } = fullLink({ traffic_classes: trafficClasses });
+    const { world, dialer, acceptor } = congestedLink({ traffic_classes: trafficClasses });
     const subjects = ["$NRG.AE.G", "$NRG.V.G", "$NRG.R.x", "_GR_.abcdef.ghijkl.$NRG.CR.x", "$NRG.P.G"];
     const sent = Array.from({ length: 1_500 }, (_, i) => `${account} ${subjects[i % 5]}`);
     dialer.send(sent.map((words) => message(words) + message("APP event")).join(""));
@@ -80,7 +80,7 @@ describe("with traffic classes of the user that drop everything early", () => {
   });
 
   test("the system account loses nothing, also over the traffic class's max_pending and in an outage of 20 s", () => {
-    const { world, dialer, acceptor } = fullLink({ traffic_classes: trafficClasses });
+    const { world, dialer, acceptor } = congestedLink({ traffic_classes: trafficClasses });
     dialer.send(message("SYS any.event").repeat(8_000));
     world.pass(500);
     world.network.partition(world.wan, 20_000);
@@ -98,7 +98,7 @@ describe("backpressure", () => {
     ["requests", "APP service reply"],
     ["deliveries of JetStream", "APP deliver $JS.ACK.S.C.1.1.1.1.0@orders"],
   ])("%s pause the connection at four fifths of max_backlog, and none is dropped", (_, words) => {
-    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "4MB" });
+    const { world, dialer, acceptor } = congestedLink({}, { max_backlog: "4MB" });
     dialer.send(message(words).repeat(8_000));
     world.pass(1_000);
     expect(pendingBytes(world) / 2 ** 20).toBeWithin(2.8, 3.5);
@@ -108,7 +108,7 @@ describe("backpressure", () => {
 
   /** For 12 s, FLOOD sends twice what the link carries, and PAY ten messages per second. */
   function flooded(top: object, link: object = {}) {
-    const ends = fullLink(link, { max_backlog: "8MB", ...top });
+    const ends = congestedLink(link, { max_backlog: "8MB", ...top });
     ends.dialer.onLine = ({ verb }) => {
       if (verb === "PING") ends.dialer.send("PONG\r\n");
     };
@@ -136,7 +136,7 @@ describe("backpressure", () => {
   });
 
   test("the account whose tiny messages take most of the memory loses, although another one has more bytes waiting", () => {
-    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "8MB", write_deadline: "1s" });
+    const { world, dialer, acceptor } = congestedLink({}, { max_backlog: "8MB", write_deadline: "1s" });
     world.wan.rate = 100;
     dialer.send(message("PAY report", 10_000).repeat(220));
     world.pass(4_000);
@@ -155,7 +155,7 @@ describe("backpressure", () => {
   });
 
   test("an outage does not make a fast link drop messages", () => {
-    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "4MB", write_deadline: "5s" });
+    const { world, dialer, acceptor } = congestedLink({}, { max_backlog: "4MB", write_deadline: "5s" });
     dialer.send(message("APP event", 10_000).repeat(1_200));
     world.pass(5_000);
     world.network.partition(world.wan, 12_000);
@@ -164,10 +164,10 @@ describe("backpressure", () => {
   });
 
   test("the traffic class that status prints lets the account's other messages pass its backlog", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     dialer.send(message("APP logs.a", 10_000).repeat(600) + message("APP price"));
     world.pass(2_000);
-    const { reason } = problemsOf(world.east.core).find(({ kind }) => kind === "account fills link")!;
+    const { reason } = problemsOf(world.east.core).find(({ kind }) => kind === "link congested")!;
     const trafficClass = Bun.YAML.parse(/\{.*\}/.exec(reason)![0]);
     expect(trafficClass).toMatchObject({ subjects: ["logs.a"] });
     world.east.reload({ gateway: { link: { compression: "off", traffic_classes: [trafficClass] } } });
@@ -176,7 +176,7 @@ describe("backpressure", () => {
   });
 
   test("status warns at half of that, and names the account and its flow", () => {
-    const { world, dialer } = fullLink({}, { max_backlog: "16MB" });
+    const { world, dialer } = congestedLink({}, { max_backlog: "16MB" });
     const delivery = message("APP $JS.M.a $JS.ACK.ORDERS.mirror-a.1.1.1.1.0@orders");
     const warnings = () => problemsOf(world.east.core).filter(({ kind }) => kind === "backlog high");
     dialer.send(delivery.repeat(4_000));
@@ -232,7 +232,7 @@ describe("backpressure", () => {
   });
 
   test("a cluster that does not read pauses the link, and the backlog waits where Raft can overtake it", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     world.wan.rate = 100_000;
     world.wan.window = 1 << 20;
     acceptor.end.pause();
@@ -247,7 +247,7 @@ describe("backpressure", () => {
   });
 
   test("interest that waits for a broken link does not block the nats-server that sends it", () => {
-    const { world, dialer, acceptor } = fullLink();
+    const { world, dialer, acceptor } = congestedLink();
     world.wan.rate = 100_000;
     world.network.partition(world.wan, 5_000);
     acceptor.send(`RS+ APP ${"a".repeat(1_000)}\r\n`.repeat(8_000));

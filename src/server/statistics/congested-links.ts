@@ -2,7 +2,7 @@
 // long. Even under a steady overload the backlog comes and goes, so the result is kept for a while.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { type Filler, fillerOf } from "../../wan/queueing/filler.ts";
+import { type TopTalker, topTalkerOf } from "../../wan/queueing/top-talker.ts";
 import type { RegionConnection } from "./region-connection.ts";
 
 /** A message is late after this time in the backlog. An ordinary burst is sent sooner. */
@@ -10,18 +10,18 @@ const LATE_MILLIS: Millis = 1_000;
 const KEPT_MILLIS: Millis = 5_000;
 const CHECK_MILLIS: Millis = 250;
 
-export interface FullLink extends Pick<Filler, "account" | "flow"> {
+export interface CongestedLink extends Pick<TopTalker, "account" | "flow"> {
   readonly gateway: string;
-  /** See Filler.busiestSubject(). */
+  /** See TopTalker.busiestSubject(). */
   readonly subject: string | null;
   readonly since: Millis;
-  /** When a check last found the link full. The other fields are of that time. */
+  /** When a check last found the link congested. The other fields are of that time. */
   readonly lastAt: Millis;
 }
 
-export class FullLinks {
+export class CongestedLinks {
   /** By gateway. */
-  readonly all = new Map<string, FullLink>();
+  readonly all = new Map<string, CongestedLink>();
   #checksAt: Millis = 0;
 
   /** `connections` returns the open connections. Disconnected and stalled links are skipped, because they are
@@ -34,13 +34,24 @@ export class FullLinks {
         egress.queue?.bytes && !egress.queue.isStalled && disconnectedAt === NEVER && !progress.isStalled,
     );
     for (const [gateway, all] of Map.groupBy(waiting, (each) => each.gateway)) {
-      const filler = fillerOf(all.map(({ session }) => session.egress.queue!));
-      if (filler === null || filler.waitedMillis < LATE_MILLIS || filler.bytes <= filler.linkBytes / 2)
+      const topTalker = topTalkerOf(all.map(({ session }) => session.egress.queue!));
+      if (
+        topTalker === null ||
+        topTalker.waitedMillis < LATE_MILLIS ||
+        topTalker.bytes <= topTalker.linkBytes / 2
+      )
         continue;
       const before = this.all.get(gateway);
-      const since = before?.account === filler.account ? before.since : now;
-      const { account, flow } = filler;
-      this.all.set(gateway, { account, flow, subject: filler.busiestSubject(), gateway, since, lastAt: now });
+      const since = before?.account === topTalker.account ? before.since : now;
+      const { account, flow } = topTalker;
+      this.all.set(gateway, {
+        account,
+        flow,
+        subject: topTalker.busiestSubject(),
+        gateway,
+        since,
+        lastAt: now,
+      });
     }
     for (const { gateway, lastAt } of this.all.values())
       if (now - lastAt >= KEPT_MILLIS) this.all.delete(gateway);

@@ -1,5 +1,5 @@
-// One JetStream over two regions whose link is full. Each region has one nats-server, so that all accounts
-// share one connection.
+// One JetStream over two regions whose link is congested. Each region has one nats-server, so that all
+// accounts share one connection.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
@@ -33,7 +33,7 @@ const TRAFFIC_CLASSES = [
   { name: "rest", priority: -1, max_age: "1ms", max_pending: "64KB" },
 ];
 
-describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
+describeUnless(whyNoTunnels(), "a congested link between tunnels", () => {
   let cluster: SuperCluster;
   let ids: string[];
   const ends = (account: string) =>
@@ -119,7 +119,7 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
       clearInterval(flood);
     }
     await reaches(east, west, 30_000);
-    // The link was full: the surplus of events is dropped.
+    // The link was congested: the surplus of events is dropped.
     expect(events[1].count).toBeLessThan(sent);
   });
 
