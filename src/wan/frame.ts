@@ -1,14 +1,14 @@
 // The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
 import { LINK_CONTEXTS_MAX } from "../lib/limits.ts";
-import type { MessagePart } from "./queueing/part.ts";
+import type { Fragment } from "./queueing/fragment.ts";
 
 export const FrameType = {
   /** A chunk of the link: a length of two bytes, then as many bytes. */
   Plain: 1,
   /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
    *  part also the size of the message. */
-  Part: 2,
+  Fragment: 2,
   /** With a length like Plain: the sender's Limits. */
   Limits: 3,
   /** The total number of bytes of chunk frames received so far, in eight bytes. */
@@ -57,7 +57,7 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
 
 /** What an end holds for its peer. */
 export interface Limits {
-  /** The sizes of all messages of which some parts have arrived. */
+  /** The sizes of all messages of which some fragments have arrived. */
   readonly unfinishedBytesMax: number;
   /** Compression contexts; at least 1. */
   readonly contextsMax: number;
@@ -72,7 +72,7 @@ export function leafLimits(payloadMax: number): Limits {
   return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
 }
 
-/** The body of Limits, and of Part before a first part: one byte and a count. */
+/** The body of Limits, and of Fragment before a first fragment: one byte and a count. */
 const BODY_BYTES = 9;
 
 export function limitsBody({ contextsMax, unfinishedBytesMax }: Limits): Uint8Array {
@@ -85,12 +85,12 @@ export function readLimits(body: Uint8Array): Limits | null {
   return { contextsMax: body[0]!, unfinishedBytesMax: readCount(body, 1) };
 }
 
-export function partBody({ channel, message, from }: MessagePart): Uint8Array {
+export function fragmentBody({ channel, message, from }: Fragment): Uint8Array {
   return from === 0 ? byteAndCount(channel, message.length) : Uint8Array.of(channel);
 }
 
-/** `size` is 0 except before a first part. Returns null if the body is invalid. */
-export function readPart(body: Uint8Array): { readonly channel: number; readonly size: number } | null {
+/** `size` is 0 except before a first fragment. Returns null if the body is invalid. */
+export function readFragment(body: Uint8Array): { readonly channel: number; readonly size: number } | null {
   if (body.length !== 1 && body.length !== BODY_BYTES) return null;
   return { channel: body[0]!, size: body.length === 1 ? 0 : readCount(body, 1) };
 }

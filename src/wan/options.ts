@@ -11,7 +11,7 @@ export interface ResumableOptions {
   /** Time for which a resumable link waits for its next connection; 0: it ends with its connection. */
   readonly resumeMillisMax: Millis;
   /** Maximum bytes that were sent and not acknowledged. */
-  readonly keptBytesMax: number;
+  readonly unacknowledgedBytesMax: number;
   readonly compression: LinkCompression;
   /** Traffic on this link is billed by volume. */
   readonly isMetered: boolean;
@@ -23,7 +23,7 @@ export const UNREACHABLE_MILLIS: Millis = 1_000;
 /** Options that turn resumable links off. The result is an ordinary connection, as with a nats-server. */
 export const PLAIN_LINK: ResumableOptions = {
   resumeMillisMax: 0,
-  keptBytesMax: 0,
+  unacknowledgedBytesMax: 0,
   compression: "off",
   isMetered: false,
 };

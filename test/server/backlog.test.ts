@@ -11,7 +11,7 @@ const COUNT = 100;
 const BODY = "x".repeat(60_000);
 /** Messages in the block that the transport has begun to send, and in the one before it if they are
  *  compressed. */
-const BEGUN_MAX = 20;
+const IN_FLIGHT_MAX = 20;
 
 /** Messages that wait for less are not reordered. */
 const SLOW_MILLIS = 100;
@@ -51,8 +51,8 @@ for (const express of [false, true]) {
       server.wait(1_300);
       const lines = reads(remote);
       expect(total(lines)).toBe(COUNT);
-      expect(messagesBefore("PONG", lines)).toBeLessThan(BEGUN_MAX);
-      expect(messagesBefore("PING", lines)).toBeLessThan(BEGUN_MAX);
+      expect(messagesBefore("PONG", lines)).toBeLessThan(IN_FLIGHT_MAX);
+      expect(messagesBefore("PING", lines)).toBeLessThan(IN_FLIGHT_MAX);
     });
 
     for (const side of ["spoke", "hub"] as const) {
@@ -71,7 +71,7 @@ for (const express of [false, true]) {
         server.wait(SLOW_MILLIS);
         const lines = reads(leaf);
         expect(total(lines)).toBe(COUNT);
-        expect(messagesBefore("PONG", lines)).toBeLessThan(BEGUN_MAX);
+        expect(messagesBefore("PONG", lines)).toBeLessThan(IN_FLIGHT_MAX);
         expect(lines.filter((line) => !line.endsWith("MSG") && line !== "PING")).toEqual([
           "LS+ first",
           "LS+ second",
@@ -102,7 +102,7 @@ test("a compressed leaf node receives protocol lines before messages that are no
   server.wait(SLOW_MILLIS);
   const lines = short(end.received());
   expect(total(lines)).toBe(COUNT);
-  expect(messagesBefore("PONG", lines)).toBeLessThan(BEGUN_MAX);
+  expect(messagesBefore("PONG", lines)).toBeLessThan(IN_FLIGHT_MAX);
   expect(lines.indexOf("PONG")).toBe(lines.indexOf("LS+ bar") + 1);
 });
 

@@ -40,7 +40,7 @@ export interface Report {
 
 const RESUMABLE = {
   resumeMillisMax: 30_000,
-  keptBytesMax: 1_048_576,
+  unacknowledgedBytesMax: 1_048_576,
   compression: "auto",
   isMetered: false,
 } as const;

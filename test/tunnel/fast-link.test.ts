@@ -133,21 +133,21 @@ test("compression gives way while the tunnel waits for a core, and status names 
   expect([world.compresses(15), world.problems]).toEqual([true, []]);
 });
 
-test("a large message crosses whole while the link is fast, and in parts once it has been quiet", () => {
+test("a large message crosses whole while the link is fast, and in fragments once it has been quiet", () => {
   const world = new FastLink(1);
-  const isInParts = (): boolean => {
-    using parts = spyOn(ChunkWriter.prototype, "writePart");
+  const isFragmented = (): boolean => {
+    using fragments = spyOn(ChunkWriter.prototype, "writeFragment");
     world.dialer.send(message("APP large", 100_000));
     world.pass(20);
-    return parts.mock.calls.length > 0;
+    return fragments.mock.calls.length > 0;
   };
   for (let step = 0; step < 100; step++) {
     world.dialer.send(message("APP x", 10_000).repeat(10));
     world.pass(5);
   }
-  expect(isInParts()).toBe(false);
+  expect(isFragmented()).toBe(false);
   world.pass(3_000);
-  expect(isInParts()).toBe(true);
+  expect(isFragmented()).toBe(true);
 });
 
 test("compression that is turned on in the middle of a message begins with a later line", () => {

@@ -67,7 +67,7 @@ const LONG_PART = 1 / 128;
 
 /** What a resumable link may hold: its first zstd contexts, its buffers, and the input of one read. */
 const LINK_BYTES = 4 * 1024 ** 2;
-/** The fractions that resumable links may promise their peers: for messages that arrive in parts, and for
+/** The fractions that resumable links may promise their peers: for messages that arrive in fragments, and for
  *  further compression contexts. They leave a quarter of CONNECTIONS_PART, so a region that uses all that it
  *  was promised stays within its budget. */
 const UNFINISHED_PART = 1 / 4;

@@ -63,5 +63,5 @@ export function resumableOf(written: ResumableSettings = {}): ResumableOptions {
   const { compression = "auto", resume = true, price_per_gb: price = 0 } = written;
   const { max_time = RESUME_MILLIS, max_bytes = RESUME_BYTES } = typeof resume === "object" ? resume : {};
   const resumeMillisMax = resume === false ? 0 : max_time;
-  return { resumeMillisMax, keptBytesMax: max_bytes, compression, isMetered: price > 0 };
+  return { resumeMillisMax, unacknowledgedBytesMax: max_bytes, compression, isMetered: price > 0 };
 }

@@ -121,7 +121,7 @@ export class Link extends LinkInput {
     const { egress } = session;
     const { transport } = this;
     const isTls = this.tls !== null && transport.isReady === undefined;
-    egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
+    egress.inFlightBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
     const isDisconnected = session.disconnectedAt !== NEVER;
     if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
     if (this.closeReason !== null && session.closing === null) return;
@@ -149,7 +149,7 @@ export class Link extends LinkInput {
   #writeOutput({ egress, region }: Session, isTls: boolean): boolean | null {
     const { transport } = this;
     const offered = offeredBytes(transport, egress, isTls);
-    if (egress.queue !== null) egress.queue.begun.bytesMax = transport.unfinishedBytesMax ?? 0;
+    if (egress.queue !== null) egress.queue.inFlight.bytesMax = transport.unfinishedBytesMax ?? 0;
     for (let progress = false; ; progress = true) {
       if (progress && this.outputBudget?.isOver && egress.sendableBytes > 0) {
         this.outputBudget.queue(this.#flushNow, region);
@@ -158,7 +158,7 @@ export class Link extends LinkInput {
       const isReady = transport.isReady?.() ?? true;
       const block = egress.head(isReady);
       if (block === null) {
-        if (isReady && egress.sendPart(transport)) continue;
+        if (isReady && egress.sendFragment(transport)) continue;
         return progress;
       }
       const wanted = Math.min(block.to - block.from, offered);

@@ -1,7 +1,7 @@
 // What carries the bytes of a link, and how it is closed.
 
 import { after, type Clock } from "../../lib/clock.ts";
-import type { MessagePart } from "../../wan/queueing/part.ts";
+import type { Fragment } from "../../wan/queueing/fragment.ts";
 
 /** Maximum time for the peer to close its end after we closed ours. */
 const LINGER_MILLIS = 2_000;
@@ -14,11 +14,11 @@ export interface Transport {
   /** For transports that copy the bytes written to them: whether write() would accept any bytes now. If not,
    *  the transport calls the link's flush as soon as it has room. */
   isReady?(): boolean;
-  /** Bytes of unfinished messages that the peer will hold at one time; 0 or absent: no parts. */
+  /** Bytes of unfinished messages that the peer will hold at one time; 0 or absent: no fragments. */
   readonly unfinishedBytesMax?: number;
   /** Sends message[from, to), at most 32 KiB, whole. Called only when isReady() has just returned true, and
    *  only between whole lines of write(). */
-  writePart?(part: MessagePart): void;
+  writeFragment?(fragment: Fragment): void;
   /** Closes after all accepted bytes are sent. */
   end(): void;
   /** Like end(), but input is still read. Without TLS, a socket's end() closes both directions. */

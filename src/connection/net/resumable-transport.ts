@@ -6,7 +6,7 @@ import { CompressionLevel } from "../../wan/compression/compression-level.ts";
 import { PLAIN_BYTES_MAX } from "../../wan/compression/zstd.ts";
 import { type ChunkFrame, End, endFrame, FrameType, LEAST_LIMITS, limitsBody } from "../../wan/frame.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
-import type { MessagePart } from "../../wan/queueing/part.ts";
+import type { Fragment } from "../../wan/queueing/fragment.ts";
 import { ChunkReader } from "../../wan/resumption/chunk-reader.ts";
 import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
 import { MessageMarks } from "../../wan/resumption/message-marks.ts";
@@ -72,7 +72,7 @@ export class ResumableTransport implements Transport, Carried {
     private readonly events: ResumableEvents,
     { limits, carries, pool }: ChunkSettings,
   ) {
-    this.#resumable = new ResumableLink(id, options().keptBytesMax);
+    this.#resumable = new ResumableLink(id, options().unacknowledgedBytesMax);
     this.#reader = new ChunkReader(limits, events.data, () => this.#resumable.isPaused);
     this.#writer = new ChunkWriter(this.#resumable, carries, pool);
     this.#receivesMessages = limits !== LEAST_LIMITS;
@@ -87,7 +87,7 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Bytes that were sent and may not have arrived; 0 after an orderly end with a responsive peer. */
   get unconfirmedBytes(): number {
-    return this.#hasSentAll && !this.#silence.isOverdue ? 0 : this.#resumable.keptBytes;
+    return this.#hasSentAll && !this.#silence.isOverdue ? 0 : this.#resumable.unacknowledgedBytes;
   }
 
   get heldBytes(): number {
@@ -104,7 +104,7 @@ export class ResumableTransport implements Transport, Carried {
 
   tookMessages(count: number): void {
     this.#writer.endOfLine();
-    this.marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
+    this.marks.add(this.#resumable.acknowledged + this.#resumable.unacknowledgedBytes, count);
   }
 
   get connection(): Link | null {
@@ -189,9 +189,9 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Notes progress on an open link, and tells the session once that the link has resumed. */
   #continued(): void {
-    const { isOpen, keptBytes, acknowledged } = this.#resumable;
+    const { isOpen, unacknowledgedBytes, acknowledged } = this.#resumable;
     if (!isOpen) return;
-    if (keptBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
+    if (unacknowledgedBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
     if (this.#disconnectedAt === NEVER) return;
     this.#disconnectedAt = NEVER;
     this.events.resumed();
@@ -234,15 +234,15 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Call it several times a second, or at restsUntil(). `load`: see ThreadLoad. */
   tick(now: Millis, load = 0): void {
-    const { resumeMillisMax, keptBytesMax } = this.options();
+    const { resumeMillisMax, unacknowledgedBytesMax } = this.options();
     if (now - this.#disconnectedAt >= resumeMillisMax)
       return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
-    this.#resumable.keptBytesMax = keptBytesMax;
+    this.#resumable.unacknowledgedBytesMax = unacknowledgedBytesMax;
     this.#resumable.trim();
     this.#chooseLevel(now, load);
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");
-    const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
+    const isOwed = this.#resumable.unacknowledgedBytes > 0 || !this.#resumable.isOpen;
     // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
     if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
       this.events.overdue(this.#silence.isOverdue);
@@ -258,9 +258,9 @@ export class ResumableTransport implements Transport, Carried {
   /** Returns until when tick() is not needed. Call it after each input and output: it starts the wait for an
    *  acknowledgement, as the next tick would. */
   restsUntil(now: Millis): Millis {
-    const { isIdle, keptBytes, owesAcknowledgement } = this.#resumable;
+    const { isIdle, unacknowledgedBytes, owesAcknowledgement } = this.#resumable;
     if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
-    if (keptBytes > 0) this.#silence.expect(now);
+    if (unacknowledgedBytes > 0) this.#silence.expect(now);
     const acknowledgesAt = owesAcknowledgement ? this.#acknowledgedAt + ACKNOWLEDGE_MILLIS : NEVER;
     return Math.min(acknowledgesAt, this.#silence.overdueAt);
   }
@@ -321,8 +321,8 @@ export class ResumableTransport implements Transport, Carried {
     return length;
   }
 
-  writePart(part: MessagePart): void {
-    this.#writer.writePart(part, this.#level.value);
+  writeFragment(fragment: Fragment): void {
+    this.#writer.writeFragment(fragment, this.#level.value);
     this.#pump();
   }
 

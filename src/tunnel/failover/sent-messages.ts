@@ -36,7 +36,7 @@ export class SentMessages {
     // Queue the pending output first. Otherwise it would be counted as sent, although the PING may overtake
     // it.
     if (egress.pendingBytes > 0) egress.sort(this.queue);
-    const [count, bytes] = [this.session.sentMessages, this.#bytesBeforeBegun];
+    const [count, bytes] = [this.session.sentMessages, this.#bytesBeforeInFlight];
     return () => {
       this.#confirmed = count;
       this.#confirmedBytes = bytes;
@@ -45,9 +45,9 @@ export class SentMessages {
 
   /** The number of bytes sent, without the fragments of messages that are still in flight. A PING does not
    *  confirm such a message, so its fragments count as coming after the PING. */
-  get #bytesBeforeBegun(): number {
+  get #bytesBeforeInFlight(): number {
     const { sentBytes } = this.session.egress;
-    return this.queue.begun.all.values().reduce((rest, begun) => rest - begun.sentBytes, sentBytes);
+    return this.queue.inFlight.all.values().reduce((rest, inFlight) => rest - inFlight.sentBytes, sentBytes);
   }
 
   /** Keeps the returned message in `frame`, so that it can be sent to the next peer. Returns false if the

@@ -58,12 +58,12 @@ function writeMessage(frame: Frame, target: Uint8Array, from: number): number {
 /** Removes the pending output that is not in the WAN queue. Returns the messages in it that have not been
  *  sent even in part. */
 export function takeUnsentMessages(egress: Egress): Uint8Array[] {
-  const { lines, begunBytes } = egress.takeUnsorted();
+  const { lines, inFlightBytes } = egress.takeUnsorted();
   const messages: Uint8Array[] = [];
   const line = new WrittenLine();
   for (let at = 0; at < lines.length; at = line.end) {
     line.read(lines, at, true);
-    if (line.isMessage && at >= begunBytes) messages.push(lines.subarray(at, line.end));
+    if (line.isMessage && at >= inFlightBytes) messages.push(lines.subarray(at, line.end));
   }
   return messages;
 }

@@ -121,7 +121,7 @@ export class Backlog {
       this.tables.bytes -= TABLE_BYTES.flow;
       flow.forgetLeaders();
     }
-    if (this.bytes === 0 && this.account.begunBytes === 0) this.#forgetSentSubjects();
+    if (this.bytes === 0 && this.account.inFlightBytes === 0) this.#forgetSentSubjects();
   }
 
   /** The last message of `clients` names the account of `caller` without proof. It is that account's call

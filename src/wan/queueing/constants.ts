@@ -60,7 +60,7 @@ export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 
 /** Messages that wait longer than this move to the queue. So a link that keeps up seldom pays its cost. */
 export const UNSORTED_MILLIS = 20;
-/** A larger message moves to the queue at once if it can cross in parts. Once begun, it would hold the
+/** A larger message moves to the queue at once if it can cross in fragments. Once begun, it would hold the
  *  link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
@@ -76,10 +76,10 @@ export const CATCH_UP_MILLIS: Millis = 1_000;
 export const DEQUEUE_MILLIS: Millis = 5;
 export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
-/** A larger message in the queue crosses in parts, if the peer takes parts and the link needs more than
- *  UNSORTED_MILLIS for it. */
+/** A larger message in the queue crosses in fragments, if the peer takes fragments and the link needs more
+ *  than UNSORTED_MILLIS for it. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
-/** An account begins a further large message only while its begun ones take at most this part of what the
+/** An account begins a further large message only while its in-flight ones take at most this part of what the
  *  peer holds. */
 export const ACCOUNT_PART = 1 / 4;
 /** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few

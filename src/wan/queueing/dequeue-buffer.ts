@@ -9,7 +9,7 @@ const RATE_MILLIS: Millis = 20;
 
 export class DequeueBuffer {
   buf = new Uint8Array(0);
-  /** The usual size of the buffer, and that of a part of a large message. */
+  /** The usual size of the buffer, and that of a fragment of a large message. */
   bytes = DEQUEUE_BYTES_MIN;
   /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;

@@ -4,7 +4,7 @@
 import { Crossing, MessageRanges, type MeteredMessage } from "../../access/border/traffic-meter.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Backlog } from "./backlog.ts";
-import { type BegunMessage, Flow } from "./flow.ts";
+import { Flow, type InFlightMessage } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { WaitingMessages } from "./waiting-messages.ts";
@@ -56,8 +56,8 @@ export class Drops {
     list.dropAll();
   }
 
-  /** Counts a message whose last part was not sent when the connection closed. */
-  begun({ flow, message, sentBytes }: BegunMessage): void {
+  /** Counts a message whose last fragment was not sent when the connection closed. */
+  inFlight({ flow, message, sentBytes }: InFlightMessage): void {
     this.#meter(message, 0, 1);
     this.#count(flow.backlog, "closed", 1, message.length - sentBytes);
   }

@@ -10,7 +10,7 @@ import type { Encoder } from "../../lib/encoder.ts";
 import { UNSORTED_MESSAGE_BYTES, UNSORTED_MILLIS } from "./constants.ts";
 import { EncodedOutput } from "./encoded-output.ts";
 import type { FlowQueue } from "./flow-queue.ts";
-import type { PartWriter } from "./part.ts";
+import type { FragmentWriter } from "./fragment.ts";
 import type { MessageSource } from "./source.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -43,7 +43,7 @@ export class Egress implements ArenaBlock {
   /** The first closed block must stay as it is: the transport may have taken a part of it. */
   #isFirstFixed = false;
   /** How many bytes after a partial write must be offered to the transport again; see OFFERED_BYTES_MAX. */
-  begunBytesMax = OFFERED_BYTES_MAX;
+  inFlightBytesMax = OFFERED_BYTES_MAX;
   /** The stream position at which the last protocol line ends. */
   #lineEnd = 0;
   /** Measures how long output waits: all bytes before `#seenPosition` were written by `#seenAt`. */
@@ -126,16 +126,16 @@ export class Egress implements ArenaBlock {
   }
 
   /** Removes the output that is not in the queue, and returns it from the start of a line. The transport has
-   *  taken or may have taken its first `begunBytes`. Not for encoded output. */
-  takeUnsorted(): { readonly lines: Uint8Array; readonly begunBytes: number } {
+   *  taken or may have taken its first `inFlightBytes`. Not for encoded output. */
+  takeUnsorted(): { readonly lines: Uint8Array; readonly inFlightBytes: number } {
     this.#seal();
     const blocks = this.#sealed.splice(0);
     const lines = Buffer.concat(blocks.map((block) => block.buf.subarray(startOf(block), block.to)));
-    const begunBytes = lines.length - this.#sealedBytes + this.begunBytesMax;
+    const inFlightBytes = lines.length - this.#sealedBytes + this.inFlightBytesMax;
     for (const block of blocks) this.arena.release(block);
     this.#sealedBytes = this.#lineEnd = 0;
     this.#isFirstFixed = false;
-    return { lines, begunBytes };
+    return { lines, inFlightBytes };
   }
 
   /** Whether the transport has taken all output, except what waits in the queue. */
@@ -247,10 +247,10 @@ export class Egress implements ArenaBlock {
     this.#updateFull();
   }
 
-  /** Sends the next part of a large message; returns false if none is due. Call it only when head() has just
-   *  returned null for a transport that is ready. */
-  sendPart(transport: PartWriter): boolean {
-    const bytes = this.queue?.sendPart(transport) ?? 0;
+  /** Sends the next fragment of a large message; returns false if none is due. Call it only when head() has
+   *  just returned null for a transport that is ready. */
+  sendFragment(transport: FragmentWriter): boolean {
+    const bytes = this.queue?.sendFragment(transport) ?? 0;
     this.sentBytes += bytes;
     if (bytes > 0) this.#updateFull();
     return bytes > 0;
@@ -291,7 +291,7 @@ export class Egress implements ArenaBlock {
   /** Takes the next bytes from the queue. Once any output has waited for UNSORTED_MILLIS, all messages go
    *  through the queue until it is empty again. */
   #useQueue(queue: FlowQueue, isReady: boolean): void {
-    const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.begun.isLarge(this.#largestBytes);
+    const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.inFlight.isLarge(this.#largestBytes);
     this.#largestBytes = 0;
     if (queue.bytes === 0 && !isLarge && !queue.isHeld) {
       if (this.#unsortedBytes === 0) return;
@@ -327,11 +327,11 @@ export class Egress implements ArenaBlock {
     this.#updateFull();
   }
 
-  #measureRate({ begun }: FlowQueue, now: Millis): void {
+  #measureRate({ inFlight }: FlowQueue, now: Millis): void {
     const millis = now - this.#measuredAt;
     if (millis < RATE_MILLIS) return;
     this.promptBytes = ((this.wireBytes - this.#measuredWireBytes) * UNSORTED_MILLIS) / millis;
-    begun.promptBytes = this.promptBytes;
+    inFlight.promptBytes = this.promptBytes;
     this.#measuredAt = now;
     this.#measuredWireBytes = this.wireBytes;
   }
@@ -364,7 +364,7 @@ export class Egress implements ArenaBlock {
     const end = queue.lineFrom(
       first.buf,
       startOf(first),
-      Math.min(first.to, first.from + this.begunBytesMax),
+      Math.min(first.to, first.from + this.inFlightBytesMax),
     );
     this.#isFirstFixed = end > first.from;
     if (end >= first.to || !this.#isFirstFixed) return;

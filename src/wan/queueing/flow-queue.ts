@@ -8,7 +8,6 @@ import type { Millis } from "../../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
 import { printableName } from "../../lib/printable.ts";
 import { memoryOf } from "./backlog-bound.ts";
-import { BegunMessages } from "./begun-messages.ts";
 import {
   SERVER_PENDING_BYTES,
   SLICE_STEPS,
@@ -19,11 +18,12 @@ import {
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
-import type { BegunMessage, Flow } from "./flow.ts";
+import type { Flow, InFlightMessage } from "./flow.ts";
+import type { FragmentWriter } from "./fragment.ts";
 import type { FlowHost } from "./host.ts";
+import { InFlightMessages } from "./in-flight-messages.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
-import type { PartWriter } from "./part.ts";
 import { Publisher } from "./publisher.ts";
 import { Redeliveries } from "./redeliveries.ts";
 import type { WaitingAccount } from "./scheduler.ts";
@@ -44,7 +44,7 @@ export class FlowQueue {
   lastFlow: Flow | null = null;
   isLastImported = false;
   readonly drops: Drops;
-  readonly begun = new BegunMessages();
+  readonly inFlight = new InFlightMessages();
   /** The account of all messages on a link whose lines name no account; 0: unknown. */
   account = 0;
   /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
@@ -60,9 +60,9 @@ export class FlowQueue {
   #unsorted = new UnsortedMessages();
   /** Messages that the peer has returned. They are not sent before putBack(). */
   #returned = new WaitingMessages();
-  /** Begun messages whose flows a reload has replaced. They go first, so that no later message passes
+  /** In-flight messages whose flows a reload has replaced. They go first, so that no later message passes
    *  them. */
-  #leftOver: BegunMessage[] = [];
+  #leftOver: InFlightMessage[] = [];
   #messages = 0;
   /** The part of `heldBytes` that is for tables. */
   #tableBytes = 0;
@@ -139,11 +139,11 @@ export class FlowQueue {
   /** The age of the oldest message that waits here. */
   ageMillis(): Millis {
     const now = this.host.now();
-    const ofBegun = Array.from(this.begun.all, ({ since }) => now - since);
+    const ofInFlight = Array.from(this.inFlight.all, ({ since }) => now - since);
     const ofUnsorted = now - this.#unsorted.oldestSince;
     return Math.max(
       ofUnsorted,
-      ...ofBegun,
+      ...ofInFlight,
       ...this.#trafficClasses.map((trafficClass) => trafficClass.ageMillis(now)),
     );
   }
@@ -172,7 +172,7 @@ export class FlowQueue {
     this.rateMax = options.rateMax ?? 0;
     const isSame = isDeepStrictEqual(sortingOf(before), sortingOf(options));
     if (isDenied === undefined && this.#trafficClasses.length > 0 && isSame) return;
-    this.#leftOver = [...this.begun.all];
+    this.#leftOver = [...this.inFlight.all];
     this.#unsort();
     if (isDenied !== undefined) this.#unsorted.deny(isDenied);
     this.sortOn();
@@ -185,17 +185,17 @@ export class FlowQueue {
   }
 
   /** Prepares for a new peer: drops the protocol lines, and puts the returned messages, then `unsent`, and
-   *  then the begun ones before those that wait. */
+   *  then those in flight before those that wait. */
   putBack(unsent: readonly Uint8Array[]): void {
     this.bytes -= this.#lines.bytes;
     this.#lines.dropAll();
     const first = this.#takeReturned();
     for (const message of unsent) first.push(message, this.host.now());
-    for (const begun of [...this.begun.all].sort((one, other) => one.number - other.number)) {
-      first.push(begun.message, begun.since);
-      this.bytes += begun.sentBytes;
-      this.#count(-1, -begun.message.length);
-      this.begun.end(begun);
+    for (const inFlight of [...this.inFlight.all].sort((one, other) => one.number - other.number)) {
+      first.push(inFlight.message, inFlight.since);
+      this.bytes += inFlight.sentBytes;
+      this.#count(-1, -inFlight.message.length);
+      this.inFlight.end(inFlight);
     }
     this.#leftOver = [];
     // The deliveries that were sent may be lost with the old peer.
@@ -336,7 +336,7 @@ export class FlowQueue {
   }
 
   /** Returns the next whole lines and messages to send, which stay valid until the next call. Returns null if
-   *  nothing waits, or if sendPart() is due. */
+   *  nothing waits, or if sendFragment() is due. */
   next(): Uint8Array | null {
     if (!this.isHeld) this.moves();
     let to = this.linesLast ? 0 : this.#takeLines(0);
@@ -366,11 +366,11 @@ export class FlowQueue {
     let to = from;
     while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();
-      if (flow.begun !== null) break;
+      if (flow.inFlight !== null) break;
       if (this.#expire(flow, this.#movedAt)) continue;
       if (flow.redeliveries !== null && this.#dropRedundant(flow, flow.redeliveries, lastDrop)) continue;
       const { nextBytes } = flow;
-      if (this.begun.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
+      if (this.inFlight.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
       to = flow.take(this.#out.buf, to);
       this.#sorted.scheduler.sent(nextBytes);
       this.#removed(flow, nextBytes);
@@ -378,22 +378,22 @@ export class FlowQueue {
     return to;
   }
 
-  /** Sends the next part of a large message, and returns its bytes; 0 if no message waits. Call it only when
-   *  next() has just returned null. */
-  sendPart(transport: PartWriter): number {
+  /** Sends the next fragment of a large message, and returns its bytes; 0 if no message waits. Call it only
+   *  when next() has just returned null. */
+  sendFragment(transport: FragmentWriter): number {
     if (!this.#hasSorted || this.isHeld) return 0;
     const isLeftOver = this.#leftOver.length > 0;
-    const begun = this.#leftOver[0] ?? this.#begunOf(this.#sorted.scheduler.next());
-    const { flow, channel, message, sentBytes: from } = begun;
+    const inFlight = this.#leftOver[0] ?? this.#inFlightOf(this.#sorted.scheduler.next());
+    const { flow, channel, message, sentBytes: from } = inFlight;
     const to = Math.min(message.length, from + this.#out.bytes);
-    transport.writePart!({ channel, message, from, to });
-    begun.sentBytes = to;
+    transport.writeFragment!({ channel, message, from, to });
+    inFlight.sentBytes = to;
     this.moves(to - from);
     this.#out.followRate(to - from, this.#movedAt);
     this.bytes -= to - from;
     if (!isLeftOver) this.#sorted.scheduler.sent(to - from);
     if (to < message.length) return to - from;
-    this.begun.end(begun);
+    this.inFlight.end(inFlight);
     if (isLeftOver) this.#leftOver.shift();
     else this.#sorted.scheduler.update(flow);
     flow.forgetRedeliveriesIfEmpty();
@@ -403,12 +403,12 @@ export class FlowQueue {
     return to - from;
   }
 
-  /** Returns the message of which a part is sent for this flow, whose next message is large. */
-  #begunOf(flow: Flow): BegunMessage {
-    const begun = flow.begun ?? this.begun.obstacleFor(flow);
-    if (begun !== null) return begun;
+  /** Returns the message of which a fragment is sent for this flow, whose next message is large. */
+  #inFlightOf(flow: Flow): InFlightMessage {
+    const inFlight = flow.inFlight ?? this.inFlight.obstacleFor(flow);
+    if (inFlight !== null) return inFlight;
     this.#sorted.count(flow.backlog, -flow.nextBytes);
-    return this.begun.begin(flow);
+    return this.inFlight.begin(flow);
   }
 
   /** Updates the counts after a whole message was sent or dropped from the flow. */
@@ -527,9 +527,9 @@ export class FlowQueue {
     for (const list of [...this.#flows, ...this.#unsorted.all]) this.drops.all(list);
     this.#unsorted = new UnsortedMessages();
     this.#takeReturned().dropAll();
-    for (const begun of this.begun.all) {
-      this.drops.begun(begun);
-      this.begun.end(begun);
+    for (const inFlight of this.inFlight.all) {
+      this.drops.inFlight(inFlight);
+      this.inFlight.end(inFlight);
     }
     // Release the messages now: cached receivers may keep this session alive for a long time.
     this.#lines.dropAll();

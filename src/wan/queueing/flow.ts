@@ -8,8 +8,8 @@ import type { Redeliveries } from "./redeliveries.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
-/** A large message that crosses in parts. It has left its flow's messages, so nothing can drop it. */
-export interface BegunMessage {
+/** A large message that crosses in fragments. It has left its flow's messages, so nothing can drop it. */
+export interface InFlightMessage {
   readonly flow: Flow;
   readonly channel: number;
   readonly message: Uint8Array;
@@ -19,8 +19,8 @@ export interface BegunMessage {
 }
 
 export class Flow extends WaitingMessages {
-  /** The flow's oldest message, if a part of it was sent. */
-  begun: BegunMessage | null = null;
+  /** The flow's oldest message, if a fragment of it was sent. */
+  inFlight: InFlightMessage | null = null;
   /** The share in which the flow waits; null while it is empty. Only the scheduler sets it. */
   share: Share | null = null;
   /** The number of the last message that is catch-up traffic. */
@@ -39,7 +39,7 @@ export class Flow extends WaitingMessages {
   }
 
   get isEmpty(): boolean {
-    return this.count === 0 && this.begun === null;
+    return this.count === 0 && this.inFlight === null;
   }
 
   /** The flow is live again as soon as its last catch-up message has left. */
@@ -49,7 +49,7 @@ export class Flow extends WaitingMessages {
 
   /** The sequence number of the oldest message; Infinity without one. */
   get oldestNumber(): number {
-    return this.begun?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
+    return this.inFlight?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
   }
 
   /** Keeps this flow's messages from `first` on behind the older ones of `leader` up to `last`. It is for
@@ -100,7 +100,7 @@ export class Flow extends WaitingMessages {
   /** Stops following the flows whose oldest message arrived before `time`. */
   forgetLeadersOlderThan(time: Millis): void {
     for (const leader of this.#leaders?.keys() ?? [])
-      if (leader.isEmpty || (leader.begun?.since ?? leader.nextSince) < time) this.#unfollow(leader);
+      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.#unfollow(leader);
   }
 
   #unfollow(leader: Flow): void {
@@ -115,7 +115,8 @@ export class Flow extends WaitingMessages {
     let sum = 0;
     let steps = 0;
     for (const flow of flows) {
-      sum += flow.bytes + (flow.begun === null ? 0 : flow.begun.message.length - flow.begun.sentBytes);
+      sum +=
+        flow.bytes + (flow.inFlight === null ? 0 : flow.inFlight.message.length - flow.inFlight.sentBytes);
       steps += flow.#leaders?.size ?? 0;
       if (sum > bytesMax || steps > CLAIM_STEPS_MAX) return true;
       for (const [leader, { last }] of flow.#leaders ?? [])

@@ -20,8 +20,8 @@ export interface WaitingAccount {
   /** The bytes and the messages in all its backlogs. */
   bytes: number;
   messages: number;
-  /** Full size of its messages that cross in parts now. */
-  begunBytes: number;
+  /** Full size of its messages that cross in fragments now. */
+  inFlightBytes: number;
   /** After one of its messages was refused, further ones are refused while the link holds more than this many
    *  bytes. Infinity while nothing is refused. */
   refusesAbove: number;

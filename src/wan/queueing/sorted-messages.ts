@@ -106,7 +106,7 @@ export class SortedMessages {
     const trafficClasses = isExempt
       ? this.trafficClasses.slice(-1)
       : this.trafficClasses.filter((trafficClass) => trafficClass.takesAccount(name));
-    const counts = { bytes: 0, messages: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
+    const counts = { bytes: 0, messages: 0, inFlightBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
     const account = { name, isSystem, trafficClasses, backlogs: new Map(), ...counts };
     this.accounts.set(name, account);
     return account;

@@ -1,10 +1,10 @@
 // Turns the frames that a resumable link receives into the byte stream of its session: decompresses chunks,
-// and collects the parts of large messages.
+// and collects the fragments of large messages.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { Decompression } from "../compression/decompression.ts";
 import { PLAIN_BYTES_MAX } from "../compression/zstd.ts";
-import { type ChunkFrame, FrameType, LEAST_LIMITS, type Limits, readLimits, readPart } from "../frame.ts";
+import { type ChunkFrame, FrameType, LEAST_LIMITS, type Limits, readFragment, readLimits } from "../frame.ts";
 import type { Ending } from "./resumable-link.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -50,7 +50,7 @@ export class ChunkReader {
   /** Returns what is wrong with the frame; null if nothing is. */
   read(frame: ChunkFrame, body: Uint8Array): Ending | null {
     if (frame === FrameType.Limits) return this.#readLimits(body);
-    if (frame === FrameType.Part) return this.#readPart(body);
+    if (frame === FrameType.Fragment) return this.#readFragment(body);
     const plain = this.#decompression.decode(frame, body);
     if (plain === null) return "chunk";
     if (this.#channel >= 0) return this.#collect(plain);
@@ -65,10 +65,10 @@ export class ChunkReader {
     return null;
   }
 
-  #readPart(body: Uint8Array): Ending | null {
-    const part = readPart(body);
-    if (part === null || this.#channel >= 0) return "frame";
-    const { channel, size } = part;
+  #readFragment(body: Uint8Array): Ending | null {
+    const fragment = readFragment(body);
+    if (fragment === null || this.#channel >= 0) return "frame";
+    const { channel, size } = fragment;
     if (this.#unfinished.has(channel) === size > 0) return "channel";
     if (this.#messageBytes + size > this.limits.unfinishedBytesMax) return "unfinished";
     if (size > 0) this.#unfinished.set(channel, { message: new Uint8Array(size), at: 0 });
@@ -82,7 +82,7 @@ export class ChunkReader {
     const progress = this.#unfinished.get(channel)!;
     const { message } = progress;
     this.#channel = -1;
-    if (plain.length === 0 || progress.at + plain.length > message.length) return "part";
+    if (plain.length === 0 || progress.at + plain.length > message.length) return "fragment";
     message.set(plain, progress.at);
     progress.at += plain.length;
     // The session gets no bytes yet, but must be able to pause the link when its time in this turn is over.

@@ -3,16 +3,16 @@
 
 import { Compression, type EncoderPool } from "../compression/compression.ts";
 import { type Carries, LineOwners } from "../compression/line-owners.ts";
-import { FrameType, partBody } from "../frame.ts";
-import type { MessagePart } from "../queueing/part.ts";
+import { FrameType, fragmentBody } from "../frame.ts";
+import type { Fragment } from "../queueing/fragment.ts";
 import type { ResumableLink } from "./resumable-link.ts";
 
 export class ChunkWriter {
   readonly compression: Compression;
   readonly #owners: LineOwners;
-  /** By channel: the owner of the message that crosses in parts. Finding it takes time in proportion to the
-   *  message's headers, so it is done only for the first part. */
-  readonly #partOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
+  /** By channel: the owner of the message that crosses in fragments. Finding it takes time in proportion to
+   *  the message's headers, so it is done only for the first fragment. */
+  readonly #fragmentOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
   /** False if the next bytes may be the middle of a line that `#owners` has not read. */
   #knowsLines = true;
 
@@ -50,15 +50,18 @@ export class ChunkWriter {
     this.#owners.restart();
   }
 
-  writePart(part: MessagePart, level: number): void {
-    const chunk = part.message.subarray(part.from, part.to);
-    if (part.from === 0) {
-      this.#owners.readLine(part.message, 0);
-      this.#partOwners.set(part.channel, { owner: this.#owners.owner, isSystem: this.#owners.isSystem });
+  writeFragment(fragment: Fragment, level: number): void {
+    const chunk = fragment.message.subarray(fragment.from, fragment.to);
+    if (fragment.from === 0) {
+      this.#owners.readLine(fragment.message, 0);
+      this.#fragmentOwners.set(fragment.channel, {
+        owner: this.#owners.owner,
+        isSystem: this.#owners.isSystem,
+      });
     }
-    const owner = this.#partOwners.get(part.channel)!;
+    const owner = this.#fragmentOwners.get(fragment.channel)!;
     const encoded = level === 0 ? null : this.compression.encode(chunk, level, owner);
-    this.link.write(FrameType.Part, partBody(part));
+    this.link.write(FrameType.Fragment, fragmentBody(fragment));
     this.link.write(encoded === null ? FrameType.Plain : this.compression.frame, encoded ?? chunk);
   }
 }

@@ -1,5 +1,5 @@
-// Maps byte positions of a resumable link to the number of messages written up to there. The kept bytes may
-// be compressed, so this is the only way to know how many messages the peer has acknowledged.
+// Maps byte positions of a resumable link to the number of messages written up to there. The unacknowledged
+// bytes may be compressed, so this is the only way to know how many messages the peer has acknowledged.
 
 /** Beyond this many marks, the newest is overwritten. That can only undercount acknowledged messages. */
 const MARKS_MAX = 1_024;

@@ -14,7 +14,7 @@ import {
   openFrame,
   readCount,
 } from "../frame.ts";
-import { KeptBytes } from "./kept-bytes.ts";
+import { UnacknowledgedBytes } from "./unacknowledged-bytes.ts";
 
 /** An acknowledgement is sent at once when this many bytes have arrived, and otherwise at a later tick. */
 const ACKNOWLEDGED_BYTES = 131_072;
@@ -37,7 +37,7 @@ export const ENDINGS = {
   flood: "the peer repeats an acknowledgement without end",
   chunk: "the peer sent a damaged chunk",
   channel: "the peer continued a message that it had not begun, or began two on one channel",
-  part: "the peer sent an empty part of a message, or more bytes than it had declared",
+  fragment: "the peer sent an empty fragment of a message, or more bytes than it had declared",
   unfinished: "the peer began more messages than this server holds",
 } as const;
 
@@ -55,7 +55,7 @@ export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => Ending | null;
 /** Positions are byte offsets from the start of the link. Only chunk frames count towards them, heads
  *  included. */
 export class ResumableLink {
-  readonly #kept = new KeptBytes();
+  readonly #unacknowledged = new UnacknowledgedBytes();
   #state: State = "closed";
   /** The position of the next frame for this connection. */
   #next = 0;
@@ -92,12 +92,12 @@ export class ResumableLink {
   constructor(
     readonly id: string,
     /** Maximum bytes to keep. At this limit, nothing more may be written. */
-    public keptBytesMax: number,
+    public unacknowledgedBytesMax: number,
   ) {}
 
   /** Bytes that the peer has not acknowledged. */
-  get keptBytes(): number {
-    return this.#kept.length;
+  get unacknowledgedBytes(): number {
+    return this.#unacknowledged.length;
   }
 
   /** Bytes of the buffers for frames and unread input. */
@@ -107,7 +107,7 @@ export class ResumableLink {
 
   /** The position up to which the peer has acknowledged. */
   get acknowledged(): number {
-    return this.#kept.from;
+    return this.#unacknowledged.from;
   }
 
   get isOpen(): boolean {
@@ -116,11 +116,11 @@ export class ResumableLink {
 
   /** Whether the next chunk would be sent at once. */
   get isIdle(): boolean {
-    return this.isOpen && this.#outFrom === this.#outTo && this.#next === this.#kept.to;
+    return this.isOpen && this.#outFrom === this.#outTo && this.#next === this.#unacknowledged.to;
   }
 
   get isFull(): boolean {
-    return this.#kept.length >= this.keptBytesMax;
+    return this.#unacknowledged.length >= this.unacknowledgedBytesMax;
   }
 
   /** Adds a chunk of 1 to 65,535 bytes. It is copied. */
@@ -129,13 +129,13 @@ export class ResumableLink {
     head[0] = frame;
     head[1] = chunk.length >> 8;
     head[2] = chunk.length & 0xff;
-    this.#kept.push(head);
-    this.#kept.push(chunk);
+    this.#unacknowledged.push(head);
+    this.#unacknowledged.push(chunk);
   }
 
   /** Frees unused memory. Must be called now and then. */
   trim(): void {
-    this.#kept.trim();
+    this.#unacknowledged.trim();
   }
 
   // ---- connections ----
@@ -190,7 +190,7 @@ export class ResumableLink {
   }
 
   #goOnFrom(position: number): void {
-    this.#kept.release(position);
+    this.#unacknowledged.release(position);
     this.#next = position;
   }
 
@@ -198,9 +198,9 @@ export class ResumableLink {
    *  Each frame is scanned only once, since acknowledged frames are released. */
   #isEndOfFrame(position: number): boolean {
     if (position > this.#sent) return false;
-    let end = this.#kept.from;
+    let end = this.#unacknowledged.from;
     for (const head = new Uint8Array(CHUNK_HEAD_BYTES); end < position; end += frameBytes(head, head.length))
-      this.#kept.copy(end, head, 0, CHUNK_HEAD_BYTES);
+      this.#unacknowledged.copy(end, head, 0, CHUNK_HEAD_BYTES);
     return end === position;
   }
 
@@ -249,11 +249,11 @@ export class ResumableLink {
    *  acknowledgement can be appended without cutting a frame. */
   #fill(): void {
     this.#outFrom = this.#outTo = 0;
-    while (this.#next < this.#kept.to) {
-      this.#kept.copy(this.#next, this.#out, this.#outTo, CHUNK_HEAD_BYTES);
+    while (this.#next < this.#unacknowledged.to) {
+      this.#unacknowledged.copy(this.#next, this.#out, this.#outTo, CHUNK_HEAD_BYTES);
       const bytes = CHUNK_HEAD_BYTES + this.#out[this.#outTo + 1]! * 256 + this.#out[this.#outTo + 2]!;
       if (this.#outTo + bytes + CHUNK_HEAD_BYTES > OUT_BYTES) break;
-      this.#kept.copy(this.#next, this.#out, this.#outTo, bytes);
+      this.#unacknowledged.copy(this.#next, this.#out, this.#outTo, bytes);
       this.#outTo += bytes;
       this.#next += bytes;
     }
@@ -335,9 +335,10 @@ export class ResumableLink {
     // A count beyond #next is invalid, even if an earlier connection has sent those bytes: after a
     // resumption, the peer can only have received what this connection has sent.
     if (!this.#isEndOfFrame(count) || (this.isOpen && count > this.#next)) return "count";
-    if (count === this.#kept.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX) return "flood";
+    if (count === this.#unacknowledged.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX)
+      return "flood";
     if (this.#state === "awaitingPosition") this.#goOnFrom(count);
-    else this.#kept.release(count);
+    else this.#unacknowledged.release(count);
     this.#state = "open";
     return null;
   }

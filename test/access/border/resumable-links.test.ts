@@ -15,7 +15,7 @@ const remotes = ["B", "C"].map((name) => ({ name, urls: [url(name.toLowerCase())
 test("a region gets no more resumable links than its memory holds, before they fill their zstd windows", () => {
   const budgets = { others: UNTRUSTED_BUDGET, remotes: new Map() };
   const resumable = {
-    others: { ...PLAIN_LINK, resumeMillisMax: 1_000, keptBytesMax: MIB },
+    others: { ...PLAIN_LINK, resumeMillisMax: 1_000, unacknowledgedBytesMax: MIB },
     remotes: new Map(),
   };
   const hub = new DrivenServer({ gateway: { remotes, budgets, resumable } });

@@ -8,7 +8,12 @@ import type { LinkCompression } from "../../../src/wan/options.ts";
 import { DrivenServer } from "./driven-server.ts";
 
 function hubWith(compression: LinkCompression): DrivenServer {
-  const resumable = { resumeMillisMax: 30_000, keptBytesMax: 2 ** 26, compression, isMetered: false };
+  const resumable = {
+    resumeMillisMax: 30_000,
+    unacknowledgedBytesMax: 2 ** 26,
+    compression,
+    isMetered: false,
+  };
   return new DrivenServer({ leaf: { resumable } });
 }
 

@@ -115,7 +115,7 @@ export class End {
   ) {
     const all: ResumableOptions = {
       resumeMillisMax: 30_000,
-      keptBytesMax: 2 ** 24,
+      unacknowledgedBytesMax: 2 ** 24,
       compression: "off",
       isMetered: false,
       ...options,

@@ -12,7 +12,12 @@ import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
 const PAYLOAD = "0123456789".repeat(100_000);
 const PUBLISH = `PUB big ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`;
-const RESUMABLE = { resumeMillisMax: 30_000, keptBytesMax: 2 ** 26, compression: 1, isMetered: false };
+const RESUMABLE = {
+  resumeMillisMax: 30_000,
+  unacknowledgedBytesMax: 2 ** 26,
+  compression: 1,
+  isMetered: false,
+};
 
 class SlowServer extends DrivenServer {
   readonly #work = (): void => void this.server.now++;

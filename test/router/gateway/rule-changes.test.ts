@@ -243,7 +243,7 @@ describe("of the messages that wait for a stalled region", () => {
     const server = serverWith(before);
     const region = wanting(server, ">", "jobs q 1", "_INBOX.x");
     region.readableBytes = 0;
-    region.session.egress.begunBytesMax = 0;
+    region.session.egress.inFlightBytesMax = 0;
     publish(server);
     server.wait(waitMillis);
     reload(server, after);

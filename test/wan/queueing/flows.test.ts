@@ -40,12 +40,12 @@ const EVENT: Form = ["ONE", "orders.eu"];
 const DELIVERY: Form = ["ONE", `inbox.1 ${ack("worker")}`];
 const OLD_DELIVERY: Form = ["ONE", `inbox.1 ${ackBehind("worker")}`];
 
-/** A link with a backlog, whose peer takes messages in parts. */
+/** A link with a backlog, whose peer takes messages in fragments. */
 function slowLink(options = ONE_TRAFFIC_CLASS): Link {
   const link = blocked(options);
-  link.egress.begunBytesMax = 0;
+  link.egress.inFlightBytesMax = 0;
   while (link.egress.sentBytes < 65_536) link.take(65_536 + 100);
-  link.queue.begun.bytesMax = 64 * MB;
+  link.queue.inFlight.bytesMax = 64 * MB;
   return link;
 }
 
@@ -184,7 +184,7 @@ describe("one publisher's messages keep their order", () => {
     const step = fc.oneof(message, message, fc.nat(100 * KB), fc.constant("reload" as const));
     const property = fc.property(fc.array(step, { maxLength: 100, size: "max" }), (steps) => {
       const link = slowLink();
-      link.queue.begun.bytesMax = 400 * KB;
+      link.queue.inFlight.bytesMax = 400 * KB;
       const sent = PUBLISHERS.map((): number[] => []);
       for (const [id, each] of steps.entries()) {
         if (each === "reload")
@@ -237,7 +237,7 @@ describe("a message does not wait for another publisher's backlog", () => {
     }
   });
 
-  test("a large message is in parts from its start, also on a link without a backlog", () => {
+  test("a large message is in fragments from its start, also on a link without a backlog", () => {
     const link = slowLink();
     link.send("ONE", "large", 1, 8 * MB);
     link.takeBytes(SOON);
@@ -248,7 +248,7 @@ describe("a message does not wait for another publisher's backlog", () => {
 
   test("an account with many large messages leaves room at the peer for those of others", () => {
     const link = slowLink();
-    link.queue.begun.bytesMax = 8 * MB;
+    link.queue.inFlight.bytesMax = 8 * MB;
     for (const at of range(20, 1)) send(link, ["ONE", `inbox.${at} ${ack(`c${at}`)}`], [at], MB);
     link.takeBytes(400 * KB);
     send(link, ["TWO", "large"], [0], 100 * KB);
@@ -570,7 +570,7 @@ describe("bad input", () => {
       (link) => [send(link, forged("ONE"), [-1]), send(link, forged("SIX"), [-1])],
     ],
     [
-      "behind a message in parts",
+      "behind a message in fragments",
       (link) => [
         send(link, ["TWO", "a"], [-1], 4 * MB),
         link.takeBytes(SOON),

@@ -48,13 +48,13 @@ test("the search for a caller reads each byte of the headers only a few times", 
   }
 });
 
-test("headers are searched twice at most, however long a message waits and in however many parts it crosses", () => {
+test("headers are searched twice at most, however long a message waits and in however many fragments it crosses", () => {
   using search = spyOn(callers, "callerOf");
   const link = blocked();
   const { queue, egress } = link;
   const writer = new ChunkWriter({ write() {} }, carriedBy(queue.host), new EncoderPool());
-  queue.begun.bytesMax = 64_000_000;
-  link.writePart = (part) => writer.writePart(part, 0);
+  queue.inFlight.bytesMax = 64_000_000;
+  link.writeFragment = (fragment) => writer.writeFragment(fragment, 0);
   let sentBytes = 0;
   for (let id = 0; id < 60; id++) {
     const words = `${textOf(SUBJECT_PIECES, 400)}a ${textOf(SUBJECT_PIECES, 400)}b`;

@@ -7,8 +7,8 @@ import { NameTable } from "../../../src/lib/intern.ts";
 import { BacklogBound } from "../../../src/wan/queueing/backlog-bound.ts";
 import { DirtyList, Egress, OFFERED_BYTES_MAX } from "../../../src/wan/queueing/egress.ts";
 import { FlowQueue } from "../../../src/wan/queueing/flow-queue.ts";
+import type { Fragment } from "../../../src/wan/queueing/fragment.ts";
 import { type LinkOptions, ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
-import type { MessagePart } from "../../../src/wan/queueing/part.ts";
 import { bytes, joined, latin } from "../../support/bytes.ts";
 
 const POOL_BYTES = 4 * 1024 * 1024;
@@ -72,9 +72,9 @@ export class Link {
   /** Returns false if there is nothing to write. */
   take(most: number): boolean {
     const head = this.egress.head();
-    if (head === null) return this.egress.sendPart(this);
+    if (head === null) return this.egress.sendFragment(this);
     const offer = head.buf.slice(head.from, Math.min(head.to, head.from + OFFERED_BYTES_MAX));
-    const again = this.#offered.subarray(0, this.egress.begunBytesMax);
+    const again = this.#offered.subarray(0, this.egress.inFlightBytesMax);
     expect(Buffer.compare(offer.subarray(0, again.length), again)).toBe(0);
     const count = Math.min(most, offer.length);
     this.#taken.push(offer.subarray(0, count));
@@ -83,8 +83,8 @@ export class Link {
     return true;
   }
 
-  /** As the peer does, it adds a message to the stream when its last part has arrived. */
-  writePart({ channel, message, from, to }: MessagePart): void {
+  /** As the peer does, it adds a message to the stream when its last fragment has arrived. */
+  writeFragment({ channel, message, from, to }: Fragment): void {
     expect(this.#unfinished.has(channel)).toBe(from > 0);
     this.#unfinished.set(channel, message.length);
     const sum = this.#unfinished.values().reduce((all, size) => all + size, 0);

@@ -88,15 +88,15 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ wait: fc.oneof(fc.nat(30), fc.nat(4_000)) }) },
 );
 
-for (const how of ["with TLS", "without TLS", "encoded", "in parts"] as const) {
+for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as const) {
   test(`${how}: messages stay whole and in order, and each is sent, dropped or waiting`, () => {
     const property = fc.property(fc.array(step, { maxLength: 80 }), fc.boolean(), (steps, isLost) => {
       const link = new Link(TRAFFIC_CLASSES, 400_000);
       const before = countBlocks(link.arena);
       const { egress, queue } = link;
       if (how === "encoded") egress.encodeWith(FRAMES);
-      if (how === "without TLS" || how === "in parts") egress.begunBytesMax = 0;
-      if (how === "in parts") queue.begun.bytesMax = 200_000;
+      if (how === "without TLS" || how === "in fragments") egress.inFlightBytesMax = 0;
+      if (how === "in fragments") queue.inFlight.bytesMax = 200_000;
       let [sent, lines] = [0, 0];
       for (const each of steps) {
         if ("take" in each) link.take(each.take);
@@ -250,9 +250,9 @@ describe("behind a slow link", () => {
   });
 });
 
-test("without TLS, only a message that was begun is sent before an urgent one", () => {
+test("without TLS, only a message in flight is sent before an urgent one", () => {
   const link = new Link(TRAFFIC_CLASSES);
-  link.egress.begunBytesMax = 0;
+  link.egress.inFlightBytesMax = 0;
   for (let i = 0; i < 50; i++) link.send("ONE", "orders", i, 1_000);
   link.take(1_500);
   link.now += LATE;

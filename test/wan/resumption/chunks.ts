@@ -32,12 +32,13 @@ export class Chunks {
   }
 
   /** Sends the lines, checks that they arrive, and returns their frames. */
-  send(lines: string, isPart = false): { kind: number; bytes: number }[] {
+  send(lines: string, isFragment = false): { kind: number; bytes: number }[] {
     const buf = Buffer.from(lines, "latin1");
     this.#frames = [];
     this.#read = "";
-    if (isPart) this.writer.writePart({ channel: 0, message: buf, from: 0, to: buf.length }, this.level);
-    for (let from = 0; from < buf.length && !isPart; from += this.offeredBytes)
+    if (isFragment)
+      this.writer.writeFragment({ channel: 0, message: buf, from: 0, to: buf.length }, this.level);
+    for (let from = 0; from < buf.length && !isFragment; from += this.offeredBytes)
       this.writer.write(buf, from, Math.min(buf.length, from + this.offeredBytes), this.level);
     expect(this.#read).toBe(lines);
     return this.#frames;

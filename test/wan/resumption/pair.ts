@@ -164,7 +164,10 @@ export class Pair {
     }
     this.#is("the acceptor has everything", this.acceptor.delivered === this.dialer.written);
     this.#is("the dialer has everything", this.dialer.delivered === this.acceptor.written);
-    this.#is("nothing is kept", this.dialer.resumable.keptBytes + this.acceptor.resumable.keptBytes === 0);
+    this.#is(
+      "nothing is kept",
+      this.dialer.resumable.unacknowledgedBytes + this.acceptor.resumable.unacknowledgedBytes === 0,
+    );
   }
 
   #is(what: string, isSo: boolean): void {

@@ -36,7 +36,7 @@ function sender(): ResumableLink {
   for (let i = 0; i < 2; i++) resumable.write(FrameType.Plain, new Uint8Array(100));
   for (let head = resumable.head(); head !== null; head = resumable.head()) resumable.consumed(head.length);
   expect(resumable.feed(acknowledgeFrame(103), ignore)).toBeNull();
-  expect(resumable.keptBytes).toBe(103);
+  expect(resumable.unacknowledgedBytes).toBe(103);
   return resumable;
 }
 

@@ -13,7 +13,7 @@ import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS 
 
 /** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
  *  server for so long that it stands down. */
-export const BEGUN_MAX = 100;
+export const IN_FLIGHT_MAX = 100;
 
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
@@ -33,17 +33,17 @@ export class Fencing {
     private readonly done: () => void,
   ) {}
 
-  /** Activates the connections; at most BEGUN_MAX begin to forward in one call. Returns "ready" if more could
-   *  begin at once, "waiting" if some wait for a fence or a timer, and "none" if all are settled. */
+  /** Activates the connections; at most IN_FLIGHT_MAX begin to forward in one call. Returns "ready" if more
+   *  could begin at once, "waiting" if some wait for a fence or a timer, and "none" if all are settled. */
   activateAll(hubs: readonly Hub[], now: Millis): "none" | "waiting" | "ready" {
     const unsettled = hubs.filter((hub) => !isSettled(hub, this.election.term));
     let begun = 0;
     for (const hub of unsettled) {
       const { ready } = hub.session;
-      if (ready || begun < BEGUN_MAX) this.activate(hub, now);
+      if (ready || begun < IN_FLIGHT_MAX) this.activate(hub, now);
       if (!ready && hub.session.ready) begun++;
     }
-    return begun === BEGUN_MAX ? "ready" : unsettled.length > 0 ? "waiting" : "none";
+    return begun === IN_FLIGHT_MAX ? "ready" : unsettled.length > 0 ? "waiting" : "none";
   }
 
   /** Fences the rivals, and then lets the connection forward. Call it at each step of the active server. */

@@ -2,11 +2,11 @@
 
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
-import { KeptBytes } from "../../../src/wan/resumption/kept-bytes.ts";
+import { UnacknowledgedBytes } from "../../../src/wan/resumption/unacknowledged-bytes.ts";
 
 test("bursts reuse their blocks, and trim() frees all but four of those that are not in use", () => {
   using free = spyOn(bytes, "freeBytes");
-  const kept = new KeptBytes();
+  const kept = new UnacknowledgedBytes();
   for (let burst = 0; burst < 10; burst++) {
     kept.release(kept.to);
     kept.push(new Uint8Array(16 * 65_536).fill(burst));

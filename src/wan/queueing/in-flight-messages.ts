@@ -1,15 +1,15 @@
-// The large messages of a link that cross in parts now. The peer holds each one until it is complete, so
+// The large messages of a link that cross in fragments now. The peer holds each one until it is complete, so
 // their sizes together must stay within the limit that the peer has announced.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { ACCOUNT_PART, WHOLE_BYTES_MAX } from "./constants.ts";
-import type { BegunMessage, Flow } from "./flow.ts";
-import { CHANNELS_MAX } from "./part.ts";
+import type { Flow, InFlightMessage } from "./flow.ts";
+import { CHANNELS_MAX } from "./fragment.ts";
 
-export class BegunMessages {
+export class InFlightMessages {
   /** The oldest first. */
-  readonly all = new Set<BegunMessage>();
-  /** The peer's limit in bytes; 0: it takes no parts. Set by the driver. */
+  readonly all = new Set<InFlightMessage>();
+  /** The peer's limit in bytes; 0: it takes no fragments. Set by the driver. */
   bytesMax = 0;
   /** See Egress.promptBytes. */
   promptBytes = 0;
@@ -17,43 +17,43 @@ export class BegunMessages {
   /** Channels that were used before. All higher ones are free too. */
   readonly #freeChannels: number[] = [];
 
-  /** @hot Whether a message of this size crosses in parts. */
+  /** @hot Whether a message of this size crosses in fragments. */
   isLarge(size: number): boolean {
     return size > WHOLE_BYTES_MAX && size > this.promptBytes && size <= this.bytesMax;
   }
 
   /** Returns the message that must be finished before the flow can begin its next one; null if it can. */
-  obstacleFor({ backlog: { account }, nextBytes }: Flow): BegunMessage | null {
+  obstacleFor({ backlog: { account }, nextBytes }: Flow): InFlightMessage | null {
     const own = this.all.values().find(({ flow }) => flow.backlog.account === account);
-    if (own !== undefined && account.begunBytes + nextBytes > this.bytesMax * ACCOUNT_PART) return own;
+    if (own !== undefined && account.inFlightBytes + nextBytes > this.bytesMax * ACCOUNT_PART) return own;
     const hasRoom = this.all.size < CHANNELS_MAX && this.#bytes + nextBytes <= this.bytesMax;
     return hasRoom ? null : (own ?? this.all.values().next().value!);
   }
 
   /** Takes the flow's oldest message, and gives it a channel. */
-  begin(flow: Flow): BegunMessage {
+  begin(flow: Flow): InFlightMessage {
     const { nextNumber: number, nextSince: since } = flow;
     const message = new Uint8Array(flow.nextBytes);
     flow.take(message, 0);
     const channel = this.#freeChannels.pop() ?? this.all.size;
-    flow.begun = { flow, channel, message, number, since, sentBytes: 0 };
-    this.all.add(flow.begun);
+    flow.inFlight = { flow, channel, message, number, since, sentBytes: 0 };
+    this.all.add(flow.inFlight);
     this.#count(flow, message.length);
-    return flow.begun;
+    return flow.inFlight;
   }
 
-  /** Call it after the last part, or when the connection has closed. */
-  end(begun: BegunMessage): void {
-    const { flow, channel, message } = begun;
-    this.all.delete(begun);
+  /** Call it after the last fragment, or when the connection has closed. */
+  end(inFlight: InFlightMessage): void {
+    const { flow, channel, message } = inFlight;
+    this.all.delete(inFlight);
     this.#freeChannels.push(channel);
     this.#count(flow, -message.length);
-    flow.begun = null;
+    flow.inFlight = null;
     freeBytes(message);
   }
 
   #count({ backlog }: Flow, bytes: number): void {
-    backlog.account.begunBytes += bytes;
+    backlog.account.inFlightBytes += bytes;
     this.#bytes += bytes;
   }
 }

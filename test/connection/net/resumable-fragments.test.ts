@@ -1,13 +1,13 @@
-// Large messages that cross a resumable link in parts.
+// Large messages that cross a resumable link in fragments.
 
 import { expect, test } from "bun:test";
-import { FrameType, limitsBody, partBody } from "../../../src/wan/frame.ts";
-import { CHANNELS_MAX } from "../../../src/wan/queueing/part.ts";
+import { FrameType, fragmentBody, limitsBody } from "../../../src/wan/frame.ts";
+import { CHANNELS_MAX } from "../../../src/wan/queueing/fragment.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { Connection, End, pass, Time } from "./resumable-wire.ts";
 
 const LIMITS = { unfinishedBytesMax: 200_000, contextsMax: 1 };
-const PART_BYTES = 30_000;
+const FRAGMENT_BYTES = 30_000;
 
 function connected() {
   const time = new Time();
@@ -18,8 +18,13 @@ function connected() {
   const move = (): void => pass(time, 200, [dialer, acceptor], () => wire.connection.move());
   const send = (channel: number, message: Uint8Array, index: number): void => {
     expect(dialer.transport.isReady()).toBe(true);
-    const from = index * PART_BYTES;
-    dialer.transport.writePart({ channel, message, from, to: Math.min(message.length, from + PART_BYTES) });
+    const from = index * FRAGMENT_BYTES;
+    dialer.transport.writeFragment({
+      channel,
+      message,
+      from,
+      to: Math.min(message.length, from + FRAGMENT_BYTES),
+    });
     move();
   };
   const reconnect = (): void => {
@@ -32,13 +37,13 @@ function connected() {
   return { dialer, acceptor, wire, limitAtFirst, move, send, reconnect };
 }
 
-test("an end sends parts only to a peer that has announced room for them", () => {
+test("an end sends fragments only to a peer that has announced room for them", () => {
   const { dialer, acceptor, limitAtFirst } = connected();
   const limits = [dialer, acceptor].map(({ transport }) => transport.unfinishedBytesMax);
   expect([limitAtFirst, ...limits]).toEqual([0, 200_000, 0]);
 });
 
-test("a message enters the byte stream at its last part, also after a resumption, and frees its room", () => {
+test("a message enters the byte stream at its last fragment, also after a resumption, and frees its room", () => {
   const { dialer, acceptor, send, reconnect } = connected();
   const [one, other] = [seededBytes(80_000), Buffer.alloc(50_000, "other")];
   for (let round = 0; round < 3; round++) {
@@ -78,18 +83,21 @@ test("an unfinished message of a link that ends is not delivered", () => {
 });
 
 const frame = (kind: number, body: Uint8Array) => Uint8Array.of(kind, 0, body.length, ...body);
-const part = (channel: number, size = 0) =>
-  frame(FrameType.Part, partBody({ channel, message: new Uint8Array(size), from: size > 0 ? 0 : 1, to: 1 }));
+const fragment = (channel: number, size = 0) =>
+  frame(
+    FrameType.Fragment,
+    fragmentBody({ channel, message: new Uint8Array(size), from: size > 0 ? 0 : 1, to: 1 }),
+  );
 const chunk = (length: number) => frame(FrameType.Plain, new Uint8Array(length));
 const limits = frame(FrameType.Limits, limitsBody(LIMITS));
 
 test.each([
-  ["an unknown channel", [part(1), chunk(1)], "had not begun"],
-  ["a channel that is begun twice", [part(1, 9), chunk(1), part(1, 9)], "two on one channel"],
-  ["more bytes than declared", [part(1, 9), chunk(5), part(1), chunk(5)], "more bytes"],
-  ["an empty part", [part(1, 9), chunk(0)], "empty part"],
-  ["a part without a chunk", [part(1, 9), part(2, 9)], "unexpected frame"],
-  ["messages over the limit", [part(1, 200_000), chunk(1), part(2, 1)], "more messages"],
+  ["an unknown channel", [fragment(1), chunk(1)], "had not begun"],
+  ["a channel that is begun twice", [fragment(1, 9), chunk(1), fragment(1, 9)], "two on one channel"],
+  ["more bytes than declared", [fragment(1, 9), chunk(5), fragment(1), chunk(5)], "more bytes"],
+  ["an empty fragment", [fragment(1, 9), chunk(0)], "empty fragment"],
+  ["a fragment without a chunk", [fragment(1, 9), fragment(2, 9)], "unexpected frame"],
+  ["messages over the limit", [fragment(1, 200_000), chunk(1), fragment(2, 1)], "more messages"],
   ["a second announcement of limits", [limits, limits], "unexpected frame"],
 ])("%s ends the link", (_what, frames, why) => {
   const { acceptor, wire } = connected();

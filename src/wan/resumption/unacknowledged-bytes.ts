@@ -9,14 +9,14 @@ const BLOCK_BYTES = 65_536;
 const SPARE_BLOCKS = 4;
 
 /** Positions are byte offsets from the start of the link. */
-export class KeptBytes {
+export class UnacknowledgedBytes {
   readonly #blocks: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
   /** The position of the first block's first byte. */
   #base = 0;
-  /** The position of the first kept byte. */
+  /** The position of the first unacknowledged byte. */
   from = 0;
-  /** The position after the last kept byte. */
+  /** The position after the last unacknowledged byte. */
   to = 0;
 
   get length(): number {
