@@ -31,11 +31,11 @@ const NOT_KNOWN =
   "Not known: what was never sent because rules withheld interest, and whether denied messages are wanted.";
 
 export function trialLines(trial: RuleTrial): string[] {
-  const { enabled, server_name: name, messages, stopped, let_through: letThrough } = trial;
+  const { enabled, server_name: name, messages, stopped, allowed } = trial;
   if (!enabled) return ["", `The new rules were not tried: ${COUNTING_IS_OFF}.`];
   const place = trial.tunnels === undefined ? name : `${many(trial.tunnels, "tunnel")} of this region`;
   const tried = `${many(messages, "message")} of ${periodText(trial)} at ${place}`;
-  const isHarmless = stopped.length + letThrough.length === 0;
+  const isHarmless = stopped.length + allowed.length === 0;
   const notes = [
     uncountedText(trial),
     trial.tightens ? NOT_TRIED : "",
@@ -45,7 +45,7 @@ export function trialLines(trial: RuleTrial): string[] {
     "",
     `The new rules were tried on ${tried}${isHarmless ? ", and change nothing for them" : ""}.`,
     ...listLines("stop", stopped, trial),
-    ...listLines("newly let through", letThrough, trial),
+    ...listLines("newly allow", allowed, trial),
     ...(notes.length === 0 ? [] : ["", ...notes]),
   ];
 }

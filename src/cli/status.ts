@@ -79,10 +79,14 @@ const LOSSES_MAX = 2;
 /** Says what the rules of our region's tunnels have denied since their start. */
 function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolean): string[] {
   const shown = isWhole ? denied : denied.slice(0, LOSSES_MAX);
-  const lines = shown.flatMap(({ about, direction, messages, jobs, accounts }) => {
+  const lines = shown.flatMap(({ about, direction, messages, queue_messages: queueMessages, accounts }) => {
     const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
     const what = `${many(messages, "message")}${whose} ${direction === "outbound" ? "to" : "from"} ${about}`;
-    return wrapped(`denied: ${what}${jobs === 0 ? "" : `, ${jobs} of them for queue groups`}`, columns, "");
+    return wrapped(
+      `denied: ${what}${queueMessages === 0 ? "" : `, ${queueMessages} of them for queue groups`}`,
+      columns,
+      "",
+    );
   });
   const more = denied.length - shown.length;
   if (more > 0)

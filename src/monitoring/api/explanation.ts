@@ -2,12 +2,12 @@
 
 import { regionOf } from "../../lib/region-name.ts";
 import type {
+  BlockingImport,
   ExplainedQueue,
   ExplainedReceiver,
   ExplainedRegion,
   ExplainedSubject,
   Explainz,
-  KeepingImport,
 } from "./shapes/explainz.ts";
 import type { Problem } from "./shapes/servers.ts";
 
@@ -30,7 +30,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
       ...remark(active && `this server is a standby: ask ${active}, which forwards the messages`),
       ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
       ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
-      ...(found.kept_by ?? []).map(importLine),
+      ...(found.blocked_by ?? []).map(importLine),
       ...receiverLines(found),
       ...remark(found.passed_from === undefined ? total : undefined),
     ],
@@ -43,7 +43,7 @@ function problemLine({ kind, notice, reason }: Problem): ExplanationLine {
   return { text: `${notice ? "notice" : "problem"} (${kind}): ${effect}${reason}` };
 }
 
-function importLine({ type, account, subject }: KeepingImport): ExplanationLine {
+function importLine({ type, account, subject }: BlockingImport): ExplanationLine {
   const effect =
     type === "stream"
       ? "this account's messages on it do not leave the region"

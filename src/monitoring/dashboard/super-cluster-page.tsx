@@ -69,7 +69,7 @@ function Price(): JSX.Element {
 
 function Overview({ superCluster }: { superCluster: Superclusterz }): JSX.Element {
   const { regions, links, totals, denied = [] } = superCluster;
-  const [messages, jobs] = (["messages", "jobs"] as const).map((key) =>
+  const [messages, queueMessages] = (["messages", "queue_messages"] as const).map((key) =>
     denied.reduce((sum, each) => sum + each[key], 0),
   );
   return (
@@ -81,7 +81,7 @@ function Overview({ superCluster }: { superCluster: Superclusterz }): JSX.Elemen
           <Figure
             name="Denied in this region"
             text={count(messages!)}
-            more={`${count(jobs!)} for queue groups`}
+            more={`${count(queueMessages!)} for queue groups`}
           />
         )}
       </dl>

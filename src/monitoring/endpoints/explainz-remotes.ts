@@ -101,7 +101,7 @@ export function explainGateways(
  * Marks the message as not sent to any region. Used for a message from the cluster that the sidecar drops
  * because of a stream import in the cluster.
  */
-export function keptByImport(regions: readonly ExplainedRegion[]): ExplainedRegion[] {
+export function blockedByImport(regions: readonly ExplainedRegion[]): ExplainedRegion[] {
   return regions.map(({ name }) => explainedRegion(name, "imported", {}));
 }
 

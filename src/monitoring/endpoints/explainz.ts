@@ -44,11 +44,11 @@ import type { MonitorSource } from "../query/source.ts";
 import { problemsOfAccount } from "../status/problems/problems.ts";
 import { linkedLeafs } from "./connection.ts";
 import {
+  blockedByImport,
   Cost,
   deniedRegions,
   type ExplainedMessage,
   explainGateways,
-  keptByImport,
   type Patterns,
   patternsOf,
   taggingRegions,
@@ -120,9 +120,9 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   // messages from our own leaf nodes.
   const isFromCluster = from === "client" || (sender !== null && leadsToHub(sender));
   const imports = core.inspector.keeping(name, bytesOf(subject));
-  const keptBy = imports.filter(({ type }) => type !== "stream" || isFromCluster || from === "gateway");
-  const isKept = isFromCluster && keptBy.some(({ type }) => type === "stream");
-  const found = isKept ? omitEmpty({ gateways: keptByImport(explained.gateways ?? []) }) : explained;
+  const blockedBy = imports.filter(({ type }) => type !== "stream" || isFromCluster || from === "gateway");
+  const isBlocked = isFromCluster && blockedBy.some(({ type }) => type === "stream");
+  const found = isBlocked ? omitEmpty({ gateways: blockedByImport(explained.gateways ?? []) }) : explained;
   return {
     ...head(source),
     account: name,
@@ -132,12 +132,12 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
     ...omitEmpty({
       problems: problemsOfAccount(core, name),
-      kept_by: keptBy,
+      blocked_by: blockedBy,
     }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped, tagged) }),
     ...found,
-    receivers: isKept ? 0 : explainer.cost.receivers,
-    bytes: isKept ? 0 : explainer.cost.bytes,
+    receivers: isBlocked ? 0 : explainer.cost.receivers,
+    bytes: isBlocked ? 0 : explainer.cost.bytes,
   };
 }
 

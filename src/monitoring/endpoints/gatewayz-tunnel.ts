@@ -168,7 +168,7 @@ function accountEntry(core: AnyCore, summed: Summed, options: Options): GatewayA
     ...omitEmpty({
       refused: sumOf(totals.refused.values()),
       refused_by: rules[0]?.[0],
-      refused_jobs: totals.refusedJobs,
+      refused_queue_messages: totals.refusedQueueMessages,
       refused_interest: totals.refusedInterest,
     }),
     ...(rules.length === 0 ? {} : { refused_by_rule: Object.fromEntries(rules) }),

@@ -76,7 +76,8 @@ function scrapeSeries(scrape: MetricsWriter, core: AnyCore, series: LinkAccount)
   const of = withLabels(gatewayLabels(gateway), { account, direction });
   scrape.add("isthmus_gateway_account_messages_total", of, totals.messages);
   scrape.add("isthmus_gateway_account_payload_bytes_total", of, totals.bytes);
-  if (isTunnel) scrape.add("isthmus_gateway_account_refused_jobs_total", of, totals.refusedJobs);
+  if (isTunnel)
+    scrape.add("isthmus_gateway_account_refused_queue_messages_total", of, totals.refusedQueueMessages);
   else scrape.add("isthmus_gateway_account_suppressed_messages_total", of, totals.suppressed);
   for (const [rule, messages] of totals.refused) {
     scrape.add("isthmus_gateway_account_refused_messages_total", withLabels(of, { rule }), messages);

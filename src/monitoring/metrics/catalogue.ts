@@ -234,7 +234,7 @@ const ACCOUNTS = {
     `${GATEWAY_ACCOUNT} rule`,
     "Messages denied by a rule of this server. The label has the rule's key in the configuration.",
   ),
-  isthmus_gateway_account_refused_jobs_total: counter(
+  isthmus_gateway_account_refused_queue_messages_total: counter(
     GATEWAY_ACCOUNT,
     "Those that a tunnel has denied after a queue group was chosen. No other member gets them.",
   ),

@@ -18,19 +18,23 @@ export function serverNameOf({ serverName, serverId }: TunnelSession): string {
 /** Returns the messages denied since the start, with one entry for each region and direction. */
 export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): DeniedMessages[] {
   const counts: Denied[] = [];
-  for (const [key, { refused, refusedJobs: jobs }] of past.accounts) {
+  for (const [key, { refused, refusedQueueMessages: queueMessages }] of past.accounts) {
     const messages = sumOf(refused.values());
-    if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, jobs });
+    if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, queueMessages });
   }
   for (const { gateway, direction, tunneled } of regions.connections) {
-    for (const { account, denied, deniedQueueMessages: jobs } of tunneled!.relay.accounts.all.values()) {
+    for (const {
+      account,
+      denied,
+      deniedQueueMessages: queueMessages,
+    } of tunneled!.relay.accounts.all.values()) {
       if (denied === null) continue;
       counts.push({
         gateway,
         direction,
         account: accounts.text(account),
         messages: sumOf(denied.values()),
-        jobs,
+        queueMessages,
       });
     }
   }
@@ -40,7 +44,7 @@ export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): Denie
       about: all[0]!.gateway,
       direction: all[0]!.direction,
       messages: sumOf(all.map(({ messages }) => messages)),
-      jobs: sumOf(all.map(({ jobs }) => jobs)),
+      queue_messages: sumOf(all.map(({ queueMessages }) => queueMessages)),
       accounts: [...new Set(all.map(({ account }) => printable(account)))]
         .filter(Boolean)
         .slice(0, ACCOUNTS_MAX),
@@ -48,7 +52,10 @@ export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): Denie
   );
 }
 
-type Denied = ReturnType<typeof partsOfAccountKey> & { readonly messages: number; readonly jobs: number };
+type Denied = ReturnType<typeof partsOfAccountKey> & {
+  readonly messages: number;
+  readonly queueMessages: number;
+};
 
 export function sumOf(numbers: Iterable<number>): number {
   return Iterator.from(numbers).reduce((sum, each) => sum + each, 0);

@@ -174,7 +174,7 @@ function sumOfDenied(responses: readonly Status[]): DeniedMessages[] {
   return Array.from(groups.values(), (all) => ({
     ...all[0]!,
     messages: sumOf(all.map(({ messages }) => messages)),
-    jobs: sumOf(all.map(({ jobs }) => jobs)),
+    queue_messages: sumOf(all.map(({ queue_messages: queueMessages }) => queueMessages)),
     accounts: [...new Set(all.flatMap(({ accounts }) => accounts))],
   }));
 }

@@ -176,8 +176,14 @@ function readFinding(finding: Members): Finding {
   return { ...readGroup(finding), severity: oneOf(["critical", "notice"], finding["severity"]) ?? "warning" };
 }
 
-function readDenied({ about, direction, messages, jobs, accounts }: Members): DeniedMessages {
-  const counts = { messages: countOf(messages), jobs: countOf(jobs) };
+function readDenied({
+  about,
+  direction,
+  messages,
+  queue_messages: queueMessages,
+  accounts,
+}: Members): DeniedMessages {
+  const counts = { messages: countOf(messages), queue_messages: countOf(queueMessages) };
   const way = oneOf(DIRECTIONS, direction) ?? "outbound";
   return {
     about: nameOf(about),

@@ -65,7 +65,7 @@ export interface AccountTotals {
   /** Denied messages, by the name of the rule. */
   readonly refused: Map<string, number>;
   /** Number of denied messages that a tunnel dropped after a queue group had been chosen for them. */
-  refusedJobs: number;
+  refusedQueueMessages: number;
   refusedInterest: number;
   readonly transitions: Map<TransitionCause, number>;
   transitionMillis: Millis;
@@ -216,7 +216,14 @@ export class PastTraffic {
 }
 
 export function emptyAccountTotals(): AccountTotals {
-  const plain = { messages: 0, bytes: 0, wireBytes: 0, suppressed: 0, refusedJobs: 0, refusedInterest: 0 };
+  const plain = {
+    messages: 0,
+    bytes: 0,
+    wireBytes: 0,
+    suppressed: 0,
+    refusedQueueMessages: 0,
+    refusedInterest: 0,
+  };
   return { ...plain, refused: new Map(), transitions: new Map(), transitionMillis: 0 };
 }
 
@@ -224,7 +231,7 @@ export function emptyAccountTotals(): AccountTotals {
 export function addAccount(to: AccountTotals, state: GatewayAccount): void {
   to.messages += state.messages;
   to.bytes += state.bytes;
-  if ("deniedQueueMessages" in state) to.refusedJobs += state.deniedQueueMessages;
+  if ("deniedQueueMessages" in state) to.refusedQueueMessages += state.deniedQueueMessages;
   else to.suppressed += "suppressed" in state ? state.suppressed : state.undelivered;
   to.wireBytes += state.wireBytes;
   for (const [rule, messages] of deniedByRule(state)) add(to.refused, rule, messages);

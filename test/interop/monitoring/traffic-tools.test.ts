@@ -87,13 +87,13 @@ describeWith("the traffic of sidecars", ["isthmus", "2.15"], () => {
     );
     expect(trial.stopped.filter(({ pattern }) => !pattern.startsWith("orders."))).toEqual([]);
     expect(trial.stopped.reduce((sum, { messages }) => sum + messages, 0)).toBe(ORDERS);
-    expect(trial.let_through).toEqual([]);
+    expect(trial.allowed).toEqual([]);
     expect((await planned(pair().standby, typo)).text).toContain("This server is a standby");
   });
 
   test("shows what a removed rule would let through, and nothing if no rule changes", async () => {
     const { text } = await planned(pair().active, { deny: [] });
-    expect(text).toMatch(/newly let through 1 message .*\n.*\n +to WEST +APP +orders\.secret /);
+    expect(text).toMatch(/newly allow 1 message .*\n.*\n +to WEST +APP +orders\.secret /);
     expect(text).toContain("Not known: what was never sent");
     expect(text).not.toContain("stop");
     expect(await planned(pair().active, {})).toEqual({ text: "no changes\n", trial: undefined! });

@@ -196,8 +196,11 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await publishNumbers(senders[0]!, "secret.plan", 7);
     await reaches(senders[0]!, receiver);
     for (const { unsubscribe } of subscriptions) unsubscribe();
-    expect(await untilProblem(east, "jobs denied")).toMatchObject({ accounts: ["APP"], about: "west" });
-    await untilSuperCluster(east, "all are counted", ({ denied }) => denied?.[0]?.jobs === 7);
+    expect(await untilProblem(east, "queue messages denied")).toMatchObject({
+      accounts: ["APP"],
+      about: "west",
+    });
+    await untilSuperCluster(east, "all are counted", ({ denied }) => denied?.[0]?.queue_messages === 7);
     const { out } = await commandAt(east, "status", "--all");
     expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     await reaches(senders[0]!, receiver);
@@ -225,6 +228,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     const status = await untilStatus(east, "any status", () => true);
     expect(status.losses![0]!.lost_messages).toBeGreaterThanOrEqual(Math.max(1, losses![0]!.lost_messages));
     expect(status.denied).toEqual(denied!);
-    await untilNoProblem([east], "jobs denied");
+    await untilNoProblem([east], "queue messages denied");
   });
 });

@@ -1,5 +1,6 @@
-// A gateway connection of a super-cluster, with numbered events, jobs and requests on it. A nats-server has
-// one outbound connection to each other region, so the messages of its client show that connection's state.
+// A gateway connection of a super-cluster, with numbered events, queue messages and requests on it. A
+// nats-server has one outbound connection to each other region, so the messages of its client show that
+// connection's state.
 
 import type { Member } from "../member.ts";
 import { monitor } from "../monitoring/endpoints.ts";

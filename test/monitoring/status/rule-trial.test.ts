@@ -25,10 +25,10 @@ function trial(before: object, after: object, rows: Partial<TrafficRow>[], more:
   return runAtOnce(tryRules(rows.map(trafficRow), { ...change, filters: new SharedFilters() }));
 }
 
-/** Such as "stopped", "let_through pattern a.b", or "" if the row is not listed. */
+/** Such as "stopped", "allowed pattern a.b", or "" if the row is not listed. */
 function outcomeOf(before: object, after: object, row: Partial<TrafficRow>): string {
   const found = trial(before, after, [row]);
-  const texts = (["stopped", "let_through"] as const).flatMap((list) =>
+  const texts = (["stopped", "allowed"] as const).flatMap((list) =>
     found[list].flatMap(({ unsure, example }) => [list, unsure, example].filter(Boolean)),
   );
   return texts.join(" ");
@@ -51,10 +51,10 @@ test.each<[string, object, object, Partial<TrafficRow>, string]>([
   ["a rule for all regions", {}, { name: "*", ...deny("a") }, { pattern: "a" }, "stopped"],
   ["a rule for one server", {}, { name: "west/2", ...deny("a") }, { pattern: "a" }, "stopped pattern"],
   ["what earlier rules have passed", deny("a"), deny("a", "b"), { pattern: "a" }, ""],
-  ["a removed deny", deny("a.>"), {}, { ...DENIED, pattern: "a.*" }, "let_through"],
-  ["a narrower deny", deny("a.>"), deny("a.x"), { ...DENIED, pattern: "a.*" }, "let_through pattern"],
+  ["a removed deny", deny("a.>"), {}, { ...DENIED, pattern: "a.*" }, "allowed"],
+  ["a narrower deny", deny("a.>"), deny("a.x"), { ...DENIED, pattern: "a.*" }, "allowed pattern"],
   ["a deny that stays", deny("a", "b"), deny("a"), { ...DENIED, pattern: "a" }, ""],
-  ["an allowed subject that was denied", deny("b"), {}, { ...DENIED, pattern: "a" }, "let_through named"],
+  ["an allowed subject that was denied", deny("b"), {}, { ...DENIED, pattern: "a" }, "allowed named"],
   ["inboxes under a first allow list", {}, allow("a"), { pattern: "_INBOX.>" }, "stopped inbox"],
   ["inboxes under a changed allow list", allow("a"), allow("b"), { pattern: "_INBOX.>" }, ""],
   ["denied inboxes", allow("a"), { ...allow("a"), ...deny("_INBOX.>") }, { pattern: "_INBOX.>" }, "stopped"],
@@ -63,7 +63,7 @@ test.each<[string, object, object, Partial<TrafficRow>, string]>([
     deny("_INBOX.>"),
     allow("a"),
     { ...DENIED, pattern: "_INBOX.>" },
-    "let_through inbox",
+    "allowed inbox",
   ],
   [
     "the remainder",
@@ -73,7 +73,7 @@ test.each<[string, object, object, Partial<TrafficRow>, string]>([
     "stopped remainder",
   ],
   ["the remainder under looser rules", deny("a"), {}, REMAINDER, ""],
-  ["the denied remainder", deny("a"), {}, { ...DENIED, ...REMAINDER }, "let_through remainder"],
+  ["the denied remainder", deny("a"), {}, { ...DENIED, ...REMAINDER }, "allowed remainder"],
 ])("%s", (_, before, after, row, outcome) => expect(outcomeOf(before, after, row)).toBe(outcome));
 
 test("no rule applies to the system account of a tunnel", () => {
@@ -115,7 +115,7 @@ test("no change of a counted subject is missed, and what is called certain is tr
     const counted = subjects.filter((each) => intersection(pattern, each) && passes(before, each) === isSent);
     const changed = counted.filter((each) => passes(after, each) !== isSent);
     const found = trial(before, after, [{ pattern, verdict: isSent ? "sent" : "denied" }]);
-    const [row] = isSent ? found.stopped : found.let_through;
+    const [row] = isSent ? found.stopped : found.allowed;
     if (row === undefined) expect(changed).toEqual([]);
     else if (row.unsure === undefined) expect(changed).toEqual(counted);
   };
@@ -142,7 +142,7 @@ They may stop up to 7.2 k messages (2/s):
   to west  SHOP     logs.*    7.2 k     2/s   200 B/s  ${WEST}
     unsure: the change affects only a part of these, such as logs.us
 
-They would newly let through 1 message (1/h):
+They would newly allow 1 message (1/h):
   LINK     ACCOUNT  SUBJECTS  MESSAGES  RATE  BYTES  RULE
   to west  SHOP     pay       1         1/h   1 B/s  ${WEST}
 

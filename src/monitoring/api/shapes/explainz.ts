@@ -16,13 +16,13 @@ export interface Explainz extends ResponseHead, ExplainedSubject {
   /** The problems of this account, and of the remote that reads its imports. */
   readonly problems?: readonly Problem[];
   /** Imports of the cluster that keep the subject from crossing in this account. */
-  readonly kept_by?: readonly KeepingImport[];
+  readonly blocked_by?: readonly BlockingImport[];
   /** Number of copies, and their bytes before compression and TLS. */
   readonly receivers: number;
   readonly bytes: number;
 }
 
-export interface KeepingImport {
+export interface BlockingImport {
   readonly type: "stream" | "service";
   /** The exporting account, by its local name if it has one. */
   readonly account: string;

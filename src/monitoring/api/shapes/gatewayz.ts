@@ -84,7 +84,7 @@ export interface GatewayAccountInfo extends ModeFields, TransitionFields, Subjec
   readonly refused_by?: string;
   readonly refused_by_rule?: Readonly<Record<string, number>>;
   /** Only for a tunnel: denied messages for which a queue group had been chosen. */
-  readonly refused_jobs?: number;
+  readonly refused_queue_messages?: number;
   /** Only for inbound connections: messages that had no receiver here. */
   readonly unwanted?: number;
   /** This field and the following ones exist only for outbound connections. */

@@ -19,7 +19,7 @@ export interface RuleTrial extends CountingServer {
    * come first.
    */
   readonly stopped: readonly TriedRow[];
-  readonly let_through: readonly TriedRow[];
+  readonly allowed: readonly TriedRow[];
 }
 
 /**

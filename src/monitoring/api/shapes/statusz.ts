@@ -34,7 +34,7 @@ export interface DeniedMessages {
   /**
    * How many of the denied messages were meant for a queue group. No other member of the group received them.
    */
-  readonly jobs: number;
+  readonly queue_messages: number;
   /** The few accounts with the most denied messages. */
   readonly accounts: readonly string[];
 }

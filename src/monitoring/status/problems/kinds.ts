@@ -60,7 +60,7 @@ export const REMEDIES = {
     "upgrade Isthmus, or write gateway.link.fair_queue: true if you accept that messages might be reordered",
   "link congested":
     "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
-  "jobs denied":
+  "queue messages denied":
     "let the queue group subscribe only to subjects that may cross, or give each region a group of its own",
   "account down": "check that the nats-servers run and respond, and read their log",
   "account unmatched":

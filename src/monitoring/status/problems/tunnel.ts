@@ -24,7 +24,7 @@ export const TUNNEL_CHECKS = [
   untestedServers,
   atCapacity,
   congestedLinks,
-  deniedJobs,
+  deniedQueueMessages,
   otherRules,
   otherAccounts,
   withoutFailover,
@@ -34,7 +34,7 @@ export const TUNNEL_CHECKS = [
  *  one of the nats-servers' periodic messages in that account. */
 const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
 
-/** How long a problem is shown after an event, such as a freeze or a denied job. */
+/** How long a problem is shown after an event, such as a freeze or a denied queue message. */
 const RECENT_MILLIS: Millis = 60_000;
 
 /** Several connections may have one fault, which is listed once. */
@@ -204,7 +204,7 @@ function isolationText(account: string, subject: string | null): string {
  * wildcard subscription that also covers allowed subjects. So a nats-server may still choose the remote group
  * for a message that the tunnel then denies.
  */
-function deniedJobs(core: TunnelCore): Iterable<Found> {
+function deniedQueueMessages(core: TunnelCore): Iterable<Found> {
   const since = core.now() - RECENT_MILLIS;
   const found = new Map<string, Found>();
   for (const { relay, region: about, direction } of core.tunnel.connections) {
@@ -213,7 +213,7 @@ function deniedJobs(core: TunnelCore): Iterable<Found> {
       const account = core.accounts.text(state.account);
       const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
       const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;
-      found.set(`${account} ${about}`, { kind: "jobs denied", account, about, reason });
+      found.set(`${account} ${about}`, { kind: "queue messages denied", account, about, reason });
     }
   }
   return found.values();

@@ -43,7 +43,7 @@ export interface RuleChange {
   readonly filters: SharedFilters;
 }
 
-export type TrialResult = Pick<RuleTrial, "tightens" | "loosens" | "stopped" | "let_through">;
+export type TrialResult = Pick<RuleTrial, "tightens" | "loosens" | "stopped" | "allowed">;
 
 /** The rules of one gateway, direction and account. */
 interface ChangedRules {
@@ -111,7 +111,7 @@ export function isVisibleTo(
 
 /** Tries the change on each row of its regions. */
 export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Generator<void, TrialResult> {
-  const tried = { stopped: new Map<string, TriedRow>(), let_through: new Map<string, TriedRow>() };
+  const tried = { stopped: new Map<string, TriedRow>(), allowed: new Map<string, TriedRow>() };
   let [tightens, loosens] = [false, false];
   for (const region of change.gateways.keys()) {
     for (const direction of DIRECTIONS) {
@@ -125,12 +125,12 @@ export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Gene
           row.account === ""
             ? doubted(isDenied ? link.loosened : link.tightened, "remainder")
             : effectAtRegion(row, change);
-        if (effect !== null) add(isDenied ? tried.let_through : tried.stopped, row, effect);
+        if (effect !== null) add(isDenied ? tried.allowed : tried.stopped, row, effect);
         yield;
       }
     }
   }
-  return { tightens, loosens, stopped: sorted(tried.stopped), let_through: sorted(tried.let_through) };
+  return { tightens, loosens, stopped: sorted(tried.stopped), allowed: sorted(tried.allowed) };
 }
 
 /** Finds a new rule that denies more in any account, and a present rule that the change loosens. */
