@@ -22,7 +22,7 @@ const FULL: Method = { rounds: 15, roundMillis: 100, warmUpMillis: 1_000, pacedR
 const QUICK: Method = { rounds: 5, roundMillis: 100, warmUpMillis: 400, pacedRounds: 3 };
 /** Below this share of its core, the system was not the limit. */
 const BUSY_SHARE_MIN = 0.9;
-const PACED_NOTE = `p99 is measured at ${grouped(PACED_PER_SECOND)} messages a second`;
+const PACED_NOTE = `p99 is measured at ${grouped(PACED_PER_SECOND)} messages per second`;
 
 export async function run(options: SuiteOptions): Promise<Report> {
   const { nats, isthmus } = oneCorePair(options);
@@ -85,12 +85,12 @@ function textOf(results: readonly Result[], { rounds, roundMillis }: Method, isM
   return [
     tableFor(isMarkdown)(head, rows, sides),
     "",
-    `Medians [and range] of ${rounds} alternating rounds of ${roundMillis} ms, flat out; ${PACED_NOTE}.`,
+    `Medians [and range] of ${rounds} alternating rounds of ${roundMillis} ms, at maximum throughput; ${PACED_NOTE}.`,
     "ratio: nats-server's CPU ÷ Isthmus's. * The generator was the limit: the system had time left.",
   ].join("\n");
 }
 
-/** Messages a second over their size, for the cases with defaults in everything else. */
+/** Messages per second over their size, for the cases with defaults in everything else. */
 function throughput(results: readonly Result[]): Series[] {
   const plain = results.filter(({ name }) => !name.includes(",")).sort((a, b) => a.spec.size - b.spec.size);
   return [...Map.groupBy(plain, ({ spec }) => spec.direction)]

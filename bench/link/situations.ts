@@ -38,7 +38,7 @@ export interface Situation {
 export const SITUATIONS: readonly Situation[] = [
   {
     name: "overload",
-    says: "1 Mbit/s, 50 ms, offered 4× as much in a traffic class with max_age: 1s; then 10 messages a second for 30 s",
+    says: "1 Mbit/s, 50 ms, offered 4× as much in a traffic class with max_age: 1s; then 10 messages per second for 30 s",
     figures: [
       { name: "age p50", unit: "s" },
       { name: "age p99", unit: "s" },
@@ -77,15 +77,15 @@ export const SITUATIONS: readonly Situation[] = [
     name: "json",
     says: "events in JSON, sent one by one",
     figures: [
-      { name: "bytes on the wire ÷ payload, 10 a second", unit: "" },
-      { name: "bytes on the wire ÷ payload, 100 a second", unit: "" },
+      { name: "bytes on the wire ÷ payload, 10 per second", unit: "" },
+      { name: "bytes on the wire ÷ payload, 100 per second", unit: "" },
     ],
-    plot: { title: "Bytes on the wire for the same events, 100 a second", unit: "kB" },
+    plot: { title: "Bytes on the wire for the same events, 100 per second", unit: "kB" },
     measure: json,
   },
   {
     name: "outage",
-    says: "100 messages a second, all connections reset, the link disconnected for 10 s",
+    says: "100 messages per second, all connections reset, the link disconnected for 10 s",
     figures: [
       { name: "not delivered", unit: "messages" },
       { name: "of these not counted", unit: "messages" },
@@ -157,7 +157,7 @@ function overload(kind: Kind, quick: boolean): Promise<Measured> {
   });
 }
 
-/** Two urgent messages a second beside 1.6 times what the link transports. */
+/** Two urgent messages per second beside 1.6 times what the link transports. */
 function urgent(kind: Kind, quick: boolean): Promise<Measured> {
   const seconds = quick ? 6 : 40;
   const alarms: Offer = { ...bulk(1, 0, seconds), subject: "alarms.fire", perSecond: 2, body: 100 };
@@ -196,8 +196,8 @@ async function json(kind: Kind, quick: boolean): Promise<Measured> {
   await Promise.allSettled(both);
   const [few, many] = await Promise.all(both);
   const values = {
-    "bytes on the wire ÷ payload, 10 a second": few!.ratio,
-    "bytes on the wire ÷ payload, 100 a second": many!.ratio,
+    "bytes on the wire ÷ payload, 10 per second": few!.ratio,
+    "bytes on the wire ÷ payload, 100 per second": many!.ratio,
   };
   return { values, points: many!.points };
 }

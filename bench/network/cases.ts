@@ -35,7 +35,7 @@ export interface Case {
 
 export const TRAFFIC_CLASSES = [{ name: "alarms", subjects: ["alarms"], priority: 10 }];
 
-/** In bytes a second. */
+/** In bytes per second. */
 const MBIT = 125_000;
 
 export const CASES: readonly Case[] = [
@@ -56,7 +56,7 @@ export const CASES: readonly Case[] = [
   },
   outage(
     "outage: black hole",
-    "messages lost of 200 a second, and longest gap: a black hole of 10 s",
+    "messages lost of 200 per second, and longest gap: a black hole of 10 s",
     (site) => during(blackHole(site), 10_000),
   ),
   outage("outage: firewall", "a firewall forgets silently", (site) => forget(site, "drop")),
@@ -98,7 +98,7 @@ async function urgent(regions: WanWorld, quick: boolean): Promise<Outcome> {
 /** nats-server gives up a silent gateway after three PINGs, which take up to a minute. */
 const RECOVERY_MILLIS = 60_000;
 
-/** 100 messages a second. */
+/** 100 messages per second. */
 const STEADY = { batch: 5, everyMillis: 50 };
 
 /** Small messages in each direction, until both flow again. */

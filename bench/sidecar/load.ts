@@ -43,7 +43,7 @@ export interface Round extends Counters, Faults {
   readonly latency: Packed | null;
 }
 
-const FLAT_OUT_WINDOW_COUNT = 1_000;
+const UNPACED_WINDOW_COUNT = 1_000;
 /** 22 MB, which is below what a server keeps for a slow connection. */
 const PACED_WINDOW_COUNT = 20_000;
 /** What has not arrived after this long without any arrival is lost. */
@@ -187,7 +187,7 @@ class Schedule {
     const now = performance.now();
     const seconds = (now - this.#startMillis) / 1_000 / this.senderCount;
     const window =
-      traffic.windowCount ?? (perSecond === undefined ? FLAT_OUT_WINDOW_COUNT : PACED_WINDOW_COUNT);
+      traffic.windowCount ?? (perSecond === undefined ? UNPACED_WINDOW_COUNT : PACED_WINDOW_COUNT);
     const dueCount = perSecond === undefined ? Number.POSITIVE_INFINITY : Math.floor(perSecond * seconds);
     while (this.#publishedCount < dueCount && this.ledger.underWay[sender.index]! < window) {
       this.#publishedCount++;

@@ -4,15 +4,16 @@
 export interface Traffic {
   /** What a publication is, unless it is one of the requests below. */
   readonly kind: "event" | "job" | "mapped" | "noise" | "import" | "stream" | "mirror";
-  /** Publications a second; absent for as many as arrive. Responses come on top. */
+  /** Publications per second; absent for as many as arrive. Responses come on top. */
   readonly perSecond?: number;
   /** Share of the publications that are requests, from 0 to 1. */
   readonly requestShare?: number;
   /** Each request subscribes to a reply subject of its own, as old clients do. */
   readonly hasInboxEach?: true;
-  /** Clients a second that subscribe to a wildcard inbox, make one request and leave. */
+  /** Clients per second that subscribe to a wildcard inbox, make one request and leave. */
   readonly visitorsPerSecond?: number;
-  /** Publications under way in one direction; default 1,000 flat out, and 20,000 at a fixed rate. */
+  /** Publications under way in one direction; default 1,000 at maximum throughput, and 20,000 at a fixed
+   *  rate. */
   readonly windowCount?: number;
   readonly isOneWay?: true;
 }
@@ -29,34 +30,37 @@ const VISITORS = { kind: "event", requestShare: 0.1, visitorsPerSecond: 20 } as 
 
 /** In the order of a run. Plain events come first, because a server remembers requests for seconds. */
 export const MIXES = {
-  events: { title: "events, flat out", traffic: { kind: "event" } },
+  events: { title: "events, maximum throughput", traffic: { kind: "event" } },
   "events-2k": { title: "events, 2,000/s", traffic: { kind: "event", perSecond: 2_000 } },
   "events-20k": { title: "events, 20,000/s", traffic: { kind: "event", ...RATE } },
-  queues: { title: "queue groups, flat out", traffic: { kind: "job" } },
-  mappings: { title: "mapped subjects, flat out", traffic: { kind: "mapped" } },
-  noise: { title: "64 KiB of noise, flat out", traffic: { kind: "noise", windowCount: 32 } },
-  requests: { title: "requests, one inbox, flat out", traffic: { kind: "event", requestShare: 1 } },
-  import: { title: "imported service, flat out", traffic: { kind: "import" } },
-  jetstream: { title: "JetStream publishing, flat out", traffic: { kind: "stream" } },
+  queues: { title: "queue groups, maximum throughput", traffic: { kind: "job" } },
+  mappings: { title: "mapped subjects, maximum throughput", traffic: { kind: "mapped" } },
+  noise: {
+    title: "64 KiB of incompressible data, maximum throughput",
+    traffic: { kind: "noise", windowCount: 32 },
+  },
+  requests: { title: "requests, one inbox, maximum throughput", traffic: { kind: "event", requestShare: 1 } },
+  import: { title: "imported service, maximum throughput", traffic: { kind: "import" } },
+  jetstream: { title: "JetStream publishing, maximum throughput", traffic: { kind: "stream" } },
   mirror: { title: "a mirror catches up", traffic: { kind: "mirror" } },
   "old-requests-20k": {
     title: "1 % requests, an inbox each, 20,000/s",
     traffic: { kind: "event", requestShare: 0.01, hasInboxEach: true, ...RATE },
   },
   "old-requests": {
-    title: "10 % requests, an inbox each, flat out",
+    title: "10 % requests, an inbox each, maximum throughput",
     traffic: { kind: "event", requestShare: 0.1, hasInboxEach: true },
   },
   "inboxes-20k": { title: "10 % requests, new inboxes, 20,000/s", traffic: { ...VISITORS, ...RATE } },
   overload: {
-    title: "events after an overload, flat out",
+    title: "events after an overload, maximum throughput",
     traffic: { kind: "event" },
     overload: { ...VISITORS, windowCount: 15_000 },
   },
   idle: { title: "idle", traffic: { kind: "event", perSecond: 0 } },
   // The window is more than the link holds, so the link is the limit.
   bulk: {
-    title: "events one way, flat out",
+    title: "events one way, maximum throughput",
     traffic: { kind: "event", windowCount: 20_000, isOneWay: true },
   },
 } as const satisfies Record<string, Mix>;

@@ -15,7 +15,7 @@ export const SIDECAR_HELP = `options of the suite sidecar
   --system NAME     only isthmus, or only nats
   --rounds N        rounds of each system (default 5)
   --seconds N       duration of a round (default 1)
-  --rate N          publications a second, instead of the mix's own rate
+  --rate N          publications per second, instead of the mix's own rate
   --set YAML        keys for the sidecars' configuration, such as 'fast_path: false'
   --isthmus PATH    repeat it to compare several in one run`;
 
@@ -55,8 +55,11 @@ function middlesOf({ isthmus: paths, env, set, system = "nats,isthmus" }: SuiteO
 }
 
 function atRate(mix: Mix, perSecond: number | undefined): Mix {
-  if (perSecond === undefined || !/, (flat out|[\d,]+\/s)$/.test(mix.title)) return mix;
-  const title = mix.title.replace(/(flat out|[\d,]+\/s)$/, `${perSecond.toLocaleString("en-US")}/s`);
+  if (perSecond === undefined || !/, (maximum throughput|[\d,]+\/s)$/.test(mix.title)) return mix;
+  const title = mix.title.replace(
+    /(maximum throughput|[\d,]+\/s)$/,
+    `${perSecond.toLocaleString("en-US")}/s`,
+  );
   return { ...mix, title, traffic: { ...mix.traffic, perSecond } };
 }
 

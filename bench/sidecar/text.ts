@@ -55,7 +55,7 @@ export function summaryOf(results: readonly MixResult[], note: string | undefine
 function summaryRowOf({ mix, hasTls, systems }: MixResult): SummaryRow {
   const figures = both((system) => systems.find(({ isNats }) => isNats === (system === "nats")));
   const faults = systems.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
-  const isFlatOut = mix.endsWith("flat out");
+  const isUnpaced = mix.endsWith("maximum throughput");
   return {
     name: mix,
     hasTls,
@@ -65,13 +65,14 @@ function summaryRowOf({ mix, hasTls, systems }: MixResult): SummaryRow {
     ratio: figures.isthmus?.ratio?.median ?? null,
     isLimited: both((system) => {
       const { limit = null, keptShare = 1 } = figures[system] ?? {};
-      return limit !== null && (isFlatOut || keptShare < KEPT_SHARE_MIN);
+      return limit !== null && (isUnpaced || keptShare < KEPT_SHARE_MIN);
     }),
     ...(faults.length === 0 ? {} : { note: `${mix}: ${faults.join(", ")}` }),
   };
 }
 
-/** The distribution of the latency at a fixed rate. Flat out it only shows the size of the window. */
+/** The distribution of the latency at a fixed rate. At maximum throughput it only shows the size of the
+ *  window. */
 export function seriesOf({ variant, mix, systems }: MixResult): Series[] {
   if (!mix.endsWith("/s")) return [];
   return systems.map(({ system, latency }) => ({

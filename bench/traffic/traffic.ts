@@ -55,7 +55,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
     ),
     `With every bucket full of the longest subjects and stream names: ${(worstBytes / MIB).toFixed(1)} MiB.`,
     table(
-      ["one hop, flat out", "CPU µs without", "with", "added"],
+      ["one hop, maximum throughput", "CPU µs without", "with", "added"],
       cost.map(({ name, offMicros, onMicros, added }) => [
         name,
         figureText(offMicros),

@@ -105,7 +105,7 @@ export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
   return rows(name, samples as Both<ChurnSample | null>, CHURN);
 }
 
-/** The rows for the first screen: lines or transitions a second, and what happens to live traffic. */
+/** The rows for the first screen: lines or transitions per second, and what happens to live traffic. */
 export function summaryOf(results: readonly CaseResult[]): Section {
   const rows = results.flatMap((result): SummaryRow[] => {
     const { kind, spec } = result.spec;

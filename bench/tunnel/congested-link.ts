@@ -75,7 +75,7 @@ const ONE_ACCOUNT: Beside = {
 
 const CONTENTS = [
   ["JSON", "json"],
-  ["noise", "random"],
+  ["incompressible", "random"],
 ] as const;
 const READERS = [
   ["mirrors", mirrors],
@@ -85,9 +85,19 @@ const READERS = [
 
 export const CONGESTED_LINK_CASES: readonly Case[] = [
   caseOf("tenants: mirrors, JSON", "Three mirrors of JSON catch up", mirrors("json"), TENANTS, true),
-  caseOf("tenants: mirrors, noise", "Three mirrors of noise catch up", mirrors("random"), TENANTS),
+  caseOf(
+    "tenants: mirrors, incompressible",
+    "Three mirrors of incompressible data catch up",
+    mirrors("random"),
+    TENANTS,
+  ),
   caseOf("tenants: events, JSON", "Events in JSON at twice the link's rate", events("json"), TENANTS),
-  caseOf("tenants: events, noise", "Events of noise at twice the link's rate", events("random"), TENANTS),
+  caseOf(
+    "tenants: events, incompressible",
+    "Incompressible events at twice the link's rate",
+    events("random"),
+    TENANTS,
+  ),
   ...READERS.flatMap(([readers, filler]) =>
     CONTENTS.map(([text, content]) =>
       caseOf(
@@ -209,7 +219,7 @@ function rowsOf(measured: Both<Measured>, { whose, kinds }: Beside, isHeadline: 
       goal: none(isthmus.leaderlessCount),
     },
     {
-      name: "messages that arrive, a second",
+      name: "messages that arrive, per second",
       nats: figureText(nats.arrivedPerSecond),
       isthmus: `${figureText(isthmus.arrivedPerSecond)} (${figureText(speedup)}×)`,
       ...(isHeadline

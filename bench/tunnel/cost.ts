@@ -81,7 +81,7 @@ function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, addedMillisMax 
     return { name: `${percentile}, ms`, ...cells((one) => millis(one).toFixed(1)), ...goal };
   });
   return [
-    { name: "CPU µs a message, in all servers", ...cells((one) => figureText(one.cpuMicros!.median)) },
+    { name: "CPU µs per message, in all servers", ...cells((one) => figureText(one.cpuMicros!.median)) },
     { name: "of that, in the tunnels", nats: "", isthmus: figureText(own) },
     {
       name: "÷ gateways, round by round",

@@ -180,7 +180,7 @@ async function large(options: SuiteOptions): Promise<Outcome> {
     rows: [
       row("lines of 80 columns", `${length}`, "≤ 23", length <= 23 && out.includes("all 90 links")),
       row("time beyond the watch, s", extra.toFixed(1), "≤ 2", extra <= 2),
-      { name: "its own traffic, kB a second", nats: (own / 1_000 / seconds).toFixed(0), isthmus: "" },
+      { name: "its own traffic, kB per second", nats: (own / 1_000 / seconds).toFixed(0), isthmus: "" },
     ],
   };
 }

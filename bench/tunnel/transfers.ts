@@ -1,4 +1,5 @@
-// Large transfers of noise from west into JetStream in east. Is everything stored, and how soon?
+// Large transfers of incompressible data from west into JetStream in east. Is everything stored, and how
+// soon?
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";

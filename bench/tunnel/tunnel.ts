@@ -12,6 +12,7 @@ import type { Case, Outcome } from "./case.ts";
 import { CONGESTED_LINK_CASES } from "./congested-link.ts";
 import { COST_CASE } from "./cost.ts";
 import { COUNTS_CASE } from "./counts.ts";
+import { WAY_IN_CASE } from "./enable-disable.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { IDLE_PEER_CASES } from "./idle-peers.ts";
@@ -25,7 +26,6 @@ import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { UPGRADE_CASES } from "./upgrade.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
-import { WAY_IN_CASE } from "./way-in.ts";
 
 /** The first one is that of a quick run. */
 const CASES: readonly Case[] = [

@@ -14,7 +14,8 @@ import { drained, Numbered, paced } from "./numbered.ts";
 import { receivedBytes, requirePacketNetwork, SERVER_COUNT, startRegions } from "./regions.ts";
 
 const SECONDS = 10;
-/** Messages a second. The first round is not counted: it opens TCP's windows, and fills the compressors'. */
+/** Messages per second. The first round is not counted: it opens TCP's windows, and fills the
+ *  compressors'. */
 const [WARM_UP_RATE, ...RATES] = [2_500, 5_000, 500];
 /** 200 Mbit/s. A link without a limit would carry packets of 64 KiB. */
 const LINK_BYTES_PER_SECOND = 25_000_000;

@@ -149,7 +149,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from tap' -s h -l help -d 'Show t
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l from -x -d 'NATS server at which the messages are published'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l to -x -d 'NATS server at which they are received and answered'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l size -x -d 'Size of a payload'
-complete -c isthmus -n '__fish_seen_subcommand_from bench' -l rate -x -d 'Messages per second; max is flat out'
+complete -c isthmus -n '__fish_seen_subcommand_from bench' -l rate -x -d 'Messages per second; max is unlimited'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l subjects -x -d 'Subjects'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l requests -x -d 'Share of requests among the messages'
 complete -c isthmus -n '__fish_seen_subcommand_from bench' -l duration -x -d 'Such as 10s or 5m'

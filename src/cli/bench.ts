@@ -19,7 +19,7 @@ export const BENCH_FLAGS: readonly Flag[] = [
     names: ["--rate"],
     takes: "count|max",
     pattern: /^(?:[1-9]\d{0,7}|max)$/,
-    says: "Messages per second; max is flat out (default: 1000)",
+    says: "Messages per second; max is unlimited (default: 1000)",
   },
   { names: ["--subjects"], takes: "count", pattern: /^[1-9]\d{0,7}$/, says: "Subjects (default: 100)" },
   {
@@ -99,7 +99,7 @@ function loadOf(flags: Invocation["flags"]): Workload {
 const count = (value: number): string => Math.round(value).toLocaleString("en-US");
 
 function loadText({ sizeBytes, rate, subjectCount, requestPercent, seconds }: Workload): string {
-  const pace = rate === null ? "flat out" : `${count(rate)} messages/s`;
+  const pace = rate === null ? "maximum throughput" : `${count(rate)} messages/s`;
   return `${pace} for ${seconds} s: ${count(sizeBytes)} B on ${count(subjectCount)} subjects, ${requestPercent} % requests`;
 }
 

@@ -29,7 +29,7 @@ export class Shop {
     return shop;
   }
 
-  /** Sends the same 50 orders and 10 requests a second from each shop, without end. */
+  /** Sends the same 50 orders and 10 requests per second from each shop, without end. */
   static run(shops: readonly Shop[]): void {
     let id = 0;
     setInterval(() => {

@@ -60,7 +60,7 @@ export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amou
   });
 }
 
-/** Bytes a second. */
+/** Bytes per second. */
 interface PartBytes {
   /** With protocol lines and TLS, as `isthmus status` counts them. */
   readonly wire: number;

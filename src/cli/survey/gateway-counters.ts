@@ -11,7 +11,7 @@ import type { ServerIdentity } from "./system-client.ts";
 const SERVERS_MAX = 2_000;
 const REGIONS_MAX = 100;
 
-/** Less traffic is not what delays a response. Unit: bytes a second. */
+/** Less traffic is not what delays a response. Unit: bytes per second. */
 export const BUSY_RATE_MIN = 20_000;
 /** More than this waits only before a link that cannot keep up. */
 export const BACKLOG_BYTES_MIN = 1 << 20;

@@ -16,7 +16,7 @@ const RTT_MILLIS_MAX = 1_500;
 /** Fewer polls do not tell a congested link from a hiccup. */
 export const POLLS_MIN = 6;
 
-/** `rate`, `reverseRate`: the bytes a second on this link, and in the other direction. */
+/** `rate`, `reverseRate`: the bytes per second on this link, and in the other direction. */
 export function stateOf(
   watch: Watch,
   link: WatchedLink,

@@ -187,7 +187,7 @@ export function isLeader({ detail, server }: Listed): boolean {
   return detail.at("cluster", "leader").name === server.name || !detail.at("cluster", "name").exists;
 }
 
-/** Unit: a second. */
+/** Unit: per second. */
 function growthOf({ first, last }: { first: Listed; last: Listed }, ...path: string[]): number {
   const growth = last.detail.at(...path).number - first.detail.at(...path).number;
   return last.at > first.at ? Math.max(0, growth) / (last.at - first.at) : 0;

@@ -32,7 +32,7 @@ export function listenerKeys<const P extends { default?: number }>(
     }),
     listen: key(listen(), `host:port to listen on for ${what}, instead of host and port.`, MOVES),
     connection_rate: key(
-      count("connections a second", { min: 1, max: 1_000_000 }),
+      count("connections per second", { min: 1, max: 1_000_000 }),
       `Maximum number of new ${what} per second; others are closed (default: no limit).`,
     ),
   };

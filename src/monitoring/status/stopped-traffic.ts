@@ -14,7 +14,7 @@ import type { Direction, GatewayAccount } from "../../server/statistics/region-c
 const SAMPLES_MAX = 12;
 /** Samples that are needed before a reload, and after it. */
 const SAMPLES_MIN = 2;
-/** Series with fewer messages a second than this are not watched, because they can pause by chance. */
+/** Series with fewer messages per second than this are not watched, because they can pause by chance. */
 const RATE_MIN = 1;
 
 /** How long stopped traffic is listed. We cannot tell a typo from an intended rule, so the entry must end by
@@ -25,7 +25,7 @@ export interface TrafficStop {
   readonly region: string;
   readonly direction: Direction;
   readonly account: string;
-  /** Messages a second before the reload, and since. */
+  /** Messages per second before the reload, and since. */
   readonly before: number;
   readonly after: number;
   readonly since: Millis;
@@ -37,7 +37,7 @@ interface Series extends Pick<TrafficStop, "region" | "direction" | "account"> {
   readonly gateway: string;
   /** Messages since the last sample. */
   messages: number;
-  /** Messages a second in the last samples, oldest first. */
+  /** Messages per second in the last samples, oldest first. */
   rates: number[];
   /** Set when a reload narrows the series' rules: the series' rate before that reload, and the time. */
   narrowed: { readonly before: number; readonly since: Millis } | null;

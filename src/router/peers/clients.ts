@@ -38,7 +38,7 @@ export class Clients implements ClientHost {
     const { core } = this;
     const options = socket.transport.webSocket ? this.#webSocketOptions : this.#tcpOptions;
     const session = new ClientSession(core.connection(socket, options.pendingMax), options, core, this);
-    // Log at debug level, as in nats-server: there may be thousands a second.
+    // Log at debug level, as in nats-server: there may be thousands per second.
     if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
     this.all.add(session);
     // A standby sends no INFO. After an INFO, nats.js would wait for its timeout before it tries the next

@@ -50,7 +50,7 @@ export class FlowQueue {
   /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
   linesLast = false;
   #isHeld = false;
-  /** Bytes a second that the driver lets the socket send; 0: no limit. */
+  /** Bytes per second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
   /** Writes a warning to the log, with the name of the peer. */
   warn: (text: string) => void = () => {};

@@ -26,7 +26,7 @@ export interface LinkOptions {
   /** False: all messages wait in the order of their arrival, and neither traffic classes nor weights
    *  apply. */
   readonly isFair?: boolean | undefined;
-  /** Bytes a second that the connection may send; absent: no limit. */
+  /** Bytes per second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
   /** For a tunnel, whose only source is its nats-server: that server closes the connection if a write blocks
    *  for this long. See `sheds` in flow-queue.ts. */

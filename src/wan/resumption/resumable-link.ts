@@ -19,7 +19,7 @@ import { UnacknowledgedBytes } from "./unacknowledged-bytes.ts";
 /** An acknowledgement is sent at once when this many bytes have arrived, and otherwise at a later tick. */
 const ACKNOWLEDGED_BYTES = 131_072;
 
-/** Maximum acknowledgements in one read that confirm nothing new. A peer sends one a second at most. */
+/** Maximum acknowledgements in one read that confirm nothing new. A peer sends one per second at most. */
 const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
 
 /** Room for the largest frame and a few small ones. */

@@ -17,7 +17,7 @@ const BYTES_MAX = 200_000;
 /** Time before the screenshots in milliseconds: the small charts of the map show five minutes. */
 const WARM_MILLIS = Number(process.env["WARM_MILLIS"] ?? 300_000);
 
-/** The sender, the receiver, the subject, the bytes and the messages a second of each flow. */
+/** The sender, the receiver, the subject, the bytes and the messages per second of each flow. */
 const TALKS = [
   ["frankfurt-nats", "singapore-nats", "orders.*.created", 420, 240],
   ["frankfurt-nats", "singapore-nats", "stock.changed", 120, 150],

@@ -185,7 +185,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     );
     expect(await untilProblem(east, "rule stops traffic")).toMatchObject({
       accounts: ["PAY"],
-      reason: expect.stringMatching(/^its messages to west have fallen from .* to 0\.0 a second/),
+      reason: expect.stringMatching(/^its messages to west have fallen from .* to 0\.0 per second/),
       remedy: expect.stringContaining("isthmus traffic --period hour"),
     });
   });

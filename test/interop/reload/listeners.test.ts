@@ -25,7 +25,7 @@ guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");
 
-/** 4 MB a second to each receiver. */
+/** 4 MB per second to each receiver. */
 const LOAD = { batch: 20, everyMillis: 10, body: (number: number) => `${number}`.padEnd(2_000) };
 
 // nats-server refuses most of these changes, so it can't run in place of Isthmus.

@@ -70,7 +70,7 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
     expect(responses.delayMillis!.p50).toBeGreaterThan(70);
   });
 
-  test("flat out it loses nothing, and names the limit", async () => {
+  test("at maximum throughput it loses nothing, and names the limit", async () => {
     const { code, text } = await across("--rate", "max");
     expect(text).toMatch(/[\d,]+ messages\/s, [\d.]+ MB\/s[\s\S]*round trip[\s\S]*is the limit[\s\S]*OK/);
     expect(code).toBe(0);

@@ -111,7 +111,7 @@ export const asyncPublish: Transfer = async (regions, bytes) => {
   };
 };
 
-/** Sends requests of the account PAY from the east to the west, ten a second, until `stop` is called. That
+/** Sends requests of the account PAY from the east to the west, ten per second, until `stop` is called. That
  *  returns their round trips in milliseconds, in ascending order: Infinity for one that failed. */
 export async function otherAccountRequests(regions: WanWorld): Promise<{ stop(): Promise<number[]> }> {
   const [east, west] = [await regions.client("EAST", "PAY"), await regions.client("WEST", "PAY")];

@@ -87,7 +87,7 @@ test("whatever was refused meanwhile, a hub with room has all interest in the en
   }
 }, 0);
 
-test("a limit that stays too low is a problem, costs one attempt a second, and disturbs nothing else", () => {
+test("a limit that stays too low is a problem, costs one attempt per second, and disturbs nothing else", () => {
   const hub = new LimitedHub(1_000);
   hub.subscribe(3_000);
   expect(hub.problems).toEqual([expect.stringContaining('subscription refused $G: "H" has refused 2000 ')]);

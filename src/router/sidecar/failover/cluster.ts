@@ -24,7 +24,7 @@ const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
 /** The interval between two PINGs on one connection is this value times the number of connections. That makes
- *  25 PINGs a second for all of them together. */
+ *  25 PINGs per second for all of them together. */
 const PING_MILLIS_PER_HUB: Millis = 40;
 
 interface Check {

@@ -30,7 +30,7 @@ const NORTH = { kind: "gateway", name: "north" } as const;
 const WEST = { kind: "gateway", name: "west" } as const;
 const HUB = { kind: "leaf", name: "hub" } as const;
 
-/** About 25 MB a second. */
+/** About 25 MB per second. */
 const FLOOD = {
   subject: "tour.flood",
   batch: 8,

@@ -110,7 +110,7 @@ export function judge(
     ([what, all]) =>
       `${path.name}: ${all.length} ${what}, sent from ${second(all[0]!)} to ${second(all.at(-1)!)} s`,
   );
-  // With ten messages a second, the time between two arrivals would say little.
+  // With ten messages per second, the time between two arrivals would say little.
   const waits = reachedTimes(fates).map((at, i) => at - fates[i]!.sentAt);
   const longestGapMillis = Math.round(longest(waits.filter(Number.isFinite)));
   const unordered = isOrdered ? {} : { reordered: 0, reorderedByMillis: 0 };

@@ -13,7 +13,7 @@ const BACK_MILLIS_MAX = 5_000;
 const WAIT_MILLIS = 60_000;
 
 export const WAY_IN_CASE: Case = {
-  name: "way in and out",
+  name: "enabling and disabling",
   says: `A host goes in and out ${RUNS} times, beside one with a tunnel and one without`,
   measure,
 };
