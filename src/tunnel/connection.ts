@@ -20,7 +20,7 @@ import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../wan/queueing/constants.ts";
 import type { FlowQueue } from "../wan/queueing/flow-queue.ts";
-import { DOUBT_MILLIS } from "../wan/resumption/timeouts.ts";
+import { SUSPECT_MILLIS } from "../wan/resumption/timeouts.ts";
 import type { LoadMonitor } from "./base/load-monitor.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { GreetingEvents } from "./dialing/dial-limiter.ts";
@@ -388,7 +388,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
       destination.suspect = dialed.disconnectedAt === NEVER ? null : suspectOf(this);
       // The nats-server redials at once, and its new connection should not wait for the same silent peer.
-      if (now - relay.toAcceptor.unansweredSince >= DOUBT_MILLIS) destination.avoid(dialed.dial.url, now);
+      if (now - relay.toAcceptor.unansweredSince >= SUSPECT_MILLIS) destination.avoid(dialed.dial.url, now);
     }
     // Until the resumable link has started, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed.isOpen ? lastError !== "" : peerError !== null;

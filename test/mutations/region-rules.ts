@@ -50,7 +50,7 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     what: "silence counts without the cluster",
     file: "src/router/sidecar/failover/election.ts",
     from: "this.#unansweredProbes >= PROBES_MIN && isUpToDate",
-    to: "now - this.since >= DOUBT_MILLIS",
+    to: "now - this.since >= SUSPECT_MILLIS",
   },
   {
     rule: 6,

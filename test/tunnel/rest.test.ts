@@ -1,7 +1,7 @@
 // A tunnel at rest ticks seldom, and still keeps its times.
 
 import { expect, spyOn, test } from "bun:test";
-import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS } from "../../src/wan/resumption/timeouts.ts";
+import { ACKNOWLEDGE_MILLIS, SUSPECT_MILLIS } from "../../src/wan/resumption/timeouts.ts";
 import { message, Tunneled } from "./tunneled.ts";
 
 /** The interval of regular ticks, and the delay of the simulated paths. */
@@ -29,7 +29,7 @@ test("it ticks once a second at rest, and ten times while its link is lost", () 
   expect(world.east.core.isQuiet).toBe(true);
   world.network.stall(world.wan, 60_000);
   ends.dialer.send(message("APP x"));
-  world.pass(DOUBT_MILLIS + SLACK_MILLIS);
+  world.pass(SUSPECT_MILLIS + SLACK_MILLIS);
   expect(ticksIn(world, 1_000)).toBeGreaterThanOrEqual(10);
   expect(world.east.core.isQuiet).toBe(false);
 });
@@ -38,7 +38,7 @@ test.each([0, 250, 500, 750])("a silent link is found in time, at phase %d ms", 
   const { world, ends, dialed } = resting(phaseMillis);
   world.network.stall(world.wan, 60_000);
   ends.dialer.send(message("APP x"));
-  world.pass(DOUBT_MILLIS - SLACK_MILLIS);
+  world.pass(SUSPECT_MILLIS - SLACK_MILLIS);
   expect(dialed.disconnectedAt).toBe(Number.POSITIVE_INFINITY);
   world.pass(2 * SLACK_MILLIS);
   expect(dialed.disconnectedAt).toBeFinite();

@@ -12,7 +12,7 @@ import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
 import { MessageMarks } from "../../wan/resumption/message-marks.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../../wan/resumption/resumable-link.ts";
 import { SilenceWatch } from "../../wan/resumption/silence-watch.ts";
-import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumption/timeouts.ts";
+import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
 import type { Carried, Link } from "../link/link.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";
@@ -287,7 +287,7 @@ export class ResumableTransport implements Transport, Carried {
     if (!this.keepsSilentSocket) return false;
     const [before, now] = [this.#readAt, this.clock.now()];
     this.#readAt = now;
-    return now - before >= DOUBT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;
+    return now - before >= SUSPECT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;
   }
 
   #fed(link: Link | null, ending: Ending | null): void {

@@ -10,7 +10,7 @@ import type { CloseReason, DialFailure } from "../../connection/session/close.ts
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
-import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumption/timeouts.ts";
+import { SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
 import { SILENT_MILLIS } from "../base/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/extensions.ts";
@@ -142,7 +142,7 @@ export class TunnelFailover implements SocketFailover {
    *  PING first. */
   silenceEnded(now: Millis): void {
     const { session } = this;
-    const silentMillis = now - this.#enteredAt + DOUBT_MILLIS;
+    const silentMillis = now - this.#enteredAt + SUSPECT_MILLIS;
     this.on("Recovered", now);
     if (silentMillis < SILENCE_MILLIS || session.resumeLine === null || !PASSING.has(this.state)) return;
     this.#mayBeStalled = true;
@@ -212,7 +212,7 @@ export class TunnelFailover implements SocketFailover {
       };
     this.#failedPeer = null;
     this.heldSince = isHeld ? now : NEVER;
-    const noticedMillis = this.state === "Suspect" ? DOUBT_MILLIS : 0;
+    const noticedMillis = this.state === "Suspect" ? SUSPECT_MILLIS : 0;
     this.faultSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.unansweredSince) : NEVER;
     session.egress.holdMessages(isHeld);
     if (isHeld) this.relay.interest.setHealth(ConnectionHealth.Down);
@@ -423,7 +423,7 @@ export class TunnelFailover implements SocketFailover {
     const { session } = this;
     if (!PASSING.has(this.state) || session.resumable !== null) return NEVER;
     const waitingSince = Math.min(this.relay.toAcceptor.unansweredSince, session.blockedSince);
-    return Math.max(waitingSince, session.lastAliveAt) + DOUBT_MILLIS;
+    return Math.max(waitingSince, session.lastAliveAt) + SUSPECT_MILLIS;
   }
 
   get #nextHeartbeatAt(): Millis {

@@ -1,10 +1,10 @@
 // Times the silence of a peer that owes an acknowledgement.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { DOUBT_MILLIS, SILENCE_MILLIS } from "./timeouts.ts";
+import { SILENCE_MILLIS, SUSPECT_MILLIS } from "./timeouts.ts";
 
 export class SilenceWatch {
-  /** The silence has lasted DOUBT_MILLIS. */
+  /** The silence has lasted SUSPECT_MILLIS. */
   isOverdue = false;
   #since: Millis = NEVER;
 
@@ -19,7 +19,7 @@ export class SilenceWatch {
   }
 
   get overdueAt(): Millis {
-    return this.#since + DOUBT_MILLIS;
+    return this.#since + SUSPECT_MILLIS;
   }
 
   isBroken(now: Millis): boolean {

@@ -10,4 +10,4 @@ export const ACKNOWLEDGE_MILLIS: Millis = 1_000;
 export const SILENCE_MILLIS: Millis = 10_000;
 
 /** An acknowledgement is overdue after this much silence: the peer may have frozen. */
-export const DOUBT_MILLIS: Millis = 2_000;
+export const SUSPECT_MILLIS: Millis = 2_000;

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../../src/lib/clock.ts";
 import type { RegionRole } from "../../../src/router/sidecar/failover/status.ts";
-import { DOUBT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
+import { SUSPECT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
@@ -96,7 +96,7 @@ export class RegionDeployment extends Deployment {
 
   /** A pause is no reason to lose the role, unless it adds to the silence of a direct link. */
   pause(server: DeployedServer, millis: Millis): void {
-    const since = this.clock.now() - DOUBT_MILLIS;
+    const since = this.clock.now() - SUSPECT_MILLIS;
     const isSilent = this.paths(server, this.east).some(({ stalledUntil }) => stalledUntil > since);
     if (isSilent && millis > PAUSE_MILLIS_MAX / 2) this.harm([server], 0);
     this.trace.add(`pause ${server.host} for ${millis}`);

@@ -3,7 +3,7 @@
 import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
 import { presenceSubject, readPresence } from "../../../src/router/sidecar/failover/presence.ts";
-import { DOUBT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
+import { SUSPECT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
 import type { DeployedServer } from "../deployment.ts";
 import { Outlet } from "../frames.ts";
 import type { End } from "../network.ts";
@@ -202,7 +202,7 @@ function stallMachine(world: RegionDeployment, _: DeployedServer, millis: Millis
 /** The heartbeats of the time in which the server was not sure of its role arrive long after it. */
 function resetBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   world.stall(server, world.east, millis);
-  world.clock.after(Math.min(millis, DOUBT_MILLIS), () => {
+  world.clock.after(Math.min(millis, SUSPECT_MILLIS), () => {
     world.harm([server], 0);
     world.sever(server, world.hubs, 0);
   });

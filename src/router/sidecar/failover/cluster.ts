@@ -12,7 +12,7 @@ import { CLAIMS_MAX } from "../../../lib/limits.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
-import { DOUBT_MILLIS, HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
+import { HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
 
 /** Number of accounts in which each round of probes is sent. */
 const WITNESSES = 4;
@@ -160,7 +160,7 @@ export class Cluster {
 
   /** Advances the timers of the PINGs that have no PONG yet. */
   advanceTimers(awakeMillis: Millis, now: Millis): void {
-    const heartbeat = this.election.peer?.recentHeartbeat(now, DOUBT_MILLIS) ?? null;
+    const heartbeat = this.election.peer?.recentHeartbeat(now, SUSPECT_MILLIS) ?? null;
     const canConfirm = heartbeat?.probes !== undefined && heartbeat.accountsUp > 0;
     const late: Check[] = [];
     for (const check of this.#pending) {
@@ -180,7 +180,7 @@ export class Cluster {
       const abandonMillis = Math.max(ABANDON_MILLIS, session.entry.stallMillis);
       if (isStuck || (!session.ready && check.waitedMillis >= abandonMillis))
         session.close("Stale Connection", null, true);
-      else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
+      else if (check.waitedMillis >= SUSPECT_MILLIS && check.quietMillis < SUSPECT_MILLIS) late.push(check);
     }
     const confirmed = heartbeat?.probes?.slice(-CONFIRMED_MAX) ?? [];
     const fresh = confirmed.filter((nonce) => !this.#confirmedProbes.includes(nonce));
@@ -312,5 +312,5 @@ function responds(check: Check): boolean {
 }
 
 function isAlive({ waitedMillis, quietMillis }: Check): boolean {
-  return quietMillis < DOUBT_MILLIS && waitedMillis < UNREAD_MILLIS;
+  return quietMillis < SUSPECT_MILLIS && waitedMillis < UNREAD_MILLIS;
 }

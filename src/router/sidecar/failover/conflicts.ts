@@ -11,7 +11,7 @@ import type { HubSession } from "../../leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Claim, Hub } from "./hub.ts";
-import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLIS } from "./times.ts";
 
 /** How long a new connection waits for a probe reply before it is admitted. It waits only if the hub's
  *  snapshot of interest does not rule out a conflicting server. */
@@ -35,9 +35,9 @@ export class Conflicts {
     // Require a recent reply: a presence subscription remains if its server freezes or a client copies it.
     const alive = claims.find(
       ({ hasReplied, unansweredProbes }) =>
-        hasReplied && unansweredProbes * DOUBT_MILLIS <= FAILOVER_TIMEOUT_MILLIS,
+        hasReplied && unansweredProbes * SUSPECT_MILLIS <= FAILOVER_TIMEOUT_MILLIS,
     );
-    const probeMillis = alive === undefined ? HEARTBEAT_MILLIS : DOUBT_MILLIS;
+    const probeMillis = alive === undefined ? HEARTBEAT_MILLIS : SUSPECT_MILLIS;
     if (claims.length > 0 && now - hub.probedAt >= probeMillis) hub.probe(now);
     if (alive !== undefined) this.#record(hub, alive.gateway, now);
     if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;

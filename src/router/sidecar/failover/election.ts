@@ -18,7 +18,6 @@ import {
   AWAKE_PROBES,
   DEFER_MILLIS,
   DEGRADED_MILLIS,
-  DOUBT_MILLIS,
   FAILOVER_TIMEOUT_MILLIS,
   LOGINS_MILLIS,
   PROBES_DESPITE_STALLS,
@@ -26,6 +25,7 @@ import {
   PROBES_WITH_PRESENCE,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
+  SUSPECT_MILLIS,
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
@@ -190,7 +190,8 @@ export class Election {
     const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
     if (!isAuthentic && (peer?.recentHeartbeat(now) != null || !isGuessing)) return;
     if (presence.term !== null) this.#adopt(gateway).onReply(event);
-    else if (gateway < this.name && peer?.recentHeartbeat(now, DOUBT_MILLIS) == null) this.#precededAt = now;
+    else if (gateway < this.name && peer?.recentHeartbeat(now, SUSPECT_MILLIS) == null)
+      this.#precededAt = now;
   }
 
   /** The cluster has read one more of our probes. */
@@ -223,7 +224,7 @@ export class Election {
   /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
   needsProbes(now: Millis): boolean {
     if (this.role === "active") return false;
-    return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
+    return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, SUSPECT_MILLIS) === null;
   }
 
   /** Whether the peer was alive at some time since ABSENT_MILLIS before `at`. */
@@ -233,7 +234,7 @@ export class Election {
 
   /** Whether the peer is alive, but watches this server only through the cluster. */
   isProbed(now: Millis): boolean {
-    return now - this.#probedAt < DOUBT_MILLIS;
+    return now - this.#probedAt < SUSPECT_MILLIS;
   }
 
   /** Rule 4: how far `readUntil` has advanced since the last step, capped so that a stall does not count. */
@@ -295,13 +296,14 @@ export class Election {
     if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
     if (now - this.#steppedAt > STEP_MILLIS_MAX || hasNoCluster) this.#awakeProbes = 0;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
-    if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
+    if (leader?.isForwarding === true && now - leader.seenAt < SUSPECT_MILLIS) this.#unansweredProbes = 0;
     // Rule 5: restart the counts, because pending probes reach the leader only when the cluster is back.
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
     this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
     const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
     this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
-    if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
+    if (replaced?.isForwarding === false && replaced.seenAt > this.since + SUSPECT_MILLIS)
+      this.replaced = null;
   }
 
   /** Whether the peer forwards and has precedence: the later term wins, and then the smaller name. */
@@ -329,7 +331,7 @@ export class Election {
         : null;
     }
     // After unanswered probes, trust an older idle heartbeat: a leader that had resumed would have replied.
-    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : SUSPECT_MILLIS);
     // "start": the leader has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
     // Any subscription in the leader's name rules out "gone": a restarted leader has a new MAC key.
@@ -342,7 +344,7 @@ export class Election {
    *  better one goes first, and then the smaller name. */
   #isOurTurn({ now, reach }: Situation): boolean {
     if (this.#leaderlessMillis >= DEFER_MILLIS) return true;
-    if (now - this.#precededAt < DOUBT_MILLIS) return false;
+    if (now - this.#precededAt < SUSPECT_MILLIS) return false;
     const other = this.#ablePeer(now);
     if (other === null) return true;
     if (this.isYielding !== other.isYielding) return other.isYielding;
@@ -365,7 +367,7 @@ export class Election {
 
   /** Whether the peer has just said that it does not forward. */
   #isPeerIdle(now: Millis): boolean {
-    return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
+    return this.peer?.idleHeartbeat(now, SUSPECT_MILLIS) != null;
   }
 
   /** Whether this server has had no cluster, or has been worse than the standby, for DEGRADED_MILLIS. */

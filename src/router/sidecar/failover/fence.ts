@@ -9,7 +9,7 @@ import { Echo } from "../../leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
 import { type Claim, type Hub, isCredible } from "./hub.ts";
-import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+import { FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLIS } from "./times.ts";
 
 /** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
  *  server for so long that it stands down. */
@@ -120,12 +120,12 @@ export class Fencing {
     const { rivalSince, latest } = hub.fence;
     const goesFirst = ({ hasReplied, isAuthentic, presence }: Claim): boolean =>
       hasReplied && !isAuthentic && hub.session.loginCluster < presence.cluster;
-    const isDue = now - rivalSince >= DOUBT_MILLIS || rivals.some(goesFirst);
-    if (!isDue || latest.running > 0 || now - latest.at < DOUBT_MILLIS) return;
+    const isDue = now - rivalSince >= SUSPECT_MILLIS || rivals.some(goesFirst);
+    if (!isDue || latest.running > 0 || now - latest.at < SUSPECT_MILLIS) return;
     // Clients can invent claims without end, so a claim without a valid MAC must reply to a probe first.
     const credible = rivals.filter(isCredible);
     if (credible.length > 0) this.#fence(hub, credible, now);
-    else if (now - hub.probedAt >= DOUBT_MILLIS) hub.probe(now);
+    else if (now - hub.probedAt >= SUSPECT_MILLIS) hub.probe(now);
   }
 
   #fence(hub: Hub, targets: readonly Target[], now: Millis): void {

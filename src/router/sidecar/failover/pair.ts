@@ -19,7 +19,7 @@ import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
-import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
+import { SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
 
 /** Longest time between two steps: normally, and during a drain. */
 const STEP_MILLIS: Millis = 100;
@@ -196,7 +196,7 @@ export class Pair {
     const { role, name } = this.election;
     const isBack = role === "active";
     const replacesPeer = before === "standby" && role === "active";
-    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
+    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= SUSPECT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
     for (const session of [...this.host.inbounds()]) {
       if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
@@ -292,7 +292,7 @@ export class Pair {
       return session.refuse("Protocol Violation", why);
     }
     const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
-    const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - DOUBT_MILLIS));
+    const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - SUSPECT_MILLIS));
     if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
     if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
     if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);

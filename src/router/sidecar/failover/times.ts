@@ -13,7 +13,7 @@ export const SCAN_MILLIS_PER_HUB: Millis = 1;
 
 /** A standby begins to probe after the leader has been silent for this long. A connection to the cluster
  *  counts as down after the cluster has been silent on it for this long. */
-export const DOUBT_MILLIS: Millis = 1_000;
+export const SUSPECT_MILLIS: Millis = 1_000;
 
 /** Rule 7: a standby takes over after the leader has been silent for this long. A timeout of half this length
  *  causes false alarms on a busy machine. */

@@ -1,6 +1,6 @@
 // One round: traffic, the faults of a seed, the recovery, and the verdict.
 
-import { DAMPING_MILLIS_MAX, DOUBT_MILLIS } from "../../../../src/router/sidecar/failover/times.ts";
+import { DAMPING_MILLIS_MAX, SUSPECT_MILLIS } from "../../../../src/router/sidecar/failover/times.ts";
 import { MachineDelay } from "../../machine-delay.ts";
 import type { Member } from "../../member.ts";
 import type { Delivery } from "../../traffic/delivery.ts";
@@ -61,7 +61,7 @@ export async function runRound(
   const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
   const changed = PAIRS.filter((region) => activationsIn(region, log) > 0);
   const shaken = PAIRS.filter((region) => activationsIn(region, log) > disturbing(region, events).length);
-  const isBusy = machineMillis >= DOUBT_MILLIS;
+  const isBusy = machineMillis >= SUSPECT_MILLIS;
   const verdicts = traffic.flows.map(([path, flow]) => {
     const { fates, strays } = flow.take();
     const [delivery, broken, excused] = judge(path, fates, { begunAt, events, changed, machineMillis });
