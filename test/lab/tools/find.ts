@@ -12,7 +12,7 @@ export type Source =
 
 /** The sources by the name of the program. nats-server.ts and kubernetes.ts list further programs. */
 export const SOURCES: Readonly<Record<string, Source>> = {
-  nats: { go: "github.com/nats-io/natscli/nats", version: "0.5.1" },
+  nats: { go: "github.com/nats-io/natscli/nats", version: "0.5.0" },
   nsc: { go: "github.com/nats-io/nsc/v2", version: "2.15.0" },
   "prometheus-nats-exporter": { go: "github.com/nats-io/prometheus-nats-exporter", version: "0.20.2" },
   helm: { conda: "kubernetes-helm", version: "4.1.3" },
