@@ -19,7 +19,6 @@ import { Backpressure } from "../wan/queueing/backpressure.ts";
 import { DirtyList, Egress } from "../wan/queueing/egress.ts";
 import { FlowQueue } from "../wan/queueing/flow-queue.ts";
 import type { LinkOptions } from "../wan/queueing/options.ts";
-import { logLostBytes } from "./lost-bytes.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
@@ -116,4 +115,12 @@ export abstract class BaseCore {
   totals(): Totals {
     return totalsOf(this.past.counters, this.sessions.values());
   }
+}
+
+function logLostBytes({ name, lostBytes, fields, egress, log }: Session, reason: CloseReason): void {
+  if (lostBytes === 0) return;
+  const { closed = 0, unconfirmed = 0 } = egress.queue?.drops.losses.byCause() ?? {};
+  const messages =
+    closed + unconfirmed > 0 ? `: ${closed} messages not sent, ${unconfirmed} not acknowledged` : "";
+  log.warn(`${name} - dropped ${lostBytes} pending bytes on close${messages}`, { ...fields, reason });
 }

@@ -6,12 +6,18 @@ import type { DialRequest } from "../connection/gateway/dial-request.ts";
 import type { CloseReason, DialFailure } from "../connection/session/close.ts";
 import type { Address, Session } from "../connection/session/session.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../connection/session/transport.ts";
+import { Generations } from "../interest/generation.ts";
+import { InterestStore } from "../interest/store.ts";
+import { Arena, arenaBytes } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { NameTable } from "../lib/intern.ts";
+import { QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
 import { ConfiguredUsers } from "../router/auth/configured-users.ts";
 import { Logins } from "../router/auth/logins.ts";
 import type { ClientSession } from "../router/client/session.ts";
+import { SubscriptionTable } from "../router/client/subscriptions.ts";
 import type { GatewayInbound } from "../router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../router/gateway/outbound.ts";
 import type { GatewayRemotes } from "../router/gateway/remotes.ts";
@@ -27,28 +33,46 @@ import { LameDuck, type LameDuckTimes } from "../router/peers/lame-duck.ts";
 import { Leafs } from "../router/peers/leafs.ts";
 import { Routes } from "../router/peers/routes.ts";
 import { RulesDigest } from "../router/peers/rules-digest.ts";
+import { FastPathMemory } from "../router/routing/fast-path/memory.ts";
 import { Forwarder } from "../router/routing/forward.ts";
 import { ImportTable } from "../router/routing/imports/import-table.ts";
 import { Propagator } from "../router/routing/propagate.ts";
 import type { RoutingHost } from "../router/routing/receivers/host.ts";
+import { ReplyWindow } from "../router/routing/receivers/reply-window.ts";
 import { NONE } from "../router/routing/receivers/targets.ts";
 import { ClashWatch } from "../router/sidecar/clashes/clash-watch.ts";
 import { NameClashes } from "../router/sidecar/clashes/name-clashes.ts";
 import { Failover, type Pair } from "../router/sidecar/failover/failover.ts";
 import { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import { System } from "../router/system.ts";
+import { BaseCore } from "./base-core.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
 import { failoverHostOf } from "./failover-host.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
-import { CoreMemory } from "./router-memory.ts";
 import { Readiness } from "./router-readiness.ts";
 import { RouterRegions } from "./router-regions.ts";
 
 /** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
-export class Core extends CoreMemory implements PeerContext, RoutingHost {
+export class Core extends BaseCore implements PeerContext, RoutingHost {
+  // The store must be created first: only the first few WebAssembly memories of a process grow without being
+  // copied.
+  readonly store: InterestStore = new InterestStore(this.seed);
+  readonly #arenaBytes: number = arenaBytes(this.options.arenaBytes);
+  /** null if the fast path is off or not available. */
+  readonly fastPathMemory: FastPathMemory | null =
+    this.options.fastPath === true ? FastPathMemory.load(this.#arenaBytes) : null;
+  readonly arena: Arena = new Arena(this.options.arenaBytes, this.fastPathMemory?.arena(this.#arenaBytes));
+  readonly generations: Generations = new Generations(
+    this.fastPathMemory?.generations,
+    this.fastPathMemory?.subjectGenerations,
+  );
+  readonly replyWindow: ReplyWindow = new ReplyWindow(this.seed);
+  readonly queues: NameTable = new NameTable(this.seed, QUEUE_COUNT_MAX);
+  readonly subscriptions: SubscriptionTable = new SubscriptionTable(this.store);
+
   readonly isTunnel = false;
   /** Monitoring looks at a router each second; see TunnelCore. */
   readonly isQuiet = false;
@@ -241,6 +265,10 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   regionsChanged(): void {
     this.inspector.review();
     this.failover.regionsChanged();
+  }
+
+  protected override accountForgotten(account: number): void {
+    this.generations.bump(account);
   }
 
   get ownAccounts(): ReadonlySet<number> {

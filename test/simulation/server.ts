@@ -1,8 +1,7 @@
 // An Isthmus server in the simulated world: the real core and the real driver in a simulated process.
 
 import { allOf } from "../../src/access/accounts/passwords.ts";
-import { Driver } from "../../src/connection/net/driver.ts";
-import { callsOf } from "../../src/connection/net/driver-calls.ts";
+import { callsOf, Driver } from "../../src/connection/net/driver.ts";
 import { Log } from "../../src/lib/log.ts";
 import { makeServerId, type Random } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";

@@ -10,7 +10,6 @@ import type { Outage } from "../dialing/outage.ts";
 import { Link } from "../link/link.ts";
 import type { CloseReason, DialFailure, DownReason } from "../session/close.ts";
 import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
-import { rotated } from "./address-rotation.ts";
 import type { Driver } from "./driver.ts";
 import { socketHandlers } from "./socket-handlers.ts";
 
@@ -178,5 +177,25 @@ export class DialAttempt {
     this.socket?.terminate();
     this.onFailure({ reason, kind, why });
     this.driver.turn();
+  }
+}
+
+/** Maximum number of host names remembered for one remote, which may announce any number of names. When the
+ *  limit is exceeded, all of its names are forgotten. */
+const NAMES_MAX = 1_000;
+
+/** Yields the addresses of `place` in the order in which one attempt tries them, and notes each one in the
+ *  remote's `outage`. The first attempt keeps the system's order. */
+function* rotated(addresses: readonly string[], place: string, outage: Outage): Generator<string> {
+  const { lastAddresses, attempts } = outage;
+  if (lastAddresses.size > NAMES_MAX) lastAddresses.clear();
+  // Sort for a stable order, because name servers shuffle their answers.
+  const all = lastAddresses.has(place) ? addresses.toSorted() : addresses;
+  const last = all.indexOf(lastAddresses.get(place) ?? "");
+  const first = last < 0 ? 0 : last + Math.min(1, attempts);
+  for (let i = 0; i < all.length; i++) {
+    const address = all[(first + i) % all.length]!;
+    if (all.length > 1) lastAddresses.set(place, address);
+    yield address;
   }
 }

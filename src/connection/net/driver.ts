@@ -13,7 +13,6 @@ import type { DialRequest } from "../gateway/dial-request.ts";
 import { InputBudget } from "../link/input-budget.ts";
 import type { Link } from "../link/link.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../link/sockets.ts";
-import { closeRefused } from "../link/tls-review.ts";
 import type { CloseReason } from "../session/close.ts";
 import type { Session } from "../session/session.ts";
 import { TlsContext, type TlsDetails } from "../tls/context.ts";
@@ -317,4 +316,39 @@ export class Driver implements TickerHost {
     this.#links.delete(link.session.egress);
     this.planTurn();
   }
+}
+
+/** Returns the functions through which a core calls its driver. */
+export function callsOf(driver: Driver) {
+  const { tunnelPorts } = driver;
+  return {
+    dial: driver.dial.bind(driver),
+    dialRoute: driver.dialRoute.bind(driver),
+    dialLeaf: driver.dialLeaf.bind(driver),
+    flushLarge: driver.flushLarge.bind(driver),
+    setAccepting: tunnelPorts.setAccepting.bind(tunnelPorts),
+    setLoopbackListener: tunnelPorts.setLoopbackListener.bind(tunnelPorts),
+    wakeIn: driver.wakeIn.bind(driver),
+    busyMillis: (): Millis => driver.ticker.busyMillis,
+    readUntil: (): Millis => driver.readUntil,
+  };
+}
+
+/** Closes connections without the required TLS, or with a certificate that is no longer accepted, and logs
+ *  the reason. */
+function closeRefused(links: Iterable<Link>): void {
+  for (const link of links) {
+    const why = refusalNow(link);
+    if (why !== null) link.session!.refuse("TLS Handshake Failure", `Closed after the reload: ${why}`, null);
+  }
+}
+
+/** Why this connection would be refused now; null if it would be accepted. A handshake in progress is checked
+ *  when it ends. */
+function refusalNow({ tlsPolicy, tls, session }: Link): string | null {
+  if (tlsPolicy === null || session === null || session.closing !== null || session.wantsTls) return null;
+  const { context, allowClear = false } = tlsPolicy();
+  if (context === null) return null;
+  if (tls === null) return allowClear ? null : "TLS is required now";
+  return context.refusalOfOpen(tls);
 }

@@ -18,8 +18,7 @@ import { Kind } from "../session/kind.ts";
 import type { ResumableRequest } from "../session/resumable-state.ts";
 import type { Session } from "../session/session.ts";
 import type { Driver } from "./driver.ts";
-import type { ResumableEvents } from "./resumable-events.ts";
-import { ResumableTransport } from "./resumable-transport.ts";
+import { type ResumableEvents, ResumableTransport } from "./resumable-transport.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
 type Dialing = Extract<ResumableRequest, { side: "dialer" }>;

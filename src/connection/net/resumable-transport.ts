@@ -2,9 +2,19 @@
 
 import { textOf } from "../../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import type { EncoderPool } from "../../wan/compression/compression.ts";
 import { CompressionLevel } from "../../wan/compression/compression-level.ts";
+import type { Carries } from "../../wan/compression/line-owners.ts";
 import { PLAIN_BYTES_MAX } from "../../wan/compression/zstd.ts";
-import { type ChunkFrame, End, endFrame, FrameType, LEAST_LIMITS, limitsBody } from "../../wan/frame.ts";
+import {
+  type ChunkFrame,
+  End,
+  endFrame,
+  FrameType,
+  LEAST_LIMITS,
+  type Limits,
+  limitsBody,
+} from "../../wan/frame.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
 import type { Fragment } from "../../wan/queueing/fragment.ts";
 import { ChunkReader } from "../../wan/resumption/chunk-reader.ts";
@@ -16,7 +26,31 @@ import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/re
 import type { Carried, Link } from "../link/link.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";
-import type { ChunkSettings, ResumableEvents } from "./resumable-events.ts";
+
+interface ChunkSettings {
+  /** What this end holds for the peer; LEAST_LIMITS if it receives no messages. */
+  readonly limits: Limits;
+  readonly carries: Carries;
+  readonly pool: EncoderPool;
+}
+
+export interface ResumableEvents {
+  data(bytes: Uint8Array): void;
+  /** More bytes can be written again. */
+  writable(): void;
+  /** The connection is lost but another may continue the link, or an attempt to continue it has failed.
+   *  `why`: a close reason, or the text of the peer's error. */
+  paused(why: string): void;
+  /** The peer refused a new connection, and the link continues on its current one. */
+  refused(why: string): void;
+  resumed(): void;
+  /** An acknowledgement has become overdue, or no longer is. */
+  overdue(isOverdue: boolean): void;
+  /** The last round trip, for the choice of compression. */
+  rttMillis(): Millis;
+  /** The link is over. `why`: "" if either side closed it on purpose, else why it was given up. */
+  over(reason: CloseReason, why: string): void;
+}
 
 /** The first byte of -ERR. No frame begins with it. */
 const MINUS = 0x2d;

@@ -17,11 +17,8 @@ import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionBase, SessionCore } from "./core.ts";
-import { FastPathBackoff } from "./fast-path-backoff.ts";
-import { HeldInput } from "./held-input.ts";
-import type { ResumableRequest } from "./resumable-state.ts";
-import { ResumableState } from "./resumable-state.ts";
-import { type Connection, type PingOptions, Session } from "./session.ts";
+import { type ResumableRequest, ResumableState } from "./resumable-state.ts";
+import { type Connection, HeldInput, type PingOptions, Session } from "./session.ts";
 
 /** The fast path is cheap, so 2^FAST_SHIFT of its messages use up only one line of `linesLeft`. With this
  *  ratio, one socket read of the smallest messages is handled in one turn, while a decompressed block of
@@ -230,5 +227,31 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
     if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
       this.close("Slow Consumer (Pending Bytes)", null, true);
+  }
+}
+
+/** Less input than this is read as quickly by the slow path. */
+const WORTH_BYTES = 16;
+/** Maximum number of messages between two attempts. All messages in between take the slow path. */
+const PAUSE_MAX = 7;
+
+/** Decides whether trying the fast path is worthwhile. The fast path is skipped for very short input, and is
+ *  tried less often while its attempts forward no messages. */
+class FastPathBackoff {
+  #pause = 0;
+  #left = 0;
+
+  /** @hot Reports whether to try the fast path on this many bytes of input. */
+  shouldTry(bytes: number): boolean {
+    if (bytes < WORTH_BYTES) return false;
+    if (this.#left === 0) return true;
+    this.#left--;
+    return false;
+  }
+
+  /** Records how many messages the fast path took. */
+  record(messages: number): void {
+    this.#pause = messages > 0 ? 0 : Math.min(PAUSE_MAX, this.#pause * 2 + 1);
+    this.#left = this.#pause;
   }
 }

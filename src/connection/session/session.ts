@@ -6,16 +6,16 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
 import { errorLine } from "../../protocol/fault.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
+import type { Op } from "../../protocol/op.ts";
 import { LinkProgress } from "../../wan/link-progress.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { PendingAge } from "../../wan/queueing/pending-age.ts";
 import { MessageSource } from "../../wan/queueing/source.ts";
 import type { CloseReason } from "./close.ts";
-import type { HeldInput } from "./held-input.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
-import type { Observer } from "./observer.ts";
 import type { ResumableState, Successor } from "./resumable-state.ts";
 import { RoutedReplies } from "./routed-replies.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
@@ -41,6 +41,14 @@ export interface PingOptions {
   readonly pingMillis: Millis;
   /** Unanswered PINGs after which the peer is stale. */
   readonly pingMax: number;
+}
+
+/** Lets a tap see one connection's traffic in both directions. Arguments are valid only during the call. */
+export interface Observer {
+  /** A frame was read. */
+  read(op: Op, frame: Frame): void;
+  /** Whole lines with their payloads were written, before compression. */
+  written(lines: Uint8Array): void;
 }
 
 const NOTHING = new Uint8Array(0);
@@ -396,4 +404,33 @@ export abstract class Session {
    *  flushed. */
   protected abstract onClosing(reason: CloseReason): void;
   protected abstract onEnd(reason: CloseReason, now: Millis): void;
+}
+
+/** Input that a session does not read yet, because it waits for a decision such as the login. */
+export class HeldInput {
+  readonly #chunks: Uint8Array[];
+  #bytes: number;
+
+  constructor(
+    /** What was unread when the wait began. It is not copied. */
+    readonly first: Uint8Array,
+    private readonly bytesMax: number,
+    /** Makes the decision when the session is resumed; null if the session ends the wait itself. */
+    readonly decide: ((now: Millis) => void) | null,
+  ) {
+    this.#chunks = [first];
+    this.#bytes = first.length;
+  }
+
+  /** Keeps a copy of the chunk. Returns false if the peer has sent more than `bytesMax`. */
+  add(chunk: Uint8Array): boolean {
+    this.#bytes += chunk.length;
+    if (this.#bytes > this.bytesMax) return false;
+    this.#chunks.push(chunk.slice());
+    return true;
+  }
+
+  all(): Uint8Array {
+    return Buffer.concat(this.#chunks);
+  }
 }
