@@ -1,5 +1,5 @@
 #!/usr/bin/env bun
-// Entry point: runs the command line. The only file that ends the process.
+// The entry point, which runs the command line. This is the only file that ends the process.
 
 import { Out } from "./cli/output.ts";
 import { runCommandLine } from "./cli/run.ts";

@@ -1,7 +1,8 @@
-// The core of a server that is either a router or a tunnel.
+// The type for code that works with both a router's and a tunnel's core. It has its own file to avoid an
+// import cycle.
 
 import type { Core } from "./router-core.ts";
 import type { TunnelCore } from "./tunnel-core.ts";
 
-/** Code that takes it can use only what both cores have, until it asks `isTunnel`. */
+/** Only the members that both cores share are available until `isTunnel` narrows the type. */
 export type AnyCore = Core | TunnelCore;

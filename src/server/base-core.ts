@@ -1,5 +1,5 @@
-// What the core of a router and the core of a tunnel have in common: buffers, account names, the open
-// sessions, and the counts of closed ones.
+// The base class of a router's and a tunnel's core. A core is a whole server without sockets. This class
+// holds the buffers, the account names, the open sessions, and the counters of closed sessions.
 
 import type { TrafficMeter } from "../access/border/traffic-meter.ts";
 import { Refusals } from "../access/budgets/refusals.ts";
@@ -62,7 +62,7 @@ export abstract class BaseCore {
 
   abstract isSystem(account: number): boolean;
 
-  /** The id has become free, and may be given to another account. */
+  /** Called when an account's id has become free, and may be given to another account. */
   protected accountForgotten(_account: number): void {}
 
   now(): Millis {
@@ -82,6 +82,9 @@ export abstract class BaseCore {
     return ++this.#lastId;
   }
 
+  /** Creates the id and the output buffer for a new connection. `pendingMax` is in bytes. With `link`
+   *  options, the connection also gets a fair queue. `namesAccounts` is true if the protocol's messages name
+   *  their account. */
   connection(
     { remote, now, transport = CLEAR }: OpenSocket,
     pendingMax: number,
@@ -111,7 +114,7 @@ export abstract class BaseCore {
     for (const session of this.sessions.values()) session.close("Server Shutdown");
   }
 
-  /** Messages and bytes of all connections, open and closed. */
+  /** Returns the messages and bytes of all connections, open and closed. */
   totals(): Totals {
     return totalsOf(this.past.counters, this.sessions.values());
   }

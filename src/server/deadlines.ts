@@ -1,4 +1,5 @@
-// The timers and write deadlines of connections. An exception in one of them never aborts the server's tick.
+// Runs the sessions' timers and enforces their write deadlines. An exception in one session never aborts the
+// server's tick.
 
 import { Kind } from "../connection/session/kind.ts";
 import type { Session } from "../connection/session/session.ts";
@@ -7,7 +8,7 @@ import type { Log } from "../lib/log.ts";
 import { blockedMillisMax } from "../tunnel/base/options.ts";
 import type { CoreOptions } from "./options.ts";
 
-/** Maximum time a write to this connection may block. A resumable link has no limit: it detects a stalled
+/** Returns how long a write to this connection may block. A resumable link has no limit: it detects a stalled
  *  peer by itself, and resumes on a new connection. */
 function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Millis {
   if (resumable !== null) return NEVER;
@@ -33,6 +34,7 @@ export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, 
   }
 }
 
+/** Returns the earliest time at which a session's timer or write deadline is due. */
 export function deadlineOfSessions(sessions: Iterable<Session>, options: CoreOptions): Millis {
   let earliest = NEVER;
   for (const session of sessions)

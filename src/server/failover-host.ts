@@ -1,4 +1,4 @@
-// Gives src/router/sidecar/failover what it needs of the server.
+// Adapts a router's core to the interface that the sidecar's failover (router/sidecar/failover) needs.
 
 import type { Clients } from "../router/peers/clients.ts";
 import type { Gateways } from "../router/peers/gateways.ts";
@@ -16,12 +16,13 @@ interface Parts {
   readonly inspector: Inspector;
   readonly clients: Clients;
   readonly rulesDigest: RulesDigest;
-  /** null without gateways. The server then uses the failover only for its MAC key, `Failover.key`. */
+  /** It is null without gateways. The server then uses the failover only for its MAC key, `Failover.key`. */
   readonly gateways: Gateways | null;
   readonly leafs: Leafs | null;
 }
 
-/** The parts are looked up at each call: a reload replaces options, and may add leaf nodes. */
+/** The returned functions read the core on each call, because a reload replaces its options and may add leaf
+ *  nodes. */
 export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost {
   return {
     core,

@@ -1,6 +1,6 @@
-// Whether a reload would interrupt messages that the new configuration still allows. If so, an active server
-// yields first. A connection that the new configuration removes or refuses does not count, because a yield
-// would only delay its close.
+// Decides whether a reload would interrupt traffic that the new configuration still allows. If so, the active
+// sidecar first yields to its standby. Connections that the new configuration removes or refuses do not
+// count, because yielding would only delay closing them.
 
 import type { Gateways } from "../router/peers/gateways.ts";
 import type { Leafs } from "../router/peers/leafs.ts";

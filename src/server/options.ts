@@ -17,28 +17,29 @@ import type { TunnelOptions } from "../tunnel/base/options.ts";
 
 export interface CoreOptions {
   readonly accounts: AccountsOptions;
-  /** Imports and subject mappings of accounts; absent: there are none. */
+  /** The accounts' imports and subject mappings, if there are any. */
   readonly traffic?: readonly ImportOptions[];
   readonly client: SharedClientOptions & WriteDeadline;
-  /** null: no gateway is configured. */
+  /** It is null if no gateway is configured. */
   readonly gateway: (GatewayOptions & WriteDeadline) | null;
   /** If a tunnel is configured, `gateway`, `leaf` and `route` are null. */
   readonly tunnel?: TunnelOptions | null;
-  /** null: no leaf nodes are configured. */
+  /** It is null if no leaf nodes are configured. */
   readonly leaf: (LeafOptions & WriteDeadline) | null;
-  /** The status of the credentials files, for the list of problems; absent: no remote has credentials. */
+  /** The status of the credentials files, for the list of problems. It is absent if no remote has
+   *  credentials. */
   readonly credentialsFiles?: readonly CredentialsStatus[];
-  /** Absent or null: this server is alone in its cluster. */
+  /** It is absent or null if this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
   /** Maximum match cost of each account; see src/access/budgets/match-budget.ts. */
   readonly matchCostMax: number;
-  /** Maximum memory of the messages that wait for all links; absent: BACKLOG_BYTES_MAX. */
+  /** The maximum bytes of queued messages, for all links together. The default is BACKLOG_BYTES_MAX. */
   readonly backlogBytesMax?: number;
-  /** Number of cache entries; a power of two. */
+  /** The number of entries in the cache of receivers. It must be a power of two. */
   readonly cacheSlots: number;
-  /** Uses the fast path for simple messages if the machine can run it. */
+  /** Whether to use the fast path for simple messages if the machine can run it. */
   readonly fastPath?: boolean;
-  /** false: the traffic between regions is not counted by subject. */
+  /** If false, the traffic between regions is not counted by subject. */
   readonly countsTraffic?: boolean;
   /** Bytes of memory for output buffers; see lib/limits.ts. */
   readonly arenaBytes?: number;
@@ -49,7 +50,7 @@ interface WriteDeadline {
   readonly writeDeadlineMillis: Millis;
 }
 
-/** Process control through messages in the system account. */
+/** The commands that can be sent to the process through the system account. */
 export interface ServerCommands {
   /** Reads the configuration file again and applies all of it or nothing. Returns the error, or null. */
   reload(): Promise<string | null>;
@@ -59,14 +60,14 @@ export interface ServerCommands {
 
 /** What the core needs from its environment. */
 export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
-  /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. Absent: they are
-   *  flushed at the end of the turn. */
+  /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. If it is absent,
+   *  they are flushed at the end of the turn. */
   flushLarge?(leastBytes: number): void;
-  /** For a tunnel; see TunnelHost. */
+  /** This function and the next three are only for a tunnel; see TunnelHost. */
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
   setLoopbackListener?: TunnelHost["world"]["setLoopbackListener"];
   onServerInfo?: TunnelHost["world"]["onServerInfo"];
   busyMillis?(): number;
-  /** Absent: the process cannot be controlled by messages. */
+  /** It is absent if the process cannot be controlled by messages. */
   readonly control?: ServerCommands;
 }

@@ -1,5 +1,5 @@
-// The other regions as monitoring reads them: remotes, connections, sent bytes and reports. A router and a
-// tunnel each provide this view.
+// The interface through which monitoring reads the state of the other regions: their remotes, connections,
+// usage and reports. A router and a tunnel each implement it.
 
 import { type GatewayOptions, optionsOf } from "../connection/gateway/options.ts";
 import type { WireUsage } from "../connection/gateway/wire-usage.ts";
@@ -17,21 +17,21 @@ export type RegionRemote = GatewayRemote | Destination;
 
 /** A report and the server that sent it. */
 export interface ServerReport {
-  /** From the connection, whatever name the report claims. */
+  /** The sender's gateway name. It is taken from the connection, regardless of the name in the report. */
   readonly gateway: string;
   readonly report: Report;
   /** The sender's `reporter`. */
   readonly server: string;
-  /** null for this server. */
+  /** The connection on which the report arrived, or null for this server's own report. */
   readonly session: GatewayOutbound | null;
 }
 
 export abstract class RegionView {
   protected abstract readonly core: { readonly past: PastTraffic };
-  /** null: the server has no `gateway` block. */
+  /** It is null if the server has no `gateway` block. */
   abstract readonly options: GatewayOptions | null;
   /** This server's name in lists of problems and losses: its gateway name, or else its server name. A tunnel
-   *  has the server name, because the tunnels of a region share one gateway name. */
+   *  always uses the server name, because the tunnels of a region share one gateway name. */
   abstract readonly reporter: string;
   /** The account to which no rule applies; null if there is none. */
   abstract readonly exemptAccount: string | null;
@@ -43,14 +43,17 @@ export abstract class RegionView {
   abstract readonly connections: RegionConnection[];
   /** The bytes sent to other regions, as of `updateCounts`. The server must have a `gateway` block. */
   abstract readonly usage: WireUsage;
-  /** In a tunnel, by region: the bytes from nats-servers without a tunnel, as of `updateCounts`. */
+  /** For a tunnel, the bytes received from each region's nats-servers that have no tunnel of their own, as of
+   *  `updateCounts`. */
   readonly directBytes = new Map<string, number>();
 
   /** Returns the other regions, sorted by name. */
   abstract states(): Map<string, RegionState>;
-  /** Returns the reports of other servers. That of a disconnected link is left out until the link resumes. */
+  /** Returns the other servers' reports. The report from a disconnected link is omitted until the link
+   *  resumes. */
   abstract reports(): ServerReport[];
-  /** Returns the listed connections that are still open, and so not yet in the totals of closed ones. */
+  /** Returns the listed connections that are still open, and so are not yet included in the totals of closed
+   *  connections. */
   abstract stillCounted(listed: readonly RegionConnection[]): RegionConnection[];
   /** Brings the counts of messages and the bytes on the wire up to date. */
   abstract updateCounts(): void;
@@ -65,7 +68,7 @@ export abstract class RegionView {
     return optionsOf(this.options!.links, gateway);
   }
 
-  /** Returns the totals of a link: the sum of its closed connections and of the given open ones. */
+  /** Returns the totals of a link: the sum of its closed connections and the connections in `open`. */
   totalsOfLink(gateway: string, direction: Direction, open: readonly RegionConnection[]): LinkTotals {
     const totals = new LinkTotals(this.core.past.gateways.get(gatewayKey(gateway, direction)));
     for (const connection of open) totals.addConnection(connection);

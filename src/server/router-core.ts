@@ -1,5 +1,6 @@
-// A router without its sockets: connects sessions, interest and forwarder. Every server that is not a tunnel
-// is a router. Both `connection/net` and the tests drive it.
+// The core of a router, which is the whole server without its sockets. It wires the sessions, the interest
+// store and the forwarder together. Every server that is not a tunnel is a router. The network driver calls
+// it in production, and tests call it directly.
 
 import { ReplyKeys } from "../access/border/reply-keys.ts";
 import type { DialRequest } from "../connection/gateway/dial-request.ts";
@@ -74,12 +75,12 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly subscriptions: SubscriptionTable = new SubscriptionTable(this.store);
 
   readonly isTunnel = false;
-  /** Monitoring looks at a router each second; see TunnelCore. */
+  /** A router is never quiet, so monitoring samples it every second; see TunnelCore.isQuiet. */
   readonly isQuiet = false;
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
   users: ConfiguredUsers;
-  /** null: accounts and users come from the configuration. */
+  /** It is null if accounts and users come from the configuration. */
   readonly operator: Operator | null;
   readonly forwarder: Forwarder;
   readonly interest: Propagator;
@@ -92,12 +93,13 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly regions: RegionView = new RouterRegions(this);
   readonly inspector: Inspector;
   readonly failover: Failover;
-  /** null unless the gateway name has the form `region/server`. */
+  /** The pair of sidecars to which this server belongs. It is null unless the gateway name has the form
+   *  `region/server`. */
   readonly pair: Pair | null;
   readonly readiness = new Readiness(this);
   leafs: Leafs | null;
   readonly routes: Routes;
-  /** null: not in lame duck mode. */
+  /** It is null unless the server is in lame duck mode. */
   lame: LameDuck | null = null;
   readonly clients: Clients;
   readonly logins: Logins;
@@ -139,7 +141,8 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     return this.opened(this.gateways!.accept({ remote, now, transport: { ...CLEAR, certificate } }));
   }
 
-  /** An outbound gateway connection is open, TLS handshake included. */
+  /** Creates the session for an outbound gateway connection that is open and has completed any TLS
+   *  handshake. */
   dialed(request: DialRequest, remote: Address, now: Millis): GatewayOutbound {
     return this.opened(this.gateways!.dialed(request, { remote, now }));
   }
@@ -149,7 +152,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     return this.opened(this.leafs!.accept({ remote, now, transport }));
   }
 
-  /** A connection to a hub is open. */
+  /** Creates the session for a newly opened connection to a hub. */
   leafDialed(
     request: LeafDialRequest,
     remote: Address,
@@ -168,7 +171,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     this.gateways?.dialFailed(request, failure, now);
   }
 
-  /** Starts to connect to remotes. The listeners must accept connections already. */
+  /** Starts dialing the remotes. The listeners must already be open. */
   start(now: Millis): void {
     this.remotes?.start(now);
     this.leafs?.remotes.start(now);
@@ -256,12 +259,13 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     super.stop();
   }
 
-  /** Why this server must not forward, because another one has its name; null without such a conflict. */
+  /** Why this server must not forward, if another server uses the same name; otherwise null. */
   get nameConflict(): string | null {
     return this.failover.conflicts.problem;
   }
 
-  /** A region has connected or disconnected, or a reload has changed the regions that accounts reach. */
+  /** Called when a region has connected or disconnected, or a reload has changed the regions that accounts
+   *  reach. */
   regionsChanged(): void {
     this.inspector.review();
     this.failover.regionsChanged();

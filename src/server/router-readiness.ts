@@ -1,5 +1,6 @@
-// Decides when a new server is ready, which means that its peer could stop now without any loss. Upgrades
-// wait for this. See docs/develop/decisions/0044-readiness.md.
+// Decides when a new server is ready, which means that the server's peer (the other sidecar, or another
+// server of the cluster) could stop now without any loss. Upgrades wait for this. See
+// docs/develop/decisions/0044-readiness.md.
 
 import type { Remote } from "../connection/dialing/remotes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -18,6 +19,7 @@ import type { CoreOptions } from "./options.ts";
 const SETTLE_MILLIS: Millis = 3_000;
 
 const REVIEW_MILLIS: Millis = 100;
+/** The maximum number of missing regions and accounts that an explanation names. */
 const NAMED_MAX = 3;
 
 interface Parts {
@@ -32,8 +34,8 @@ interface Parts {
 }
 
 export class Readiness {
-  /** Never reset to false. A later outage, such as the loss of the cluster, would affect both servers of the
-   *  region, and a load balancer would then remove both. */
+  /** It is never reset to false. A later outage, such as the loss of the cluster, would affect both servers
+   *  of the region, and a load balancer would then remove both. */
   #isReady = false;
   #completeSince: Millis = NEVER;
   #reviewAt: Millis = 0;
@@ -46,7 +48,7 @@ export class Readiness {
     this.whyNot();
   }
 
-  /** Returns what this server waits for; null if it is ready, or has ever been. */
+  /** Returns what this server is waiting for, or null once it has become ready. */
   whyNot(): string | null {
     if (this.#isReady) return null;
     const now = this.core.now();
@@ -98,8 +100,8 @@ export class Readiness {
     return isConnected ? null : `not connected to the cluster${detail(hubs[0])}`;
   }
 
-  /** Returns a text that names a region to which another server of our cluster is connected and this one is
-   *  not; null if there is none. Only this server's outbound connections are checked. Each server dials every
+  /** Names a region that another server of our cluster is connected to but this server is not, or returns
+   *  null if there is none. Only this server's outbound connections are checked. Each server dials every
    *  region, whereas a region may have made its inbound connections to other servers of our cluster. */
   #behindBoxes(): string | null {
     const { gateways, routes } = this.core;
@@ -139,7 +141,7 @@ export class Readiness {
     return `missing what "${peer.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
   }
 
-  /** Why a region is not connected in both directions. */
+  /** Explains why a region is not connected in both directions. */
   #whyDown(region: string): string {
     const remotes = [...this.core.gateways!.remotes.all.values()].filter(
       ({ name }) => regionOf(name) === region,

@@ -1,4 +1,4 @@
-// The other regions as a router sees them: through its own gateway connections.
+// Presents a router's regions and gateway connections to monitoring.
 
 import type { Session } from "../connection/session/session.ts";
 import { NEVER } from "../lib/clock.ts";

@@ -1,4 +1,5 @@
-// Converts the traffic of a connection into events for people and tools: frames read and lines written.
+// Converts the frames that a tapped connection reads, and the lines that it writes, into the events that a
+// tap shows.
 
 import { Kind } from "../connection/session/kind.ts";
 import type { Session } from "../connection/session/session.ts";
@@ -70,7 +71,8 @@ function readMessage({ kind }: Session, frame: Frame, own: string): TapEvent {
 
 const LINE_END = bytesOf("\r\n");
 
-/** `chunk` contains one or more whole lines. */
+/** Yields an event for each line in `chunk`, which must contain only whole lines. `own` is the connection's
+ *  account, or "" if it has none. */
 export function* writtenEvents({ kind }: Session, chunk: Uint8Array, own: string): Generator<TapEvent> {
   const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
   for (let at = 0; at < bytes.length; ) {

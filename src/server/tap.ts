@@ -1,5 +1,5 @@
-// Shows a live copy of the traffic of chosen connections. Rate, number and duration are limited, and dropped
-// events are counted and reported.
+// A tap shows a live copy of selected connections' traffic. It limits the rate and number of events and its
+// own duration, and reports how many events it has dropped.
 
 import type { Session } from "../connection/session/session.ts";
 import { bytesOf } from "../lib/bytes.ts";
@@ -17,7 +17,7 @@ import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
 
 type TapContext = Pick<PeerContext, "sessions" | "accounts" | "now">;
 
-/** Maximum number of connections; several clients may have the same name. */
+/** The maximum number of connections in one tap. It is needed because many clients may have the same name. */
 const LINKS_MAX = 16;
 
 const SECOND_MILLIS = 1_000;
@@ -26,9 +26,9 @@ export interface TapOptions {
   /** The connections to tap: `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or
    *  client. In a tunnel it can also be the name of a nats-server. */
   readonly link: string;
-  /** null: every account. */
+  /** The account to show, or null for all accounts. */
   readonly account: string | null;
-  /** A subject pattern; null: every subject, and lines without one. */
+  /** The subject pattern to show. null shows all subjects, and also the lines that have no subject. */
   readonly subject: string | null;
   /** Maximum number of events, in total and per second. */
   readonly limit: number;
@@ -39,7 +39,8 @@ export interface TapOptions {
 export type TapEnd = "limit" | "time" | "links closed" | "stopped";
 
 export interface TapSink {
-  /** false: the reader does not keep up, and the event is dropped. */
+  /** Shows an event. Returns false if the reader cannot keep up, in which case the event counts as
+   *  dropped. */
   event(link: string, at: Millis, event: TapEvent): boolean;
   dropped(count: number): void;
   ended(why: TapEnd, shown: number, dropped: number): void;

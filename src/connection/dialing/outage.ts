@@ -1,11 +1,11 @@
 // Tracks the outage of a gateway, hub or route that this server dials: how long it has lasted, and how many
-// attempts have failed. Only some failed attempts are logged: the first one, each one with a new reason, and
-// every sixtieth.
+// attempts have failed. A failed attempt is logged only if it is the first, has a new reason, or is a
+// multiple of REPORT_EVERY.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { DownReason } from "../session/close.ts";
 
-/** Attempts between two log lines of one remote that fails for the same reason. */
+/** The number of attempts between two log lines, while a remote keeps failing for the same reason. */
 const REPORT_EVERY = 60;
 
 /** The pause between dials doubles after this many failed rounds of all URLs, up to the maximum factor. */
@@ -15,14 +15,14 @@ const PAUSE_FACTOR_MAX = 8;
 export class Outage {
   /** When the last connection stopped working, or the first dial began; null while connected. */
   since: Millis | null = null;
-  /** Failed attempts since then. */
+  /** The number of failed attempts during this outage. */
   attempts = 0;
   /** For each `host:port` with several addresses, the address that was dialed last. The map is kept when the
    *  outage ends. */
   readonly lastAddresses = new Map<string, string>();
   #reported: DownReason | null = null;
 
-  /** The remote is down. A failed attempt during an outage does not restart it. */
+  /** Records that the remote is down. An outage that has already begun keeps its start time. */
   begin(now: Millis): void {
     this.since ??= now;
   }
@@ -33,7 +33,7 @@ export class Outage {
     this.begin(reason === "Stale Connection" ? lastActivity : now);
   }
 
-  /** An attempt failed. Returns its description for the log; null if it needs no log line. */
+  /** Records a failed attempt. Returns its description for the log, or null if it should not be logged. */
   failed(reason: DownReason, now: Millis): string | null {
     this.begin(now);
     this.attempts++;
@@ -43,7 +43,7 @@ export class Outage {
     return attempts === 1 ? "attempt 1" : `attempt ${attempts}, down for ${this.#seconds(now)} s`;
   }
 
-  /** The remote is connected. Returns how long that took, for the log; null if no attempt failed. */
+  /** Ends the outage. Returns a description of its length for the log, or null if no attempt failed. */
   end(now: Millis): string | null {
     const { attempts } = this;
     const took = `after ${this.#seconds(now)} s and ${attempts} failed ${attempts === 1 ? "attempt" : "attempts"}`;

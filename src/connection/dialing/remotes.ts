@@ -37,15 +37,15 @@ export abstract class Remote<S, More extends string = never> {
     this.nextAt = nextAt;
   }
 
-  /** Records that the peer accepted a connection. `words` name the remote in the log. */
+  /** Records that the peer accepted a connection. `words` is the remote's description in the log. */
   connected(log: Log, words: string, now: Millis): void {
     this.lastError = "";
     const took = this.outage.end(now);
     if (took !== null) log.info(`Connected to ${words} ${took}`);
   }
 
-  /** Records an attempt that failed for `reason` and `lastError`. Returns true if the attempt was logged; the
-   *  log line begins with `text`. */
+  /** Records a failed attempt, whose cause must already be in `reason` and `lastError`. Returns true if it
+   *  wrote a log line, which begins with `text`. */
   failed(log: Log, text: string, fields: LogFields, now: Millis): boolean {
     const { outage, reason, lastError } = this;
     const which = outage.failed(reason, now);
@@ -74,16 +74,16 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
   protected abstract dialNext(remote: R, now: Millis): void;
   /** Asks the network for a connection to the chosen URL. The network then calls opened() or dialFailed(). */
   protected abstract dial(remote: R): void;
-  /** A dial failed: tries another URL, waits, or gives the remote up. */
+  /** Called after a failed dial. Tries another URL, waits, or gives up on the remote. */
   protected abstract tryNext(remote: R, now: Millis): void;
 
-  /** The next tick dials all remotes. Our listeners must be open by now, because peers dial back. */
+  /** Makes the next tick dial all remotes. Our listeners must be open by now, because peers dial back. */
   start(now: Millis): void {
     this.isStarted = true;
     for (const remote of this.all.values()) if (remote.nextAt !== NEVER) remote.nextAt = now;
   }
 
-  /** Dials no more. Open connections stay open. */
+  /** Stops dialing. Open connections stay open. */
   stop(): void {
     this.isStarted = false;
   }
@@ -100,7 +100,7 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     for (const remote of this.all.values()) if (remote.nextAt <= now) this.dialNext(remote, now);
   }
 
-  /** The connection is open, and its handshake begins. */
+  /** Records that the dial has succeeded and the handshake begins. */
   opened(remote: R, session: S): void {
     remote.session = session;
     remote.enter("connected");

@@ -28,31 +28,34 @@ export interface ReachedServer {
   readonly name: string;
 }
 
-/** What the log calls a connection and its peer. */
+/** The names that log lines use for a connection and its peer. */
 export interface LinkWords {
   readonly connection: string;
   readonly peer: string;
 }
 
-/** The record of a remote whose links can be resumed. A tunnel keeps the same for its destinations. */
+/** A remote whose links can be resumed. A tunnel's destinations use this class too. */
 export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
   /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
    *  state is "dialing" meanwhile. */
   next: S | null = null;
   everConnected = false;
-  /** `reconnects`: the number of sessions after the first. `sessionId`: the id of the latest session. */
+  /** The number of sessions after the first. */
   reconnects = 0;
+  /** The id of the latest session. */
   sessionId = 0;
   /** Number of connections that continued a resumable link. */
   resumptions = 0;
   /** Why and when the last session ended; "" if none has. */
   lastClose = "";
   lastCloseAt: Millis = 0;
-  /** The last session that ended in a stall: its server, and when the stall began and the session ended. */
+  /** Describes the last session that was stalled when it ended, so that its replacement can inherit the
+   *  stall. */
   stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
   readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
 
-  /** `detail` is shown in the history. `isNew`: it is not a standby's session that becomes active again. */
+  /** `detail` is shown in the history. `isNew` is false if a standby's existing session becomes active again,
+   *  which does not count as a reconnect. */
   override connected(log: Log, words: string, now: Millis, detail = "", isNew = true): void {
     super.connected(log, words, now);
     if (this.everConnected && isNew) this.reconnects++;
@@ -109,10 +112,12 @@ export abstract class ResumableRemotes<
     else remote.enter("dialing");
   }
 
-  /** A dialed server has sent its INFO. Returns the earlier session if the new connection continues that
-   *  session's resumable link, and null if it does not. If the link cannot continue on the new connection,
-   *  but its old connection still works, closes `session` and returns "elsewhere". `isResumable`: both ends
-   *  want a resumable link. */
+  /** Decides what a new connection is for, once the dialed server has sent its INFO. `isResumable` is true if
+   *  both ends want a resumable link. Returns:
+   *  - the earlier session, if the connection continues that session's link;
+   *  - "elsewhere", if it cannot continue the link and the link's old connection still works. `session` is
+   *  then closed;
+   *  - null, if `session` continues as a new session. */
   earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null {
     const remote = this.remoteOf(session);
     if (remote?.next !== session) return null;
@@ -136,7 +141,8 @@ export abstract class ResumableRemotes<
     return null;
   }
 
-  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  /** Called when the session's resumable link has lost its connection, or an attempt to continue it
+   *  failed. */
   paused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     // A session that is closing, for example because it was refused, has no link to continue. ended()
@@ -159,7 +165,7 @@ export abstract class ResumableRemotes<
     this.tick(now);
   }
 
-  /** The connection that was to continue a resumable link has failed. The link stays as it is. */
+  /** Called when an attempt to resume a link has failed. The link itself is not affected. */
   refused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -168,7 +174,8 @@ export abstract class ResumableRemotes<
     this.dialFailed(remote, { reason: reasonOfError(why) ?? ownReason, kind: "other", why }, now);
   }
 
-  /** The session's resumable link continues on a new connection. Call it before `disconnectedAt` is reset. */
+  /** Records that the session's resumable link continues on a new connection. Call it before `disconnectedAt`
+   *  is reset. */
   resumed(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote?.session !== session) return;

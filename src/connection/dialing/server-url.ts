@@ -1,9 +1,10 @@
-// The address of another server, as configured or as a peer announces it. Peers may send any text.
+// Parses the URL of another server. The URL comes from the configuration or from a peer, which may send any
+// text.
 
 export interface ServerUrl {
   readonly host: string;
   readonly port: number;
-  /** Credentials in the URL; null without. */
+  /** The credentials in the URL, or null if it has none. */
   readonly user: string | null;
   readonly password: string | null;
 }

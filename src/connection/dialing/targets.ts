@@ -1,10 +1,10 @@
-// What the network driver needs to know in order to dial a hub or a route.
+// Describes a hub or a route to the network driver, which dials it.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Outage } from "./outage.ts";
 import type { ServerUrl } from "./server-url.ts";
 
-/** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
+/** The URL of a hub. A user name without a password is sent as a token (leafnode.md §2.2). */
 export interface LeafUrl extends ServerUrl {
   readonly scheme: "nats" | "tls" | "ws" | "wss";
   /** The path of a ws or wss URL, without `/leafnode`: "" or "/base". */

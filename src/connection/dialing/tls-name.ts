@@ -1,4 +1,4 @@
-// The name with which a server's certificate is verified.
+// Chooses the host name against which a dialed server's certificate is verified.
 
 /** Returns `host` if it is a host name. For an IP address, returns the first host name in `known`, the URLs
  *  of the same server or cluster, if there is one. A certificate for the address itself is accepted too.

@@ -15,7 +15,7 @@ export interface GatewayLogin {
 
 export interface GatewayRefusal {
   readonly reason: "Authentication Failure" | "Wrong Gateway" | "Maximum Connections Exceeded";
-  /** The text of the -ERR that the peer gets. */
+  /** The text of the -ERR that is sent to the peer. */
   readonly answer: string;
   /** The reason for our log; "" if it has been logged already. */
   readonly why: string;
@@ -23,9 +23,9 @@ export interface GatewayRefusal {
 
 export type PasswordCheck = (given: string, wanted: string) => boolean | "waits";
 
-/** Returns why a gateway may not connect; null if it may; "waits" while its password is being checked. It is
- *  called when a gateway connects, and again for connected ones after a configuration change. `matches`
- *  compares a given password with the wanted one, which may be a hash. */
+/** Returns the reason to refuse a gateway, null if it may connect, or "waits" while its password is being
+ *  checked. It is called at each login, and again for open connections after a reload. `matches` compares the
+ *  given password with the configured password, which may be a hash. */
 export function refusalOf(
   options: GatewayOptions,
   login: GatewayLogin,
@@ -40,8 +40,8 @@ export function refusalOf(
   return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
 }
 
-/** Returns why a gateway may not use this name; null if it may. A server of our own region needs an entry in
- *  `gateways` even without reject_unknown, because we trust it: it can become active in our place, and we
+/** Returns why a gateway may not use this name, or null if it may. A server of our own region needs an entry
+ *  in `gateways` even without reject_unknown, because we trust it: it can become active in our place, and we
  *  record the incidents that it reports as our region's. */
 function nameFault(options: GatewayOptions, gateway: string): string | null {
   const own = options.identity.gateway;
@@ -60,7 +60,8 @@ export function ownerOf({ asked, certificate }: GatewayLogin): string {
   return JSON.stringify([asked.gateway, asked.name, asked.user, certificate?.all ?? []]);
 }
 
-/** Checks that credentials, certificate and name belong together. */
+/** Checks that the credentials and the certificate belong to the claimed gateway name. Returns the same
+ *  values as refusalOf(). */
 export function loginRefusal(
   options: GatewayOptions,
   { asked, certificate }: GatewayLogin,

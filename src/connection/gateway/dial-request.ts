@@ -1,4 +1,5 @@
-// What gateways and tunnels give the network driver to open a connection to a region, or a listener for one.
+// The requests with which a router or a tunnel asks the network driver to dial a region, or to open a
+// loopback listener for a region.
 
 import type { Outage } from "../dialing/outage.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";

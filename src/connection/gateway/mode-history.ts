@@ -1,6 +1,6 @@
-// Records the interest modes of the accounts on a gateway connection, for monitoring and the log: mode
-// changes, completed interest snapshots, and a log line that sums up the accounts that have switched to
-// interest-only.
+// Records the interest modes of a gateway connection's accounts, for monitoring and the log. It keeps the
+// recent mode changes, counts interest snapshots, and summarizes switches to interest-only mode in a single
+// log line. A *snapshot* is the list of all an account's interest, which is sent during such a switch.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
@@ -15,7 +15,8 @@ export interface ModeChange {
   before: ModeChange | null;
 }
 
-/** Number of changes kept for each account. Most accounts have two during a connection. */
+/** The number of mode changes that are remembered for each account. Most accounts change twice during a
+ *  connection. */
 const ACCOUNT_CHANGES_MAX = 8;
 
 interface ModeState<Mode extends string> {
@@ -41,7 +42,7 @@ export class ModeHistory {
     }
   }
 
-  /** Records that the first interest snapshot of an account was received whole, in one batch. */
+  /** Records that the first interest snapshot of an account arrived in a single batch. */
   snapshotReceived(account: number, at: Millis): void {
     const change = changeOfSnapshot(account, at);
     this.recent.pushOver(change.before);
@@ -63,13 +64,17 @@ export function changesOf({ changed }: { readonly changed: ModeChange | null }):
   return changes.reverse();
 }
 
-/** Causes of snapshots that this server sends (inbound connections):
- *  handshake: the remote expects interest-only from the start. account-added: the account is new.
- *  leaf-joined: the account got its first leaf node. threshold: too many no-interest subjects.
- *  rules-changed: a reload has changed the rules of an optimistic or closed account.
- *  Causes of snapshots that remotes send (outbound connections), derived from the account's previous mode:
- *  first: nothing was received before. switched: the account was optimistic. again: there was a snapshot
- *  before. */
+/** Why a snapshot was sent. On an inbound connection, this server sends it:
+ *  - handshake: the remote expects interest-only mode from the start.
+ *  - account-added: the account is new.
+ *  - leaf-joined: the account's first leaf node has connected.
+ *  - threshold: the remote has sent messages on too many subjects without interest.
+ *  - rules-changed: a reload has changed the rules of an optimistic or closed account.
+ *
+ *  On an outbound connection, the remote sends it, and the cause follows from the previous mode:
+ *  - first: nothing had been received for the account.
+ *  - switched: the account was in optimistic mode.
+ *  - again: there was an earlier snapshot. */
 export type TransitionCause =
   | "handshake"
   | "account-added"
@@ -80,6 +85,7 @@ export type TransitionCause =
   | "switched"
   | "again";
 
+/** Counts and times one account's interest snapshots. */
 export class Transitions {
   count = 0;
   startedAt: Millis = 0;
@@ -117,6 +123,7 @@ export class Transitions {
 /** Minimum time between two log lines, in milliseconds. */
 const GAP_MILLIS = 100;
 
+/** Combines the switches to interest-only mode that finish close together into one log line. */
 export class ModeSwitchLog {
   #quietUntil: Millis = 0;
   #count = 0;
@@ -137,7 +144,8 @@ export class ModeSwitchLog {
     return this.#count === 0 ? NEVER : this.#quietUntil;
   }
 
-  /** Returns the text for everything since the last call; null if there is nothing, or it is not due yet. */
+  /** Returns a summary of the switches since the last summary, or null if there were none or no line is
+   *  due. */
   take(now: Millis, nameOf: (account: number) => string): string | null {
     if (this.#count === 0 || now < this.#quietUntil) return null;
     this.#quietUntil = now + GAP_MILLIS;

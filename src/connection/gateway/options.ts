@@ -1,4 +1,4 @@
-// Options of gateway connections, as plain values.
+// The options of gateway connections, and functions that look up the values for a given remote.
 
 import type { GatewayRuleOptions } from "../../access/border/rules.ts";
 import { type BudgetOptions, PENDING_PART } from "../../access/budgets/region-budget.ts";
@@ -19,15 +19,16 @@ export interface RemoteOptions {
 
 export interface GatewayOptions {
   readonly identity: GatewayIdentity;
-  /** Credentials that inbound gateways must present, and that outbound ones use if the URL has none. */
+  /** Credentials that inbound gateways must present, and that outbound connections use if the URL has
+   *  none. */
   readonly user: string | null;
   readonly password: string | null;
-  /** The certificate must name `user`. User and password in CONNECT are ignored. */
+  /** If true, the peer's certificate must name `user`, and the user and password in CONNECT are ignored. */
   readonly verifyAndMap: boolean;
-  /** By remote name: logins that replace `user` and `password` for that remote. */
+  /** The logins that replace `user` and `password` for particular remotes, by remote name. */
   readonly logins: ReadonlyMap<string, { readonly user: string; readonly password: string | null }>;
   /** The hosts of each remote, by its name. A peer that claims to be a remote must have a certificate for one
-   *  of that remote's hosts. null: certificates are not checked against hosts. */
+   *  of that remote's hosts. It is null if certificates are not checked against hosts. */
   readonly knownHosts: ReadonlyMap<string, readonly string[]> | null;
   readonly remotes: readonly RemoteOptions[];
   readonly rejectUnknown: boolean;
@@ -36,14 +37,14 @@ export interface GatewayOptions {
   /** Whether a region has the same operator as we do. The identities of accounts are compared only with such
    *  regions. The option is absent unless this server uses credentials to log in at a cluster. */
   readonly sameOperator?: ByRemote<boolean>;
-  /** Time within which CONNECT and INFO must arrive. */
+  /** The time limit for the peer's CONNECT and INFO. */
   readonly authTimeoutMillis: Millis;
-  /** Number of no-interest subjects after which an account becomes interest-only, for peers without
-   *  gateway_iom. 0: immediately. */
+  /** For peers without gateway_iom, an account switches to interest-only mode after this many subjects
+   *  without interest. With 0 it switches immediately. */
   readonly interestOnlyThreshold: number;
   readonly pingMillis: Millis;
   readonly pingMax: number;
-  /** Dial rounds after which an implicit remote is removed. */
+  /** An implicit remote is removed after this many failed rounds of dials. */
   readonly connectRetries: number;
   readonly connectBackoff: boolean;
   /** The limit of a link's backlog in bytes, unless the region's budget is smaller; see pendingMaxOf. */
@@ -64,13 +65,13 @@ export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): 
   return configuredFor(remotes, remote) ?? others;
 }
 
-/** The limit of the backlog for this gateway, in bytes. */
+/** Returns the maximum backlog for this gateway, in bytes. */
 export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: string): number {
   return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_PART);
 }
 
-/** Whether we compare the identities of our accounts with those of the gateway. A server of our own region
- *  always counts as having the same operator. */
+/** Whether we compare our accounts' identities with the gateway's. A server of our own region always counts
+ *  as having the same operator. */
 export function comparesAccounts({ sameOperator, identity }: GatewayOptions, gateway: string): boolean {
   if (sameOperator === undefined) return false;
   return isOwnRegion(identity.gateway, gateway) || optionsOf(sameOperator, gateway);

@@ -1,23 +1,28 @@
-// The interest modes of an account on an outbound gateway connection: whether to send optimistically or by
-// interest only. Source: gateway.md §3.2, §3.3, §3.5, §3.7.
+// The state table for an account's interest mode on an outbound gateway connection. The mode decides whether
+// messages are sent optimistically, or only if the remote has advertised interest. Source: gateway.md §3.2,
+// §3.3, §3.5, §3.7.
 
 import type { TransitionCause } from "./mode-history.ts";
 
-/** Unknown: nothing was received. Send everything to a peer without gateway_iom, and nothing to one with it.
- *  NoInterest: A- was received.
- *  Optimistic: send every subject for which no RS- was received.
- *  Transitioning: the snapshot of all interest is being received.
- *  InterestOnly: send only what the snapshot contains. */
+/** The mode determines what is sent:
+ *  - Unknown: nothing has been received. A peer without gateway_iom gets everything, and other peers nothing.
+ *  - NoInterest: A- was received.
+ *  - Optimistic: every subject is sent for which no RS- was received.
+ *  - Transitioning: a snapshot of all the account's interest is being received.
+ *  - InterestOnly: only subjects with advertised interest are sent. */
 export type OutboundMode = "Unknown" | "NoInterest" | "Optimistic" | "Transitioning" | "InterestOnly";
 
 /** "RS+" and "RS-" are lines without a queue group. "Queue" is an RS+ with a queue group. Interest of queue
  *  groups is stored in every mode, and the first such line after A- ends NoInterest. */
 export type OutboundEvent = "RS+" | "RS-" | "A+" | "A-" | "Queue" | "Start" | "Complete";
 
-/** none: do nothing. addNoInterest/removeNoInterest: change the set of no-interest subjects. add/drop: change
- *  the rows of plain interest. forget: remove no-interest subjects and plain rows. open: like forget, and
- *  then send optimistically. snapshot: remove plain rows, but keep no-interest subjects until the snapshot is
- *  complete. finish: remove no-interest subjects. */
+/** The effect of a transition on the stored interest. "Plain" interest has no queue group.
+ *  - addNoInterest, removeNoInterest: change the set of no-interest subjects.
+ *  - add, drop: add or remove plain interest.
+ *  - forget: removes all no-interest subjects and all plain interest.
+ *  - open: does the same as forget, and then sends optimistically.
+ *  - snapshot: removes all plain interest, but keeps the no-interest subjects until the snapshot is complete.
+ *  - finish: removes the no-interest subjects. */
 export type OutboundAction =
   | "none"
   | "open"
@@ -31,9 +36,9 @@ export type OutboundAction =
 
 type Row = Partial<Record<OutboundEvent, readonly [OutboundMode, OutboundAction]>>;
 
-/** An empty cell: the mode stays, and the event is counted. Complete without an earlier Start deliberately
- *  has no cell. nats-server switches to interest-only in that case, and then loses messages, because the peer
- *  has never sent its interest. */
+/** If a cell is empty, the mode does not change and the event is only counted. Complete without an earlier
+ *  Start deliberately has no cell. nats-server switches to interest-only in that case, and then loses
+ *  messages, because the peer has never sent its interest. */
 export const OUTBOUND_TRANSITIONS = {
   Unknown: {
     "RS-": ["Optimistic", "addNoInterest"],

@@ -1,5 +1,6 @@
-// The budgets of all regions. Memory for messages, tables and interest is charged before they are stored. All
-// other memory that a connection holds is measured here at each tick.
+// Holds each region's resource budget, and enforces its memory limit. Memory for messages, tables and
+// interest is charged before it is allocated. All other memory that a connection holds is measured here at
+// each tick.
 
 import type { Refusals } from "../../access/budgets/refusals.ts";
 import { MEMORY_KEY, RegionBudget } from "../../access/budgets/region-budget.ts";
@@ -28,7 +29,7 @@ export class RegionBudgets {
     private readonly refusals: Refusals,
   ) {}
 
-  /** Returns the budget for a new connection of this gateway; "" stands for one that has not logged in. */
+  /** Returns the budget for a new connection of this gateway. Pass "" if the peer has not logged in. */
   of(gateway: string): RegionBudget {
     const key = limitsKeyOf(this.options(), gateway);
     const known = this.#budgets.get(key);

@@ -1,21 +1,22 @@
-// Applies changed rules to the messages that wait for a region. Some output can no longer be taken back: the
-// bytes in the socket, the block that the transport has begun to send, and the bytes that a resumable link
-// keeps for retransmission. See docs/develop/decisions/0057-rules-change-on-open-connections.md.
+// Applies changed rules to the messages that are queued for a region. Some output can no longer be taken
+// back: the bytes in the socket, the block that the transport has begun to send, and the bytes that a
+// resumable link keeps for retransmission. See
+// docs/develop/decisions/0057-rules-change-on-open-connections.md.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import { Frame } from "../../protocol/frame.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { WrittenLine } from "../../wan/queueing/written-line.ts";
 
-/** A change of one account's rules. `before`: the rules under which the waiting messages were written.
- *  `after`: the new rules. */
+/** A change to one account's rules. The queued messages were written under the rules in `before`. */
 export interface RulesChange {
   readonly before: SubjectRules;
   readonly after: SubjectRules;
 }
 
-/** Removes the waiting messages that the new rules deny. `changeOf` returns undefined for an account whose
- *  rules stay. `countDenied` gets each removed message, with the index of the rule. */
+/** Removes the queued messages that the new rules deny. `changeOf` returns undefined for an account whose
+ *  rules have not changed. `countDenied` is called for each removed message, with the index of the denying
+ *  rule. */
 export function denyWaiting(
   egress: Egress,
   changeOf: (account: number) => RulesChange | undefined,

@@ -4,11 +4,11 @@
 import { dayText, type Millis } from "../../lib/clock.ts";
 import type { Session } from "../session/session.ts";
 
-/** Remembered days and months, including the current ones. */
+/** The number of days and months that are remembered, including the current day and month. */
 const DAYS_MAX = 31;
 const MONTHS_MAX = 13;
-/** Maximum number of remote clusters in a period, and of accounts of all clusters together. The bytes of
- *  further accounts are only part of their cluster's sum. */
+/** Each period records at most this many remote clusters, and this many accounts across all clusters. The
+ *  bytes of further accounts count only towards their cluster's total. */
 const CLUSTERS_MAX = 1_024;
 const ACCOUNTS_MAX = 10_000;
 
@@ -16,7 +16,7 @@ const DAY_MILLIS: Millis = 86_400_000;
 const MONTH_LENGTH = "2026-12".length;
 
 export interface Usage {
-  /** After compression, with the records of TLS. */
+  /** The bytes after compression, including the overhead of TLS records. */
   wireBytes: number;
   plainBytes: number;
 }
@@ -28,7 +28,7 @@ export interface ClusterUsage {
   readonly accounts: Map<string, Usage>;
 }
 
-/** The bytes of one day or month, rounded to integers. `account`: "" for the sum of the cluster. */
+/** One account's bytes in one day or month, rounded to integers. `account` is "" for the cluster's total. */
 export type UsageRow = readonly [
   period: string,
   cluster: string,
@@ -37,15 +37,15 @@ export type UsageRow = readonly [
   plainBytes: number,
 ];
 
-/** The remote clusters by name. */
+/** The usage during one day or month, by remote cluster. */
 export class Period {
   readonly clusters = new Map<string, ClusterUsage>();
   #accounts = 0;
 
-  /** `name`: a date in UTC, such as 2026-12-31 or 2026-12. */
+  /** `name` is a date in UTC, such as 2026-12-31 or 2026-12. */
   constructor(readonly name: string) {}
 
-  /** `account`: "" for the sum of the cluster. */
+  /** Adds bytes to an account, or to the cluster's total if `account` is "". */
   add(cluster: string, account: string, wireBytes: number, plainBytes: number): void {
     const usage = this.#usage(cluster, account);
     if (usage === null) return;
@@ -91,9 +91,9 @@ interface Counted {
 }
 
 export class WireUsage {
-  /** Since the start of the process. */
+  /** The usage since the process started. */
   readonly total = new Period("");
-  /** Oldest first. */
+  /** The usage by day and by month, oldest first. */
   readonly days: Period[] = [];
   readonly months: Period[] = [];
   readonly #counted = new WeakMap<Session, Counted>();
@@ -130,12 +130,12 @@ export class WireUsage {
     }
   }
 
-  /** Whether a new day is to begin. */
+  /** Whether `date` falls on a different day (UTC) than the current period. */
   isOver(date: Millis): boolean {
     return Math.floor(date / DAY_MILLIS) !== this.#day;
   }
 
-  /** Begins a new day, and a new month when it is time. Everything sent before must be counted already. */
+  /** Begins a new day, and a new month if necessary. All earlier traffic must already be counted. */
   #begin(date: Millis): void {
     this.#day = Math.floor(date / DAY_MILLIS);
     const day = dayText(date);
@@ -143,7 +143,7 @@ export class WireUsage {
     beginPeriod(this.months, day.slice(0, MONTH_LENGTH), MONTHS_MAX);
   }
 
-  /** Counts what the open connections have sent, and then begins a new day if it is time. */
+  /** Counts what the open connections have sent, and then begins a new day if the date has changed. */
   countAll(open: Iterable<SendingConnection>, date: Millis): void {
     for (const connection of open) this.count(connection);
     if (this.isOver(date)) this.#begin(date);
@@ -166,7 +166,7 @@ export class WireUsage {
     const open: [account: number, bytes: number][] = [];
     for (const { account, wireBytes: bytes } of senders.values()) {
       // A tunnel counts an account under id 0 if the region's budget has no room for it. The bytes of such
-      // accounts are only part of the cluster's sum.
+      // accounts count only towards the cluster's total.
       if (account === 0) continue;
       const more = bytes - (counted.accounts.get(account) ?? 0) - (lost.get(this.accountName(account)) ?? 0);
       if (more > 0) open.push([account, more]);
@@ -204,7 +204,7 @@ function rowOf(period: string, cluster: string, account: string, usage: Usage): 
   return [period, cluster, account, Math.round(usage.wireBytes), Math.round(usage.plainBytes)];
 }
 
-/** Bytes that were written and never sent, by account name. */
+/** Returns the bytes of the messages that were dropped from the queue, by account name. */
 function lostBytes({ egress }: Session): Map<string, number> {
   const lost = new Map<string, number>();
   for (const { account, bytes } of egress.queue?.drops.losses.counts() ?? []) {

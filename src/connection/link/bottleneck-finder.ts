@@ -13,8 +13,8 @@ const LIMITED_SHARE = 0.1;
 /** If fewer bytes than this are sent per round trip, a closed receive window means that the receiver reads
  *  slowly, not that its window is too small. */
 const WINDOW_BYTES_MIN = 32 * 1024;
-/** From this share of retransmitted bytes on, the cause is packet loss. The losses that CUBIC and Reno cause
- *  themselves, by probing for bandwidth on a congested link, stay below this share. */
+/** Packet loss is the cause if at least this fraction of the bytes is retransmitted. The losses that CUBIC
+ *  and Reno cause themselves, by probing for bandwidth on a congested link, stay below this fraction. */
 const RETRANSMITTED_SHARE = 0.005;
 
 export class BottleneckFinder {
@@ -23,14 +23,14 @@ export class BottleneckFinder {
   /** Number of samples in this period with a backlog, minus the number without one. */
   #backlogs = 0;
 
-  /** `usesBbr`: the connection uses BBR, which packet loss does not slow, so loss is never the cause. */
+  /** If `usesBbr` is true, packet loss is never reported as the cause, because it does not slow BBR down. */
   constructor(
     private readonly usesBbr: boolean,
     private start: TcpInfo,
     private startedAt: Millis,
   ) {}
 
-  /** Call it about once a second. */
+  /** Records a sample, and returns the current bottleneck or null. Call it about once a second. */
   sample(info: TcpInfo, hasBacklog: boolean, now: Millis): Bottleneck | null {
     this.#backlogs += hasBacklog ? 1 : -1;
     if (now - this.startedAt < PERIOD_MILLIS) return this.#found;

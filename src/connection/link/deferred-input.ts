@@ -1,4 +1,4 @@
-// Received bytes that wait for a later turn.
+// A buffer for received bytes that are processed in a later turn; see input-budget.ts.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { grown } from "../../lib/grown.ts";
@@ -41,7 +41,7 @@ export class DeferredInput {
     this.#end += chunk.length;
   }
 
-  /** Adds bytes before all others. */
+  /** Inserts bytes at the front. */
   unshift(chunk: Uint8Array): void {
     if (chunk.length <= this.#at) {
       this.#at -= chunk.length;
@@ -56,7 +56,7 @@ export class DeferredInput {
     this.#end = bytes.length;
   }
 
-  /** Removes up to `bytes` bytes from the front. They are valid until the next push. */
+  /** Removes and returns up to `bytes` bytes from the front. The result is valid until the next push. */
   take(bytes: number): Uint8Array {
     const from = this.#at;
     this.#at = Math.min(this.#end, from + bytes);

@@ -29,7 +29,7 @@ export class InputBudget {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Call it before a connection processes input. A transport may deliver one socket read in many parts, so
+  /** Call it before a connection processes input. A transport may deliver one socket read in many pieces, so
    *  consecutive calls for the same connection do not extend its time. */
   begin(reader: Session, now: Millis): void {
     if (reader === this.reader) return;
@@ -39,9 +39,9 @@ export class InputBudget {
   }
 
   #ownTimeUntil({ region, isUrgent }: Session, now: Millis): Millis {
-    // An urgent session, which carries the election's heartbeats, gets INPUT_MILLIS of its own. On a busy
-    // server, several heartbeats can arrive in one turn, so a session that read only one line per turn would
-    // fall behind.
+    // An urgent session, which carries the heartbeats between two sidecars, gets INPUT_MILLIS of its own. On
+    // a busy server, several heartbeats can arrive in one turn, so a session that read only one line per turn
+    // would fall behind.
     if (isUrgent) return now + INPUT_MILLIS;
     if (region === null) return now + LEAST_MILLIS;
     const own = this.#regions.get(region) ?? { turn: -1, until: NEVER };

@@ -1,6 +1,6 @@
 // The input half of a link: passes what a transport receives to its session. To keep one connection from
-// delaying the others, a session reads only for a limited time and number of lines in each turn, however the
-// input was split into chunks. The rest is deferred, and the transport is paused meanwhile.
+// delaying the others, a session reads only for a limited time and number of lines in each turn, regardless
+// of how the input is split into chunks. The rest is deferred, and the transport is paused meanwhile.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
@@ -31,12 +31,13 @@ const LAST_INPUT_MILLIS = 5;
 export abstract class LinkInput {
   session: Session | null = null;
   isClosed = false;
-  /** The peer opened the connection. */
+  /** Whether the peer opened the connection. */
   isAccepted = false;
-  /** Shared by all links of a driver; null: only the number of lines is limited. */
+  /** The budget that all of a driver's links share. If it is null, only the number of lines is limited. */
   inputBudget: InputBudget | null = null;
-  /** If set, gets the input instead of the session, for whatever precedes the NATS protocol. The chunk is
-   *  valid only during the call. */
+  /** If set, this function receives the input in place of the session. It handles whatever is not the NATS
+   *  protocol, such as a proxy's response or a resumable link's frames. The chunk is valid only during the
+   *  call. */
   input: ((chunk: Uint8Array) => void) | null = null;
   #isResting = false;
   /** While true, the transport is paused, and any new input is deferred too. drain() resets it when no
@@ -60,14 +61,14 @@ export abstract class LinkInput {
   abstract flush(): void;
   abstract close(reason: CloseReason): void;
 
-  /** Handles what one read of the transport brought, after TLS. */
+  /** Handles the bytes of one read from the transport, after TLS has decrypted them. */
   data(chunk: Uint8Array): void {
     if (this.input !== null) return this.input(chunk);
     this.#linesLeft = LINES_MAX;
     this.dataPart(chunk);
   }
 
-  /** Like data(), for a transport that delivers one read in many parts, which share one limit on lines. */
+  /** Like data(), for a transport that delivers one read in many pieces, which share one limit on lines. */
   dataPart(chunk: Uint8Array): void {
     const { session } = this;
     if (session === null) return;
@@ -104,7 +105,7 @@ export abstract class LinkInput {
     );
   }
 
-  /** Bytes of deferred input, and of the transport's own buffers. */
+  /** The memory that deferred input and the transport's own buffers occupy, in bytes. */
   get heldBytes(): number {
     return this.#encodedInput.heldBytes + this.#plainInput.heldBytes + (this.transport.heldBytes ?? 0);
   }
@@ -136,7 +137,7 @@ export abstract class LinkInput {
     while (this.hasDeferredInput) this.drain();
   }
 
-  /** The transport is closed: processes some of the input that is still deferred. */
+  /** Processes deferred input for up to LAST_INPUT_MILLIS, after the transport has closed. */
   protected readLast(session: Session): void {
     this.#read(session, LAST_INPUT_MILLIS, () => false);
   }
@@ -149,8 +150,8 @@ export abstract class LinkInput {
     return now;
   }
 
-  /** Decodes bytes of the transport and passes them to the session, which reads as many lines as are left in
-   *  this turn. Returns how many bytes at the end of the chunk must wait. */
+  /** Decodes received bytes and passes them to the session, which reads as many lines as this turn still
+   *  allows. Returns the number of bytes at the end of the chunk that must be deferred. */
   protected decode(session: Session, chunk: Uint8Array): number {
     session.receive(chunk, this.clock.now());
     return session.undecoded;
@@ -232,7 +233,8 @@ export abstract class LinkInput {
     if (this.session !== null) this.session.deferredAt = NEVER;
   }
 
-  /** See MessageSource.rest. */
+  /** Leaves the socket unread for `millis`, and then calls `done`. Does nothing if input is already
+   *  paused. */
   rest(millis: Millis, done: () => void): void {
     if (this.#isResting || this.hasDeferredInput) return;
     this.transport.pause?.();
@@ -244,7 +246,7 @@ export abstract class LinkInput {
     });
   }
 
-  /** An exception in the session closes only its own connection, at the next flush. */
+  /** Runs `act`. If it throws, only this connection is closed, at the next flush. */
   protected attempt(act: () => void): void {
     try {
       act();

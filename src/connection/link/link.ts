@@ -1,5 +1,6 @@
-// Connects one transport with one session: writes the output, starts TLS or a resumable link, and closes
-// both. The input half is in link-input.ts.
+// A link connects one transport with one session. It writes the session's output, starts TLS or a resumable
+// link when the session asks for it, and closes the transport and the session together. The input half is in
+// link-input.ts.
 
 import { NEVER } from "../../lib/clock.ts";
 import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
@@ -23,33 +24,34 @@ const IGNORE = (): void => {};
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
  *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
 export interface Carried {
-  /** The transport has room again. */
+  /** Called when the transport can accept output again. */
   drained(): void;
-  /** The connection is closed. */
+  /** Called when the connection has closed. */
   disconnected(reason: CloseReason): void;
 }
 
 export class Link extends LinkInput {
-  /** Shared by all links of a driver; null: slow output never waits. */
+  /** The budget that all of a driver's links share. If it is null, no flush is postponed. */
   outputBudget: OutputBudget | null = null;
-  /** Set if the peer may be in another region. */
+  /** Briefly delays flushes so that messages share a write. It is set only if the peer may be in another
+   *  region. */
   batchWindow: BatchWindow | null = null;
-  /** Keeps the socket's kernel send queue short; null: the system's default applies. */
+  /** Keeps the socket's kernel send queue short. If it is null, the system's default applies. */
   unsentLimit: UnsentLimit | null = null;
-  /** Set for the socket of a gateway or leaf node, on Linux. */
+  /** The kernel's view of the socket. It is set only for gateways and leaf nodes, on Linux. */
   tcp: TcpConnection | null = null;
   /** Details of the current TLS session; null without TLS. */
   tls: TlsDetails | null = null;
   /** Returns the current TLS settings for a new connection of this kind; null if Bun does not report this
    *  connection's TLS state. */
   tlsPolicy: (() => TlsPolicy) | null = null;
-  /** Begins TLS on the open transport. Calls secured() on success, and closes the link on failure. null: not
-   *  supported by this transport. */
+  /** Begins TLS on the open transport. Calls secured() on success, and closes the link on failure. It is null
+   *  if the transport does not support TLS. */
   startTls: (() => void) | null = null;
-  /** Begins the resumable link that the session requested; null: not supported by this transport. */
+  /** Begins the resumable link that the session requested. It is null if the transport cannot carry one. */
   startResumable: (() => void) | null = null;
   carried: Carried | null = null;
-  /** For a session that outlives its transport; see moves.ts. Set by the driver. */
+  /** Lets a session outlive its transport; see ../net/moves.ts. The driver sets it. */
   moves: { park(session: Session): void; passOn(link: Link): void } | null = null;
   #wasWritePartial = false;
   /** Set between startTls() and secured(), while nothing may be written. */
@@ -63,12 +65,12 @@ export class Link extends LinkInput {
     return taken;
   }
 
-  /** The bytes that TLS has added to a write of this length. */
+  /** Returns the number of bytes that TLS adds to a write of this length. */
   tlsBytesOf(length: number): number {
     return this.tls === null ? 0 : overheadOf(TLS_RECORD, length);
   }
 
-  /** The socket has room again after a partial write. */
+  /** Called when the socket has room again after a partial write. */
   drained(): void {
     this.unsentLimit?.drained();
     this.transport.drained?.();
@@ -99,8 +101,8 @@ export class Link extends LinkInput {
     return this.transport.isReady === undefined ? this.#wasWritePartial : !this.transport.isReady();
   }
 
-  /** Whether a flush would be expensive: it writes or compresses much, begins a requested resumable link, or
-   *  produces the next slice of an interest snapshot. */
+  /** Whether a flush would be expensive, because it writes or compresses many bytes, begins a requested
+   *  resumable link, or produces the next slice of an interest snapshot. */
   #isSlow(session: Session): boolean {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
@@ -144,8 +146,8 @@ export class Link extends LinkInput {
     else if (session.resumable?.request) this.#startResumable();
   }
 
-  /** Writes until the transport takes no more, or the turn's time is spent. Returns whether it took anything;
-   *  null if it is closed. */
+  /** Writes until the transport takes no more, or the turn's time is spent. Returns whether the transport
+   *  accepted any bytes, or null if it is closed. */
   #writeOutput({ egress, region }: Session, isTls: boolean): boolean | null {
     const { transport } = this;
     const offered = offeredBytes(transport, egress, isTls);
@@ -170,7 +172,7 @@ export class Link extends LinkInput {
     }
   }
 
-  /** The TLS handshake that the session waited for is done. */
+  /** Called when the TLS handshake that the session requested has completed. */
   secured(certificate: CertificateNames | null, tls: TlsDetails): void {
     const { session } = this;
     if (session === null || this.isClosed) return;
@@ -180,7 +182,8 @@ export class Link extends LinkInput {
     this.attempt(() => session.tlsEstablished(certificate, this.clock.now()));
   }
 
-  /** The transport is closed. */
+  /** Called when the transport has closed. If input is still deferred, the link usually stays open until
+   *  drain() has processed that input. */
   close(reason: CloseReason): void {
     if (this.isClosed) return;
     const { session } = this;
@@ -238,8 +241,8 @@ export class Link extends LinkInput {
   }
 }
 
-/** The most that one write offers. A fast link gets several chunks at once, because each write wakes the peer
- *  and its nats-server. */
+/** Returns the maximum number of bytes to offer in one write. A fast link gets several chunks at once,
+ *  because each write wakes the peer and its nats-server. */
 function offeredBytes(transport: Transport, { queue, promptBytes }: Egress, isTls: boolean): number {
   const { chunkBytes, chunksMax = 1 } = transport;
   if (chunkBytes === undefined) return isTls && queue !== null ? OFFERED_BYTES_MAX : Infinity;

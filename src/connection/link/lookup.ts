@@ -1,30 +1,29 @@
 // Resolves host names the way the released nats-server does, which uses Go's own resolver: /etc/hosts first,
 // then the name servers and search domains of /etc/resolv.conf, without a cache.
 //
-// Neither of Bun's lookups will do. getaddrinfo blocks a thread of a pool that has one thread per core, so a
-// few names with a silent name server stall all other lookups, as well as bcrypt and asynchronous file
-// access. Bun's shared c-ares channel does not block, but it caches answers and reads resolv.conf only once.
+// Neither of Bun's lookup methods is suitable. getaddrinfo blocks a thread of a pool that has one thread per
+// core, so a few names with a silent name server stall all other lookups, as well as bcrypt and asynchronous
+// file access. Bun's shared c-ares channel does not block, but it caches answers and reads resolv.conf only
+// once.
 
 import { Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 
-/** The error codes with which a name has no address of the requested type. */
+/** The error codes which mean that a name has no address of the requested type. */
 const NO_ADDRESS: ReadonlySet<string> = new Set(["ENOTFOUND", "ENODATA", "EBADNAME"]);
 
-/**
- * Returns a function that resolves to all addresses of a host name, or to none if there is no such host. It
- * rejects if a name server fails, with the code ETIMEOUT if that is silent. Calls for the same name share the
- * lookup that is in progress.
- */
+/** Returns a function that resolves to all addresses of a host name, or to none if there is no such host. It
+ *  rejects if a name server fails, with the code ETIMEOUT if the server does not answer. Calls for the same
+ *  name share the lookup that is in progress. */
 export function sharedLookup(): (host: string) => Promise<readonly string[]> {
   const pending = new Map<string, Promise<readonly string[]>>();
   return (host) => pending.getOrInsertComputed(host, () => resolve(host).finally(() => pending.delete(host)));
 }
 
 async function resolve(host: string): Promise<readonly string[]> {
-  // On other systems the files are not authoritative, and Go asks the system too.
+  // On other systems, these files are not authoritative, and Go uses the system's resolver there too.
   if (process.platform !== "linux")
     return (await Bun.dns.lookup(host, { backend: "system" })).map(({ address }) => address);
   const listed = addressesInHostsFile(host);
@@ -39,7 +38,7 @@ function addressesInHostsFile(host: string): string[] {
     .map(([address]) => address!);
 }
 
-/** Tries each name of the search list until one has an address, even if an earlier one has failed. */
+/** Tries each name of the search list until one has an address. A failed query does not end the search. */
 async function askNameServers(host: string): Promise<string[]> {
   const { domains, ndots, timeoutSeconds, attempts } = readResolvConf();
   // A new resolver has an empty cache, and reads the addresses of the name servers again.
@@ -69,7 +68,8 @@ function searchList(host: string, domains: readonly string[], ndots: number): st
   return dots >= ndots ? [`${host}.`, ...searched] : [...searched, `${host}.`];
 }
 
-/** The defaults are those of resolv.conf(5). Of several values, the last one counts. */
+/** Reads /etc/resolv.conf, with the defaults of resolv.conf(5). If a setting is repeated, the last value
+ *  wins. */
 function readResolvConf() {
   const lines = linesOf("/etc/resolv.conf");
   const options = lines.filter(([keyword]) => keyword === "options").flat();

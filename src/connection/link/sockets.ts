@@ -1,5 +1,5 @@
-// The system's sockets and event loop, as the driver uses them. The simulation replaces them and the clock,
-// and drives everything else of this folder unchanged.
+// The interface through which the driver uses the system's sockets and event loop. The simulation replaces
+// this interface and the clock, and runs the rest of the network code unchanged.
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
 import { SocketOptions } from "../linux/socket-options.ts";
@@ -10,8 +10,9 @@ import type { TcpOptions } from "./tcp-connection.ts";
 export interface Sockets {
   listen(options: TCPSocketListenOptions<Link>): TCPSocketListener<Link>;
   connect(options: TCPSocketConnectOptions<Link>): Promise<Socket<Link>>;
-  /** Returns all addresses of a host name, as lookup.ts describes. Bun.connect must not get a name: it blocks
-   *  a thread for the lookup, and keeps the answer for 30 s. null: these sockets connect by name. */
+  /** Returns all addresses of a host name, as lookup.ts describes. Never pass a host name to Bun.connect: it
+   *  blocks a thread for the lookup, and keeps the answer for 30 s. It is null if connect() resolves names
+   *  itself. */
   readonly lookup: ((host: string) => Promise<readonly string[]>) | null;
   /** Returns access to the TCP socket options; null if this system does not offer them. */
   openOptions(): TcpOptions | null;

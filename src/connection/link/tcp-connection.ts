@@ -1,5 +1,5 @@
-// The TCP connection to a gateway or leaf node: chooses its congestion control, limits its rate, and tells
-// its session what the kernel knows of it.
+// Manages the TCP connection to a gateway or leaf node. It chooses the congestion control algorithm, limits
+// the rate, and passes the kernel's statistics to the session.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { TcpSample } from "../../wan/link-progress.ts";
@@ -11,12 +11,13 @@ import { BottleneckFinder } from "./bottleneck-finder.ts";
  *  path. */
 export const BBR = "bbr";
 
-/** The weight of the last second in the averages of a TcpSample. */
+/** The weight of the latest sample in a TcpSample's moving averages. */
 const WEIGHT = 0.3;
 
 export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
 
-/** Must not be used after the socket is closed: its descriptor may belong to another one by then. */
+/** Do not use it after the socket has closed, because the descriptor may have been reused for another
+ *  socket. */
 export class TcpConnection {
   readonly congestionControl: string;
   readonly #finder: BottleneckFinder;
@@ -62,7 +63,8 @@ export class TcpConnection {
   }
 
   #sample(before: TcpInfo, info: TcpInfo): TcpSample {
-    // What a firewall or a route of this host drops is never in flight.
+    // Bytes that this host's own firewall or routing table drops never count as in flight. They stay unsent
+    // although the peer's window is open.
     const isRefused = before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
     const isOwed = before.unacknowledgedSegments > 0 || isRefused;
     const rates = this.#perSecond;
@@ -78,8 +80,8 @@ export class TcpConnection {
     };
   }
 
-  /** Applies the rate limit of the session's queue, except between a sidecar and its cluster, where the
-   *  probes of the election would wait behind paced messages. */
+  /** Applies the rate limit of the session's queue. Connections between a sidecar and its cluster are exempt,
+   *  because the election's probes would wait behind the paced messages. */
   limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
     const rateMax = isLongDistance ? (egress.queue?.rateMax ?? 0) : 0;
     if (rateMax === this.#rateMax) return;

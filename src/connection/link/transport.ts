@@ -1,4 +1,5 @@
-// What carries the bytes of a link, and how it is closed.
+// The interface of a transport, which carries a link's bytes, and the procedure for closing it in an orderly
+// way. A transport is a socket, a WebSocket or a resumable link.
 
 import { after, type Clock } from "../../lib/clock.ts";
 import type { Fragment } from "../../wan/queueing/fragment.ts";
@@ -6,24 +7,27 @@ import type { Fragment } from "../../wan/queueing/fragment.ts";
 /** Maximum time for the peer to close its end after we closed ours. */
 const LINGER_MILLIS = 2_000;
 
-/** Carries the bytes of a link. A Bun socket implements it as it is, with or without TLS. */
+/** Carries the bytes of a link. A Bun socket satisfies this interface without a wrapper, with or without
+ *  TLS. */
 export interface Transport {
-  /** Takes as much as it can of buf[from, from + length) and returns that number; negative once it is closed.
-   *  After a partial write, it calls the link's flush when there is room again. */
+  /** Writes as much of buf[from, from + length) as possible. Returns the number of bytes accepted, or a
+   *  negative number if the transport is closed. After a partial write, the transport flushes the link when
+   *  it has room again. */
   write(buf: Uint8Array, from: number, length: number): number;
   /** For transports that copy the bytes written to them: whether write() would accept any bytes now. If not,
    *  the transport calls the link's flush as soon as it has room. */
   isReady?(): boolean;
-  /** Bytes of unfinished messages that the peer will hold at one time; 0 or absent: no fragments. */
+  /** The maximum total size of the fragmented messages that the peer reassembles at one time, in bytes. If it
+   *  is 0 or absent, messages are not fragmented. */
   readonly unfinishedBytesMax?: number;
-  /** Sends message[from, to), at most 32 KiB, whole. Called only when isReady() has just returned true, and
-   *  only between whole lines of write(). */
+  /** Sends a fragment of at most 32 KiB, and never only part of it. It is called only right after isReady()
+   *  has returned true, and never while write() has left a line incomplete. */
   writeFragment?(fragment: Fragment): void;
   /** Closes after all accepted bytes are sent. */
   end(): void;
   /** Like end(), but input is still read. Without TLS, a socket's end() closes both directions. */
   shutdown?(): void;
-  /** Resets the connection, and drops what is not sent. */
+  /** Resets the connection, and discards unsent bytes. */
   terminate(): void;
   /** Stops reading until resume(); absent if that is not possible. */
   pause?(): void;
@@ -39,7 +43,7 @@ export interface Transport {
   /** For transports whose peer acknowledges: tells the transport that the bytes written so far hold exactly
    *  `count` complete messages. */
   tookMessages?(count: number): void;
-  /** The socket below has room again; for transports that hold written bytes themselves. */
+  /** For transports that buffer output themselves: called when the underlying socket has room again. */
   drained?(): void;
 }
 

@@ -1,10 +1,10 @@
-// Opens functions of the C library. Linux only.
+// Loads functions from the C library, on Linux only.
 
 import { dlopen, type FFIFunction } from "bun:ffi";
 
 const LIBRARIES = ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1"];
 
-/** Returns null on other systems. */
+/** Returns the functions, or null if this is not Linux or no known C library can be loaded. */
 export function openLibc<Name extends string>(
   calls: Readonly<Record<Name, FFIFunction>>,
 ): Record<Name, (...args: number[]) => number> | null {
@@ -13,7 +13,7 @@ export function openLibc<Name extends string>(
     try {
       return dlopen(name, calls).symbols as unknown as Record<Name, (...args: number[]) => number>;
     } catch {
-      // Not the C library of this system: try the next one.
+      // This system uses another C library.
     }
   }
   return null;

@@ -1,5 +1,5 @@
-// Lists the TCP connections of this network namespace at certain ports, also those of other processes. It
-// needs no privilege. Linux only. Source: sock_diag(7), linux/inet_diag.h, and `struct tcp_info`.
+// Lists the TCP connections on given ports in this network namespace, including those of other processes.
+// This needs no privileges. Linux only. Source: sock_diag(7), linux/inet_diag.h, and `struct tcp_info`.
 
 import { FFIType, ptr } from "bun:ffi";
 import type { Millis } from "../../lib/clock.ts";
@@ -14,7 +14,8 @@ const CALLS = {
 } as const;
 
 const [AF_INET, AF_NETLINK, NETLINK_SOCK_DIAG] = [2, 16, 4];
-/** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC. The kernel answers within the call that reads. */
+/** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC. A read never has to wait, because the kernel produces its
+ *  response during that call. */
 const SOCKET_TYPE = 2 | 0o4000 | 0o2000000;
 /** Unlike its successor, this request lists IPv4 and IPv6 in one pass over the kernel's table. */
 const TCPDIAG_GETSOCK = 18;
@@ -26,24 +27,24 @@ const FILTER = { jump: 1, localPortIs: 11, remotePortIs: 12 } as const;
 /** The sizes of `nlmsghdr`, `inet_diag_req`, `inet_diag_msg`, and of `tcp_info` up to `tcpi_busy_time`. */
 const BYTES = { head: 16, request: 60, socket: 72, info: 176 } as const;
 
-/** Further connections are left out. */
+/** Listing stops after about this many connections. */
 const CONNECTIONS_MAX = 4_096;
 
 export interface ListedConnection {
-  /** Never reused. */
+  /** The socket's cookie, which the kernel never reuses. */
   readonly id: bigint;
   readonly remoteIp: string;
-  /** Written bytes that are not acknowledged, and those of them that were never sent. */
+  /** The bytes that were written but are not acknowledged yet. They include `unsentBytes`. */
   readonly queuedBytes: number;
   readonly unsentBytes: number;
   readonly rttMillis: Millis;
-  /** Totals since it opened. It is busy while it has queued bytes. */
+  /** Totals since the connection opened. A connection is busy while it has queued bytes. */
   readonly acknowledgedBytes: number;
   readonly busyMillis: Millis;
 }
 
 export class SocketDiag {
-  /** It has an ArrayBuffer of its own, because the garbage collector may move the contents of small
+  /** This buffer has its own ArrayBuffer, because the garbage collector may move the contents of small
    *  arrays. */
   readonly #buf = Buffer.from(new ArrayBuffer(32 * 1024));
 
@@ -55,8 +56,8 @@ export class SocketDiag {
     return libc && new SocketDiag(libc);
   }
 
-  /** Returns the connections with one of these ports at either end; none if the system refuses. Its time
-   *  grows with the number of all connections of the machine. */
+  /** Returns the connections that have one of these ports at either end, or an empty list if the kernel
+   *  refuses the request. The call takes longer the more connections the machine has in total. */
   list(ports: readonly number[]): ListedConnection[] {
     const { libc } = this;
     const fd = libc.socket(AF_NETLINK, SOCKET_TYPE, NETLINK_SOCK_DIAG);
@@ -76,8 +77,9 @@ export class SocketDiag {
   }
 }
 
-/** Returns the length. An instruction of the filter has its code, and how far to jump if it holds and if not.
- *  A jump to the end accepts the socket, and one past the end rejects it. */
+/** Writes the netlink request into `buf`, and returns its length. Each instruction of the port filter
+ *  consists of an opcode and two jump distances, for a match and for a mismatch. A jump to the end accepts
+ *  the socket, and a jump past the end rejects it. */
 function writeRequest(buf: Buffer, ports: readonly number[]): number {
   const filterAt = BYTES.head + BYTES.request;
   const tests = ports.flatMap((port) => [FILTER.localPortIs, FILTER.remotePortIs].map((is) => [is, port]));
@@ -101,7 +103,7 @@ function writeRequest(buf: Buffer, ports: readonly number[]): number {
   return end;
 }
 
-/** Returns none if the kernel is too old to tell all that we need. */
+/** Parses one inet_diag_msg. Returns an empty list if the kernel is too old to report all the fields. */
 function connectionIn(message: Buffer): ListedConnection[] {
   let at: number = BYTES.socket;
   while (at < message.length && message.readUInt16LE(at + 2) !== INET_DIAG_INFO)
@@ -124,7 +126,7 @@ function connectionIn(message: Buffer): ListedConnection[] {
 
 function ipv6Text(bytes: Buffer): string {
   const hex = bytes.toString("hex");
-  // A listener on both protocols has IPv4 peers as IPv4-mapped addresses (RFC 4291, section 2.5.5.2).
+  // A dual-stack listener reports IPv4 peers as IPv4-mapped addresses (RFC 4291, section 2.5.5.2).
   if (/^0{20}ffff/.test(hex)) return bytes.subarray(12).join(".");
   // The URL parser writes the short form of RFC 5952.
   return new URL(`http://[${hex.match(/.{4}/g)!.join(":")}]`).hostname.slice(1, -1);

@@ -1,4 +1,4 @@
-// Sets and reads options of TCP sockets that Bun does not offer. Linux only. Source: tcp(7), socket(7), and
+// Sets and reads the TCP socket options that Bun does not expose. Linux only. Source: tcp(7), socket(7), and
 // `struct tcp_info` in linux/tcp.h.
 
 import { FFIType, ptr } from "bun:ffi";
@@ -25,8 +25,8 @@ const UNLIMITED_RATE = 0xffff_ffff;
 /** The state of a connection that was reset, in the first byte of `struct tcp_info`. */
 const TCP_CLOSE = 7;
 
-/** What the kernel knows of a connection. Counts are totals since it opened; 0 if an old kernel lacks
- *  them. */
+/** The kernel's statistics for a connection. Counters are totals since it opened, and are 0 if the kernel is
+ *  too old to report them. */
 export interface TcpInfo {
   /** Segments that were sent and are not acknowledged yet. */
   readonly unacknowledgedSegments: number;
@@ -34,7 +34,7 @@ export interface TcpInfo {
   readonly acknowledgedBytes: number;
   readonly sentBytes: number;
   readonly retransmittedBytes: number;
-  /** The shortest round trip of the last minutes. */
+  /** The minimum round-trip time during the last few minutes. */
   readonly rttMillis: Millis;
   readonly smoothedRttMillis: Millis;
   /** Time in which the peer's window, or the send buffer, kept the connection from sending. */
@@ -45,8 +45,8 @@ export interface TcpInfo {
 }
 
 export class SocketOptions {
-  /** A value and its length. They have ArrayBuffers of their own, because the garbage collector may move the
-   *  contents of small arrays. */
+  /** Buffers for an option's value and length. They have ArrayBuffers of their own, because the garbage
+   *  collector may move the contents of small arrays. */
   readonly #value = new Uint32Array(new ArrayBuffer(256));
   readonly #valueAt = ptr(this.#value);
   readonly #length = new Uint32Array(new ArrayBuffer(64));
@@ -73,7 +73,8 @@ export class SocketOptions {
     return this.#setNumber(fd, SO_MAX_PACING_RATE, bytesPerSecond || UNLIMITED_RATE);
   }
 
-  /** The socket keeps its algorithm if the kernel lacks this one, or does not allow it to this process. */
+  /** Selects the congestion control algorithm. It has no effect if the kernel lacks the algorithm, or does
+   *  not allow this process to use it. */
   setCongestionControl(fd: number, name: string): void {
     this.libc.setsockopt(fd, ...TCP_CONGESTION, this.#valueAt, this.#bytes.write(name));
   }

@@ -1,4 +1,4 @@
-// Sends datagrams to a Unix socket, which Bun's own sockets cannot. Linux only.
+// Sends datagrams to a Unix socket, which Bun's own sockets cannot do. Linux only.
 
 import { FFIType, ptr } from "bun:ffi";
 import { openLibc } from "./libc.ts";
@@ -14,11 +14,11 @@ const SOCK_DGRAM = 2;
 const SOCK_NONBLOCK = 0x800;
 const SOCK_CLOEXEC = 0x8_0000;
 
-/** Never blocks. False if the receiver is missing or its queue is full. */
+/** Sends without blocking. Returns false if there is no receiver or its queue is full. */
 export type SendDatagram = (text: string) => boolean;
 
 /** A `path` that begins with @ is in the abstract namespace. The socket stays open, so sending also works
- *  while no file descriptor is free. Returns null if there is no socket. */
+ *  while no file descriptor is free. Returns null if no socket can be created. */
 export function openUnixDatagram(path: string): SendDatagram | null {
   const libc = openLibc(CALLS);
   const fd = libc?.socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) ?? -1;

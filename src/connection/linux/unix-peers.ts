@@ -1,4 +1,4 @@
-// Tells which processes are connected to a Unix socket that this process listens on. Linux only.
+// Finds out which processes are connected to a Unix socket that this process listens on. Linux only.
 
 import { FFIType, ptr } from "bun:ffi";
 import { readdirSync } from "node:fs";
@@ -25,8 +25,8 @@ export interface UnixPeer {
 }
 
 export class UnixPeers {
-  /** The answer of a call, and its length. They have ArrayBuffers of their own, because the garbage collector
-   *  may move the contents of small arrays. */
+  /** Buffers for a system call's result and its length. They have ArrayBuffers of their own, because the
+   *  garbage collector may move the contents of small arrays. */
   readonly #value = new Int32Array(new ArrayBuffer(128));
   readonly #length = new Int32Array(new ArrayBuffer(64));
 
@@ -38,8 +38,8 @@ export class UnixPeers {
     return libc && new UnixPeers(libc);
   }
 
-  /** The processes that are connected to the socket with this path. Looks at all open files, because Bun does
-   *  not expose the socket of an HTTP request. */
+  /** Returns the processes that are connected to the socket with this path. It scans all open files, because
+   *  Bun does not expose the socket of an HTTP request. */
   at(path: string): UnixPeer[] {
     const peers: UnixPeer[] = [];
     for (const fd of readdirSync("/proc/self/fd").map(Number)) {

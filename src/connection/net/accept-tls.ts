@@ -17,13 +17,13 @@ import type { Driver } from "./driver.ts";
 import { HANDSHAKE_RECORD, MemoryTls } from "./memory-tls.ts";
 import { startTls, type TlsHandshake } from "./start-tls.ts";
 
-/** What the listener does with one connection. */
+/** The listener's callbacks for one accepted connection. */
 export interface Accepting extends Pick<TlsHandshake, "failed"> {
   /** See TlsHandshake.explainsRefusal. */
   readonly explainsRefusal: boolean;
   /** Begins the session, whose first output is INFO. */
   begin(transport: SessionTransport): void;
-  /** False if there are too many handshakes; the connection is closed then. */
+  /** Returns false, and closes the connection, if the limit on handshakes per second is exceeded. */
   mayHandshake(): boolean;
 }
 
@@ -60,8 +60,8 @@ export class TlsAcceptor {
     };
   }
 
-  /** The TLS handshake is done. Tells the session that waits for it, or begins a session if there is none
-   *  yet. */
+  /** Called when the TLS handshake has completed. Notifies the waiting session, or begins a session if there
+   *  is none yet. */
   #secured(peer: SecureSocket): void {
     const link = this.#link;
     const certificate = this.context.namesOf(peer);

@@ -1,4 +1,4 @@
-// Fetches the JWT of an account from a resolver's URL. Source: client-and-auth.md §4.1.
+// Fetches an account's JWT from a URL resolver. Source: client-and-auth.md §4.1.
 
 import { causeOf } from "../../lib/system-error.ts";
 import { checkServerName } from "../tls/context.ts";
@@ -23,7 +23,8 @@ export interface ResolverTls extends TlsFiles {
   readonly insecure: boolean;
 }
 
-/** Requests the account with this public key below `url`, which ends with a slash. Never throws. */
+/** Requests the JWT at `url` followed by the account's public key. `url` must end with a slash. Never
+ *  throws. */
 export async function fetchAccount(
   url: string,
   key: string,

@@ -1,4 +1,4 @@
-// The links whose input waits for a later turn, and the order in which they read it.
+// Tracks the links that have deferred input, and decides in which order they process it.
 // connection/link/input-budget.ts explains turns and their time limit.
 
 import type { Millis } from "../../lib/clock.ts";
@@ -51,9 +51,9 @@ export class DeferredLinks {
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
    *  consumer.
    *
-   *  A tunnel's socket carries all accounts, and a flow gets its share only once its messages are in the
-   *  queue. So that socket is paused only while the link has room, when the queue would merely add to the
-   *  shortage of CPU time. */
+   *  A tunnel's socket is not paused while the receiving link is congested. That socket carries all accounts,
+   *  and a flow gets its fair share only once its messages are in the queue. If the link has room, the CPU is
+   *  the bottleneck, and queueing would only add to its load. */
   stall(sender: Link, receiver: Link): void {
     if (receiver.isBlocked && sender.session?.source.isTunneled === true) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;

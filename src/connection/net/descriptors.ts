@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import type { Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 
-/** Number of reserved descriptors; at most an eighth of all. */
+/** The number of reserved descriptors, unless that is more than an eighth of the limit. */
 const RESERVED = 64;
 
 /** Minimum time between two log lines about refused connections. */
@@ -16,7 +16,7 @@ export class Descriptors {
   readonly reserved: number;
   #loggedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** `max`: the system's limit for this process. */
+  /** `max` is the system's limit for this process. */
   constructor(private readonly max = limitOfProcess()) {
     this.reserved = Math.min(RESERVED, max >> 3);
   }
@@ -27,7 +27,7 @@ export class Descriptors {
     return fd >= this.max - this.reserved;
   }
 
-  /** An upper bound of the number of free descriptors. */
+  /** Returns an upper bound for the number of free descriptors. */
   free(): number {
     try {
       const fd = openSync("/dev/null", "r");

@@ -1,5 +1,5 @@
-// One attempt to connect to another server. It ends once: with a connection, or with the reason why there is
-// none.
+// One attempt to connect to another server: the name lookup, the TCP connection to each address in turn, and
+// the TLS handshake. It ends exactly once, either with a connection or with a failure.
 
 import { isIP } from "node:net";
 import type { Socket } from "bun";
@@ -13,7 +13,7 @@ import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/c
 import type { Driver } from "./driver.ts";
 import { socketHandlers } from "./socket-handlers.ts";
 
-/** TLS from the first byte. */
+/** The settings for a connection that uses TLS from its first byte. */
 export interface DialTls {
   readonly context: TlsContext;
   readonly names: ServerNames;
@@ -31,13 +31,14 @@ interface Place {
   readonly port: number;
 }
 
-/** Reports that an address does not accept the connection. Without `kind`, it follows from the error code. */
+/** Reports that an address does not accept the connection. If `kind` is absent, it is derived from the error
+ *  code. */
 export type Unreached = (cause: SystemError | string, kind?: DialFailure["kind"]) => void;
 
 const KINDS = new Map<string | undefined, DialFailure["kind"]>([
   ["ECONNREFUSED", "refused"],
   ["ETIMEDOUT", "timeout"],
-  // From a lookup.
+  // A name lookup reports its timeout with this code.
   ["ETIMEOUT", "timeout"],
 ]);
 
@@ -48,7 +49,7 @@ function kindOf(cause: SystemError | string): DialFailure["kind"] {
 export class DialAttempt {
   #isOver = false;
   #cancelTimer = (): void => {};
-  /** Closed if the attempt fails. */
+  /** The socket to close if the attempt fails. */
   socket: { terminate(): void } | null = null;
 
   /** `onFailure` reports a failed attempt to the core. */
@@ -110,8 +111,8 @@ export class DialAttempt {
     });
   }
 
-  /** Resolves the name anew, and tries its addresses one after the other. `timeoutMillis` is for all of them,
-   *  and begins after the lookup. */
+  /** Resolves the host name without a cache, and tries its addresses one after the other. `timeoutMillis`
+   *  covers all addresses together, and starts after the lookup. */
   tryAddresses(
     { host, port }: Place,
     timeoutMillis: Millis,
@@ -151,7 +152,7 @@ export class DialAttempt {
     return (cause, kind = kindOf(cause)) => this.fail(dialFault(authority(host, port), cause), kind);
   }
 
-  /** Replaces the time limit: `late` is called after this time unless the attempt is over. */
+  /** Replaces the time limit. `late` is called after `millis`, unless the attempt has ended by then. */
   expireAfter(
     millis: Millis,
     late: (why: string, kind: "timeout") => void = (why, kind) => this.fail(why, kind),
@@ -160,7 +161,7 @@ export class DialAttempt {
     this.#cancelTimer = after(this.driver.clock, millis, () => late("i/o timeout", "timeout"));
   }
 
-  /** Ends the attempt with a connection; false if it has failed already. */
+  /** Marks the attempt as successful. Returns false if it has already ended. */
   succeed(): boolean {
     if (this.#isOver) return false;
     this.#isOver = true;
@@ -184,8 +185,10 @@ export class DialAttempt {
  *  limit is exceeded, all of its names are forgotten. */
 const NAMES_MAX = 1_000;
 
-/** Yields the addresses of `place` in the order in which one attempt tries them, and notes each one in the
- *  remote's `outage`. The first attempt keeps the system's order. */
+/** Yields the addresses of `place` in the order in which to try them, and records each in the remote's
+ *  `outage`. The first attempt keeps the system's order, and later attempts begin with the address that was
+ *  used last. After a failed attempt they begin with the next address, so that an address that accepts
+ *  connections and then closes them cannot keep us from trying the others. */
 function* rotated(addresses: readonly string[], place: string, outage: Outage): Generator<string> {
   const { lastAddresses, attempts } = outage;
   if (lastAddresses.size > NAMES_MAX) lastAddresses.clear();

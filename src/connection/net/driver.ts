@@ -1,5 +1,5 @@
-// Drives the core with real sockets and timers. Opens listeners and outbound connections, and flushes all
-// output at the end of each event loop turn.
+// The driver connects a core to real sockets and timers. It opens listeners and outbound connections, and
+// flushes all output at the end of each turn of the event loop.
 
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
@@ -59,7 +59,8 @@ export class Driver implements TickerHost {
   readonly #moves = movesOf(this, this.#links);
   #turnPlanned = false;
 
-  /** Set right after the constructor, because the core needs this driver as its world. */
+  /** It is set right after construction, because the core needs the driver's functions in order to be
+   *  created. */
   core!: ServerCore;
 
   constructor(
@@ -75,7 +76,7 @@ export class Driver implements TickerHost {
     this.ticker = new Ticker(clock, this);
   }
 
-  /** The core, for connections that only a router has. */
+  /** The core as a router. It fails an assertion in a tunnel, which has only gateway connections. */
   get router(): RouterCore {
     assert("acceptClient" in this.core, "a tunnel has only gateway connections");
     return this.core as RouterCore;
@@ -227,14 +228,14 @@ export class Driver implements TickerHost {
     return hasMore;
   }
 
-  /** Called after bytes came in over the link. */
+  /** Called after the link has received input. */
   received(link: Link): void {
     if (link.session !== null) this.#dueSessions.add(link.session);
     if (link.hasDeferredInput) this.#deferred.add(link);
     this.planTurn();
   }
 
-  /** Call it after a reload, so that a new `max_rate` holds at once. */
+  /** Call it after a reload, so that a new `max_rate` takes effect at once. */
   limitRates(): void {
     this.#serverLinks.limitRates();
   }
@@ -309,7 +310,7 @@ export class Driver implements TickerHost {
     this.#links.delete(session.egress);
   }
 
-  /** The connection of a link closed or broke. */
+  /** Called when a link's connection has closed or failed. */
   linkClosed(link: Link, reason: CloseReason): void {
     link.close(reason);
     if (link.session === null || !link.isClosed) return;
@@ -334,8 +335,8 @@ export function callsOf(driver: Driver) {
   };
 }
 
-/** Closes connections without the required TLS, or with a certificate that is no longer accepted, and logs
- *  the reason. */
+/** Closes the connections that lack the required TLS or whose certificate is no longer accepted, and logs the
+ *  reason. */
 function closeRefused(links: Iterable<Link>): void {
   for (const link of links) {
     const why = refusalNow(link);
@@ -343,8 +344,8 @@ function closeRefused(links: Iterable<Link>): void {
   }
 }
 
-/** Why this connection would be refused now; null if it would be accepted. A handshake in progress is checked
- *  when it ends. */
+/** Returns why the current TLS settings would refuse this connection, or null if they accept it. A handshake
+ *  in progress is checked when it ends. */
 function refusalNow({ tlsPolicy, tls, session }: Link): string | null {
   if (tlsPolicy === null || session === null || session.closing !== null || session.wantsTls) return null;
   const { context, allowClear = false } = tlsPolicy();

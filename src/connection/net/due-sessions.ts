@@ -1,5 +1,5 @@
-// The sessions that a tick of the timer looks at. A sidecar has a connection for each account, and nearly all
-// of them are idle: checking each one ten times a second would be most of the server's work.
+// Selects the sessions that a tick must check. A sidecar has a connection for each account, and nearly all of
+// them are idle: checking each one ten times a second would be most of the server's work.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Session } from "../session/session.ts";
@@ -19,7 +19,7 @@ export class DueSessions {
 
   /** Yields the sessions for this tick. A session stays due for the next tick if it has pending output, if
    *  its peer has logged in and may be in another region, if it has a resumable link, or if its deadline
-   *  comes before the next sweep. `all`: the open sessions. */
+   *  comes before the next sweep. `all` lists the open sessions. */
   *take(all: Iterable<Session>, now: Millis): Generator<Session, void> {
     if (now >= this.#sweepsAt) {
       this.#sweepsAt = now + SWEEP_MILLIS;

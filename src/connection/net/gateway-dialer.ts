@@ -26,9 +26,9 @@ export function dialGateway(driver: Driver, request: DialRequest): void {
   });
 }
 
-/** Makes a TLS handshake with a gateway, and closes the connection at its first line. It sends no CONNECT,
- *  because a second login with our name would replace the connection in use. Resolves to null if both sides
- *  accept the other's certificate. */
+/** Tests the TLS handshake with a gateway, and closes the connection when the first line arrives. It sends no
+ *  CONNECT, because a second login with our name would replace the connection in use. Resolves to null if
+ *  both sides accept the other's certificate. */
 export function tryGatewayHandshake(driver: Driver, request: DialRequest): Promise<DialFailure | null> {
   const { context } = driver.gatewayTls(request.remote);
   if (context === null) return Promise.resolve(null);

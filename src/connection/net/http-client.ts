@@ -1,18 +1,19 @@
-// HTTP requests to an admin socket or a monitoring port. Commands often run as root, while the server that
-// answers runs as an unprivileged user and may be compromised. So a response can neither send the client
-// elsewhere, nor make it use unlimited memory or time.
+// An HTTP client for admin sockets and monitoring ports. Commands often run as root, while the responding
+// server runs as an unprivileged user and may be compromised. So a response must not be able to redirect the
+// client, or make it use unlimited memory or time.
 
 import { closeSync, constants, fstatSync, openSync } from "node:fs";
 
-/** Limit of a response's body, or of one line of a streamed body. Unit: bytes. */
+/** The maximum size of a response body, or of one line of a streamed body, in bytes. */
 export const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Limits of a JSON document. Its size alone is not enough: `{},` takes dozens of bytes once it is parsed,
- *  and each level of nesting indents every line that is printed. */
+/** Limits for a JSON document. Limiting its size is not enough: `{},` takes dozens of bytes once it is
+ *  parsed, and each level of nesting indents every line that is printed. */
 const JSON_VALUES_MAX = 1_000_000;
 const JSON_DEPTH_MAX = 32;
 
-/** Opens a file only to refer to it, which also works for a socket. Source: open(2) of Linux. */
+/** This flag opens a reference to a file without access to its content, so it also works for a socket.
+ *  Source: Linux's open(2). */
 const O_PATH = 0o10_000_000;
 
 export interface HttpRequest extends Pick<BunFetchRequestInit, "method" | "body" | "tls"> {
@@ -92,11 +93,9 @@ function checkSize(bytes: number): void {
     throw new Error(`the response is larger than ${RESPONSE_BYTES_MAX >> 20} MiB`);
 }
 
-/**
- * Returns a path that leads to this very socket until `stack` is disposed of. The server's user owns the
- * socket's folder, and could replace the socket at any moment with a link to one that only root may open.
- * Other systems than Linux have no such path.
- */
+/** Returns a path that refers to this same socket until `stack` is disposed of. The server's user owns the
+ *  socket's folder, and could at any moment replace the socket with a symbolic link to a socket that only
+ *  root may open. Only Linux offers such a path; elsewhere `path` is returned unchanged. */
 function pinnedSocket(path: string, stack: DisposableStack): string {
   if (process.platform !== "linux") return path;
   const descriptor = stack.adopt(openSync(path, O_PATH | constants.O_NOFOLLOW), closeSync);

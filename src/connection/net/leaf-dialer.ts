@@ -64,7 +64,8 @@ export class LeafDialer {
     socket.write(connectRequest(proxy, url.host, url.port));
   }
 
-  /** The connection to the hub is open. `rest`: bytes that the hub has sent already. */
+  /** Continues once the proxy has connected to the hub. `rest` holds the bytes that the hub has already
+   *  sent. */
   #reached(socket: Socket<Link>, rest: Uint8Array): void {
     if (!this.request.remote.options.handshakeFirst) return this.#dialed(socket, false, rest);
     const { hub } = this.tls;

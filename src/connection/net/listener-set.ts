@@ -1,4 +1,4 @@
-// The listeners of a server, one of each kind, and their replacement at a reload.
+// Holds a server's listeners, one of each kind, and replaces them during a reload.
 
 import { type PortOwner, type Staged, takePort } from "../../lib/staged.ts";
 import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "../tls/settings.ts";
@@ -6,7 +6,8 @@ import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
 
-/** An open listener that accepts connections once `use` is called. */
+/** A listener that is open, but not yet committed. `use` makes it the current listener, and `drop` closes
+ *  it. */
 export type StagedListener = Staged & { readonly port: number };
 
 export class ListenerSet {
@@ -18,7 +19,7 @@ export class ListenerSet {
     private tls: TlsSettings,
   ) {}
 
-  /** Applies to new connections. */
+  /** Applies the TLS settings to connections that are accepted from now on. */
   setTls(tls: TlsSettings): void {
     this.tls = tls;
     for (const [kind, listener] of this.#byKind) listener.tls = listenerTls(tls, kind);
@@ -59,8 +60,8 @@ export class ListenerSet {
     }
   }
 
-  /** Like stage, for WebSocket: leaf nodes use any path that ends in `/leafnode`, clients all
-   *  others. */
+  /** Like stage(), for the WebSocket listener. If the address is unchanged, the existing listener is
+   *  reused. */
   stageWebSocket(options: WebSocketOptions): StagedListener {
     const old = this.#webSocket;
     if (old?.isAt(options)) {
@@ -75,7 +76,8 @@ export class ListenerSet {
     return { port: listener.port, use, drop };
   }
 
-  /** The listener that uses the port now. It must be closed before another one can open the port. */
+  /** Returns the listener that currently uses the port. It must be closed before another listener can open
+   *  the port. */
   #ownerOf(port: number): PortOwner | null {
     const all = [...this.#byKind.values(), ...(this.#webSocket === null ? [] : [this.#webSocket])];
     return all.find((listener) => listener.port === port) ?? null;

@@ -24,7 +24,7 @@ const THROTTLED = "-ERR 'Connection throttling is active. Please try again later
 /** Time for the peer to read the THROTTLED error, in milliseconds. */
 const THROTTLED_LINGER_MILLIS = 1_000;
 
-/** The kinds as log lines name them. */
+/** The name of each kind of listener in log lines. */
 const LOG_NAMES: Record<ListenerKind, string> = {
   client: "",
   gateway: " gateway",
@@ -71,7 +71,7 @@ export class Listener implements PortOwner {
     return this.settings;
   }
 
-  /** Applies to new connections; open ones are unaffected. */
+  /** Applies to connections that are accepted from now on. */
   set tls(tls: ListenerTls) {
     if (isCiphertextOnly(this.settings) && !isCiphertextOnly(tls) && !this.#isStopped)
       this.#socket.reload({ socket: this.#handlers(tls) });
@@ -79,8 +79,8 @@ export class Listener implements PortOwner {
     this.settings = tls;
   }
 
-  /** What an open connection must satisfy now. It asks the driver, because another listener may have replaced
-   *  this one. */
+  /** The current TLS requirements for the connections that this listener accepted. They come from the driver,
+   *  because another listener may have replaced this one. */
   protected get policy(): TlsPolicy {
     return this.driver.listeners.tlsOf(this.kind);
   }
@@ -166,7 +166,7 @@ export class Listener implements PortOwner {
     };
   }
 
-  /** An exception closes only this connection. */
+  /** Runs `act`. If it throws, only this connection is closed. */
   #guarded(socket: Socket<Link>, act: () => void): void {
     try {
       act();
@@ -196,8 +196,8 @@ export class Listener implements PortOwner {
     return false;
   }
 
-  /** Checked before a handshake and a session begin, so that a flood of connections causes neither handshakes
-   *  nor sessions. */
+  /** Applies the limit on TLS handshakes per second. It is checked first, so that a flood of connections
+   *  causes neither handshakes nor sessions. */
   #mayHandshake(link: Link, socket: Socket<Link>): boolean {
     const { clock, core } = this.driver;
     const report = (refused: number): void => {
@@ -217,11 +217,11 @@ export class Listener implements PortOwner {
     return new Link(this.driver.clock, socket);
   }
 
-  /** The connection is open, including TLS if that comes before INFO. */
+  /** Starts the session. If TLS comes before INFO, its handshake has already completed. */
   protected begin(link: Link, address: Address, transport: SessionTransport): void {
     const session = this.session(address, transport);
     this.driver.bind(link, session);
-    // Sends INFO and then begins TLS at once: the peer's next bytes are its ClientHello.
+    // Send INFO and begin TLS at once, because the peer's next bytes are its ClientHello.
     if (session.wantsTls) link.flush();
   }
 

@@ -1,5 +1,5 @@
-// TLS in memory for a socket whose first bytes were read already. A listener that also accepts clients
-// without TLS needs the first byte to decide, and Bun cannot return it to the socket.
+// Runs TLS in memory for a socket whose first bytes have already been read. A listener that accepts clients
+// both with and without TLS must read the first byte to tell them apart, and Bun cannot put that byte back.
 
 import type { X509Certificate } from "node:crypto";
 import { Duplex } from "node:stream";
@@ -60,7 +60,7 @@ export class MemoryTls implements Transport {
     return fdOf(this.socket);
   }
 
-  /** Takes bytes from the socket. The chunk is copied. */
+  /** Decrypts bytes that the socket has received. The chunk is copied. */
   feed(chunk: Uint8Array): void {
     this.#ciphertext.push(Buffer.from(chunk));
   }
@@ -113,7 +113,8 @@ export class MemoryTls implements Transport {
   }
 }
 
-/** The socket as node:tls needs it: a write completes when the socket has taken its bytes. */
+/** Adapts a Bun socket to the stream that node:tls expects. A write completes when the socket has taken its
+ *  bytes. */
 class CiphertextStream extends Duplex {
   #rest: (() => void) | null = null;
 

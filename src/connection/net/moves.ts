@@ -1,5 +1,6 @@
-// Lets a session outlive its transport: it waits without one, and takes over the socket of another session.
-// Only the outbound connections of a tunnel do that; see tunnel/failover/failover.ts.
+// Lets a session outlive its transport. The session can wait without a socket, and later take over another
+// session's socket. Only a tunnel's outbound connections do this, during a failover; see
+// tunnel/failover/failover.ts.
 
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { Link } from "../link/link.ts";
@@ -14,7 +15,7 @@ export function movesOf(driver: Driver, links: ReadonlyMap<Egress, Link>): Link[
   };
 }
 
-/** Gives the session a link that takes no output, and that ends when the session closes. */
+/** Gives the session a placeholder link, which accepts no output and ends when the session closes. */
 function park(driver: Driver, session: Session): void {
   const closed = (): void => driver.linkClosed(link, "Client Closed");
   const link: Link = new Link(driver.clock, {
@@ -26,8 +27,8 @@ function park(driver: Driver, session: Session): void {
   driver.bind(link, session);
 }
 
-/** Gives the link to the successor that its session has named, and ends that session. `earlier`: the
- *  successor's link so far. */
+/** Hands the link over to its session's successor, and ends that session. `earlier` is the successor's
+ *  current link, which is dropped. */
 function passOn(driver: Driver, link: Link, earlier: Link | undefined): void {
   const donor = link.session!;
   const successor = donor.successor!;

@@ -10,7 +10,7 @@ export interface ProxyAddress {
   readonly port: number;
 }
 
-/** The proxy's response. `rest`: bytes after it, which come from the hub. */
+/** The proxy's response. `rest` holds the bytes that follow it, which come from the hub. */
 export interface ProxyAnswer {
   /** Why the proxy refused; null if the connection is open. */
   readonly refusal: string | null;
@@ -22,7 +22,7 @@ const HEAD_BYTES_MAX = 16_384;
 
 const NOTHING = new Uint8Array(0);
 
-/** The proxy's address, or the reason why its URL is invalid. */
+/** Returns the proxy's address, or the reason why its URL is invalid. */
 export function proxyAddress({ url }: LeafProxy): ProxyAddress | string {
   const parsed = URL.parse(url);
   if (parsed === null || parsed.hostname === "") return `invalid proxy url "${url}"`;
@@ -34,7 +34,7 @@ export function proxyAddress({ url }: LeafProxy): ProxyAddress | string {
   return { isSecure, host, port: port === "" ? (isSecure ? 443 : 80) : Number(port) };
 }
 
-/** Value of Proxy-Authorization; null without a user. */
+/** Returns the value of the Proxy-Authorization header, or null if no user is configured. */
 export function basicAuthorization({ user, password }: LeafProxy): string | null {
   return user === null ? null : `Basic ${Buffer.from(`${user}:${password ?? ""}`).toString("base64")}`;
 }
@@ -50,7 +50,7 @@ export function connectRequest(proxy: LeafProxy, host: string, port: number): st
 export class ProxyReply {
   #head = "";
 
-  /** null: the response is not complete yet. */
+  /** Adds a chunk. Returns null while the response is incomplete. */
   feed(chunk: Uint8Array): ProxyAnswer | null {
     const before = this.#head.length;
     const text = this.#head + Buffer.from(chunk).toString("latin1");

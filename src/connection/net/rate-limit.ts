@@ -1,5 +1,5 @@
-// Limits how many connections or TLS handshakes begin in a second, by listener. Connections over the limit
-// are closed before any state is allocated. Counts per window without smoothing, as nats-server does for
+// Limits how many connections or TLS handshakes a listener begins per second. Connections over the limit are
+// closed before they get a session. It counts in fixed windows without smoothing, as nats-server does for
 // handshakes.
 
 import { after, type Clock, type Millis } from "../../lib/clock.ts";
@@ -8,16 +8,15 @@ import type { ListenerKind } from "../tls/settings.ts";
 const WINDOW_MILLIS = 1_000;
 
 export class RateLimit {
-  /** Refused since the start. */
+  /** The number of connections refused since the server started. */
   refused = 0;
   #max: number | null;
   #admitted = 0;
-  /** Refused since the last report. */
+  /** The number of connections refused since the last report. */
   #unreported = 0;
   #until: Millis = Number.NEGATIVE_INFINITY;
 
-  /** `max`: how many connections may begin in a window of one second, which opens with the first of them;
-   *  null: no limit. */
+  /** `max` connections may begin within one second, counted from the first of them. null means no limit. */
   constructor(max: number | null = null) {
     this.#max = max;
   }
@@ -58,12 +57,12 @@ export class ConnectionRates implements Readonly<Record<ListenerKind, RateLimit>
   readonly route = new RateLimit();
   readonly websocket = new RateLimit();
 
-  /** Connections per second; null: no limit. */
+  /** Sets the limits, in connections per second. null means no limit. */
   set(rates: Readonly<Record<ListenerKind, number | null>>): void {
     for (const kind of Object.keys(rates) as ListenerKind[]) this[kind].max = rates[kind];
   }
 
-  /** Refused connections since the start. */
+  /** Returns the number of connections that each listener has refused since the server started. */
   refused(): Readonly<Record<ListenerKind, number>> {
     const { client, gateway, leaf, route, websocket } = this;
     return {

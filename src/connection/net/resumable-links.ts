@@ -1,5 +1,5 @@
-// Registry of the resumable links of this process. Starts a link on a session's connection, and reattaches a
-// reconnecting peer to its session.
+// The registry of this process's resumable links. It starts a link on a session's connection, and reattaches
+// a reconnecting peer to its session.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { EncoderPool } from "../../wan/compression/compression.ts";
@@ -224,9 +224,10 @@ export class ResumableLinks {
   }
 }
 
-/** The round trip of the path itself. PINGs wait behind the load of both ends, so only the quickest one ever
- *  counts, and the session's age until one is answered. The kernel's minimum notices when a resumed link
- *  takes a longer path, but cannot replace the PINGs, because it ends at the first proxy. */
+/** Estimates the round-trip time of the network path alone. PINGs are delayed by load at both ends, so only
+ *  the fastest PING counts. Until the first PONG, the session's age is used instead. The kernel's minimum
+ *  round-trip time reveals when a resumed link takes a longer path, but it cannot replace the PINGs, because
+ *  it measures only as far as the first proxy. */
 function distanceOf({ keepalive, progress, startedAt }: Session, now: Millis): Millis {
   return Math.max(keepalive.shortestMillis || now - startedAt, progress.tcp?.shortestRttMillis ?? 0);
 }

@@ -1,4 +1,6 @@
-// The transport of a session whose resumable link runs over successive connections.
+// The transport of a resumable link. To the session it looks like a single connection, but it runs over a
+// series of connections. It passes bytes between the current connection and the framing, compression and
+// acknowledgements in src/wan, and gives up if the link is not resumed in time.
 
 import { textOf } from "../../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
@@ -28,34 +30,35 @@ import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";
 
 interface ChunkSettings {
-  /** What this end holds for the peer; LEAST_LIMITS if it receives no messages. */
+  /** The limits for what the peer may send; LEAST_LIMITS if this end receives no messages. */
   readonly limits: Limits;
   readonly carries: Carries;
   readonly pool: EncoderPool;
 }
 
+/** The calls through which the transport reports to its session. */
 export interface ResumableEvents {
   data(bytes: Uint8Array): void;
   /** More bytes can be written again. */
   writable(): void;
-  /** The connection is lost but another may continue the link, or an attempt to continue it has failed.
-   *  `why`: a close reason, or the text of the peer's error. */
+  /** The connection was lost but the link can still be resumed, or an attempt to resume it has failed. `why`
+   *  is a close reason, or the text of the peer's error. */
   paused(why: string): void;
   /** The peer refused a new connection, and the link continues on its current one. */
   refused(why: string): void;
   resumed(): void;
   /** An acknowledgement has become overdue, or no longer is. */
   overdue(isOverdue: boolean): void;
-  /** The last round trip, for the choice of compression. */
+  /** Returns the round-trip time, which is used to choose the compression level. */
   rttMillis(): Millis;
-  /** The link is over. `why`: "" if either side closed it on purpose, else why it was given up. */
+  /** The link has ended. `why` says why it was given up, and is "" if either side closed it on purpose. */
   over(reason: CloseReason, why: string): void;
 }
 
 /** The first byte of -ERR. No frame begins with it. */
 const MINUS = 0x2d;
 
-/** A new connection on which we have asked the peer to resume the link, and have no answer yet. */
+/** A new connection on which we have asked the peer to resume the link. The peer has not answered yet. */
 interface Asked {
   readonly link: Link;
   readonly since: Millis;
@@ -70,31 +73,33 @@ export class ResumableTransport implements Transport, Carried {
   readonly #receivesMessages: boolean;
   #connection: Link | null = null;
   #asked: Asked | null = null;
-  /** Why the last connection was lost, while some of its input is still unread. */
+  /** Why the last connection was lost. It is set only while some of that connection's input is still
+   *  unread. */
   #lostFor: CloseReason | null = null;
   #isEnding = false;
   #isOver = false;
-  /** We have ended the link, and all output before the end was sent. */
+  /** Whether we have ended the link and sent all output that preceded the end. */
   #hasSentAll = false;
-  /** We have refused the session's output, wholly or in part, so we owe it a `writable` event. */
+  /** Whether we have refused some of the session's output, and so owe it a `writable` event. */
   #isFull = false;
-  /** Since when there is no connection; NEVER while there is one that can send. */
+  /** When the link lost its connection; NEVER while it has a connection that can send. */
   #disconnectedAt: Millis = NEVER;
-  /** When a connection was lost, and how far the peer had acknowledged by then. Reset to null once the peer
-   *  acknowledges more, or nothing is outstanding. Keeps a link without progress from resuming forever. */
+  /** When a connection was lost, and how far the peer had acknowledged by then. It is reset to null once the
+   *  peer acknowledges more, or nothing is outstanding. This keeps a link that makes no progress from
+   *  resuming forever. */
   #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
   readonly #silence = new SilenceWatch();
   #acknowledgedAt: Millis = 0;
   /** When input last arrived. */
   #readAt: Millis = 0;
-  /** We dialed the first connection, and have not received anything yet. */
+  /** Whether we dialed the first connection and have not received anything yet. */
   #isUnanswered: boolean;
   /** Bytes sent on the wire, including framing, TLS and retransmitted chunks. */
   wireBytes = 0;
   /** See ResumableRequest. */
   keepsSilentSocket = false;
   readonly chunkBytes = PLAIN_BYTES_MAX;
-  /** Compressing these takes about the output budget of one turn. */
+  /** Compressing this many chunks takes about the output budget of one turn. */
   readonly chunksMax = 4;
 
   constructor(
@@ -152,7 +157,7 @@ export class ResumableTransport implements Transport, Carried {
 
   // ---- connections ----
 
-  /** We dialed this connection, and the link begins on it. */
+  /** Begins a new link on a connection that we dialed. */
   begin(link: Link): void {
     this.#attach(link);
     this.#resumable.dialed();
@@ -182,7 +187,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#feed(input);
   }
 
-  /** The connection that we dialed last is refused or lost. */
+  /** Handles the refusal or loss of the connection on which we asked to resume. */
   #refused(why: string): void {
     this.#forgetAsked();
     this.#resumable.refused();
@@ -196,8 +201,9 @@ export class ResumableTransport implements Transport, Carried {
     if (link !== undefined) release(link);
   }
 
-  /** We accepted this connection, and its dialer has `received` bytes of the link. Returns false if the link
-   *  cannot continue from there; it then stays as it is. */
+  /** Begins or resumes the link on a connection that we accepted. `received` is the number of the link's
+   *  bytes that the dialer has received. Returns false, and changes nothing, if the link cannot continue from
+   *  that position. */
   accepted(link: Link, received: number): boolean {
     if (!this.#resumable.accepted(received)) return false;
     this.marks.acknowledge(received);
@@ -254,7 +260,7 @@ export class ResumableTransport implements Transport, Carried {
     return this.#disconnectedAt !== NEVER;
   }
 
-  /** Ends the link. `why`: the reason for giving it up; "" if either side closed it on purpose. */
+  /** Ends the link. `why` is the reason for giving up, or "" if either side closed the link on purpose. */
   giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -266,7 +272,8 @@ export class ResumableTransport implements Transport, Carried {
     this.events.over(reason, why);
   }
 
-  /** Call it several times a second, or at restsUntil(). `load`: see ThreadLoad. */
+  /** Runs the link's timers. Call it several times per second, or at the time that restsUntil() returns.
+   *  `load` comes from ThreadLoad. */
   tick(now: Millis, load = 0): void {
     const { resumeMillisMax, unacknowledgedBytesMax } = this.options();
     if (now - this.#disconnectedAt >= resumeMillisMax)
@@ -289,8 +296,8 @@ export class ResumableTransport implements Transport, Carried {
     }
   }
 
-  /** Returns until when tick() is not needed. Call it after each input and output: it starts the wait for an
-   *  acknowledgement, as the next tick would. */
+  /** Returns the time until which tick() is not needed. Call it after each input and output, because it also
+   *  starts the wait for an acknowledgement, as the next tick would. */
   restsUntil(now: Millis): Millis {
     const { isIdle, unacknowledgedBytes, owesAcknowledgement } = this.#resumable;
     if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
@@ -328,7 +335,8 @@ export class ResumableTransport implements Transport, Carried {
     // The session may have closed the connection meanwhile.
     if (link !== this.#connection) return;
     this.marks.acknowledge(this.#resumable.acknowledged);
-    // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
+    // Only the end that sends a gateway's messages needs many compression contexts. Other peers must not be
+    // able to exhaust the pool.
     if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
     this.#silence.restart(NEVER);
     if (ending === "closed") return this.giveUp("");
@@ -339,7 +347,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#hasRoom();
   }
 
-  /** Ignores input after the end: it would open decoders that nothing closes. */
+  /** Ignores input after the link has ended, because it would open decoders that are never closed. */
   readonly #deliver = (frame: ChunkFrame, body: Uint8Array): Ending | null =>
     this.#isOver ? "closed" : this.#reader.read(frame, body);
 
@@ -371,7 +379,8 @@ export class ResumableTransport implements Transport, Carried {
     this.#level.update({ compression, isMetered, rttMillis: this.events.rttMillis(), isBlocked, load }, now);
   }
 
-  /** Whether write() takes more. Other output stays with the session, where urgent lines can overtake it. */
+  /** Whether write() accepts more bytes. While it does not, output stays with the session, where urgent lines
+   *  can overtake it. */
   get #takesMore(): boolean {
     return !this.#isOver && this.#resumable.isIdle && !this.#resumable.isFull;
   }
@@ -403,7 +412,8 @@ export class ResumableTransport implements Transport, Carried {
     this.#hasRoom();
   }
 
-  /** The session is closed, and everything that it wrote was taken. */
+  /** Ends the link in an orderly way. Call it once the session has closed and all its output has been
+   *  accepted. */
   end(): void {
     if (this.#isEnding || this.#isOver) return;
     this.#isEnding = true;

@@ -6,7 +6,7 @@ import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import { addressOf } from "./socket-handlers.ts";
 
-/** Reports the result to `core.routes`, once. */
+/** Reports the result to `core.routes`, exactly once. */
 export function dialRoute(driver: Driver, remote: RouteDialTarget): void {
   const { clock, router } = driver;
   const { url } = remote;

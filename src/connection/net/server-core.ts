@@ -1,4 +1,5 @@
-// The part of the core that `connection/net` calls: accepted connections, results of dials, and the timer.
+// The interfaces through which the driver calls a core, to report accepted connections, the results of dials,
+// and timer ticks.
 
 import type { Arena } from "../../lib/arena.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -10,7 +11,7 @@ import type { DialFailure } from "../session/close.ts";
 import type { Address, Session } from "../session/session.ts";
 import type { CertificateNames, SessionTransport } from "../session/transport.ts";
 
-/** What the listeners and dialers of clients, leaf nodes and routes call. A tunnel has none of them. */
+/** The methods for clients, leaf nodes and routes. A tunnel has no such connections. */
 export interface RouterCore extends ServerCore {
   readonly routes: RouteCore;
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
@@ -29,7 +30,8 @@ interface RouteCore {
 }
 
 interface GatewayCore {
-  /** Only a tunnel needs `port`, that of the listener, and `region`, to which that listener leads. */
+  /** Only a tunnel uses `port` and `region`, which are the listener's port and the region to which that
+   *  listener leads. */
   acceptGateway(
     remote: Address,
     now: Millis,
@@ -37,7 +39,7 @@ interface GatewayCore {
     port?: number,
     region?: string,
   ): Session;
-  /** `local`: our end of the connection. */
+  /** `local` is the address of our end of the connection. */
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void;
 }
@@ -47,16 +49,16 @@ export interface ServerCore extends GatewayCore {
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
   readonly arena: Arena;
-  /** Removes interest of closed connections for a short time, at the end of each turn; true while there is
-   *  more. */
+  /** Each step removes some of the closed connections' interest, and returns true if more remains. The driver
+   *  runs one step at the end of each turn. */
   readonly cleanup?: { step(): boolean };
   start(now: Millis): void;
   /** All open connections. */
   readonly sessions: { values(): Iterable<Session> };
-  /** `sessions`: the sessions that may have something to do. */
+  /** Runs the timers. `sessions` lists the sessions that may have something to do. */
   tick(now: Millis, sessions: Iterable<Session>): void;
-  /** Until when no tick is needed, unless there is input; `now` if regular ticks are needed. A router always
-   *  needs them, and has no such method. */
+  /** Returns the time until which no tick is needed unless input arrives, or `now` if regular ticks are
+   *  needed. A router always needs regular ticks, and does not have this method. */
   restsUntil?(now: Millis): Millis;
   stop(): void;
 }

@@ -1,4 +1,5 @@
-// Tunes the sockets of connections to other servers, and checks those to gateways and leaf nodes each second.
+// Tunes the sockets of connections to other servers, and checks the progress of gateway and leaf node
+// connections once a second.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
@@ -74,7 +75,7 @@ export class ServerLinks {
   }
 }
 
-/** The TCP connection that carries the link now; null if it has none. */
+/** Returns the TCP connection that currently carries the link, or null if there is none. */
 function tcpOf(link: Link): TcpConnection | null {
   const connection = link.transport instanceof ResumableTransport ? link.transport.connection : link;
   return connection !== null && fdOf(connection.transport) >= 0 ? connection.tcp : null;

@@ -17,7 +17,8 @@ const FREED_BYTES = 64 * 1024;
  *  alert arrives as an error of an open socket. */
 const CERTIFICATE_ALERT = /_ALERT_(UNKNOWN_CA|\w*CERTIFICATE\w*)/;
 
-/** Handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket has its Link as data. */
+/** Returns the handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket's `data` is its Link.
+ *  `beforeSession` is called if the socket closes while it has no session. */
 export function socketHandlers(
   driver: Driver,
   beforeSession: (reason: CloseReason, why?: string) => void = () => {},
@@ -62,7 +63,7 @@ export function addressOf(socket: Socket<Link>): Address {
   return { ip: withoutMappedPrefix(remoteAddress ?? ""), port: remotePort ?? 0 };
 }
 
-/** Our end of the socket. */
+/** Returns the address of our end of the socket. */
 export function localAddressOf(socket: Socket<Link>): Address {
   const { localAddress, localPort }: Partial<Socket<Link>> = socket;
   return { ip: withoutMappedPrefix(localAddress ?? ""), port: localPort ?? 0 };

@@ -1,5 +1,5 @@
 // Starts TLS on an open socket, as server or client. Bun creates a second socket for the decrypted bytes and
-// keeps calling the handlers of the first one with ciphertext, which must not reach a session.
+// keeps calling the handlers of the first socket with ciphertext, which must not reach a session.
 
 import type { Socket, TLSUpgradeOptions } from "bun";
 import { after, type Millis } from "../../lib/clock.ts";
@@ -11,24 +11,25 @@ import { socketHandlers } from "./socket-handlers.ts";
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
 export interface TlsHandshake {
   readonly context: TlsContext;
-  /** The names for verifying the server that we dialed; null: we are the server. */
+  /** The names against which the dialed server is verified, or null if we are the server. */
   readonly names: ServerNames | null;
-  /** Absent: the timeout of `context`. */
+  /** It defaults to the context's timeout. */
   readonly timeoutMillis?: Millis;
-  /** For a server: the connection stays open after a refused certificate, so that `failed` can say why. The
-   *  caller must then ignore all input. Without this option, Bun closes the socket, mostly without a TLS
-   *  alert. */
+  /** Makes a server keep the connection open after it has refused a certificate, so that `failed` can tell
+   *  the peer why. The caller must then ignore all input. Without this option, Bun closes the socket, usually
+   *  without a TLS alert. */
   readonly explainsRefusal?: boolean;
   /** The handshake is complete, and the peer is accepted. */
   done(secure: Socket<Link>): void;
-  /** `isEncrypted`: TLS works, and only the peer's certificate is refused. */
+  /** `isEncrypted` is true if TLS works, and only the peer's certificate is refused. */
   failed(why: string, isEncrypted?: boolean): void;
   /** The peer sent something. */
   received?(): void;
 }
 
-/** Returns the outer socket, which can still send unencrypted text, and the inner one. If TLS is not possible
- *  on this socket, calls `handshake.failed` and returns undefined. */
+/** Starts the handshake. Returns the outer socket (`raw`), which can still send unencrypted text, and the
+ *  inner socket (`secure`). If TLS is not possible on this socket, calls `handshake.failed` and returns
+ *  undefined. */
 export function startTls(
   driver: Driver,
   socket: Socket<Link>,

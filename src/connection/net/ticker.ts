@@ -1,13 +1,14 @@
-// The timer that checks all deadlines. It is the only one that runs several times a second, because each
-// further timer would wake an idle process.
+// The timer that checks all deadlines. It is the only timer that fires several times per second, because
+// every additional timer would wake an idle process. While the host has nothing to do, it is *at rest*, and
+// ticks are postponed.
 
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 
 const TICK_MILLIS: Millis = 100;
 /** While the host is at rest, a tick is postponed by up to this time. */
 const REST_MILLIS: Millis = 900;
-/** More turns than this between two ticks end the rest. So under load, ticks are regular, and the host is not
- *  asked after each turn. */
+/** If there are more turns than this between two ticks, the rest ends. So under load, ticks are regular, and
+ *  the ticker saves the call to restsUntil() after each turn. */
 const REST_TURNS_MAX = 16;
 
 /** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
@@ -15,7 +16,8 @@ const REST_TURNS_MAX = 16;
 const LATE_MILLIS: Millis = 250;
 /** LATE_MILLIS counts from the end of the last tick, unless that tick took longer than this. If it counted
  *  from the tick's start, a server with little CPU time would always be late, and would run a tick before
- *  each read. SLOW_TICK_MILLIS plus LATE_MILLIS must stay well below REPLACEABLE_MILLIS of the election. */
+ *  each read. SLOW_TICK_MILLIS plus LATE_MILLIS must stay well below REPLACEABLE_MILLIS in
+ *  router/sidecar/failover/times.ts. */
 const SLOW_TICK_MILLIS: Millis = 750;
 
 export interface TickerHost {
@@ -23,7 +25,8 @@ export interface TickerHost {
   tick(now: Millis): void;
   /** Flushes the output of a tick. */
   turn(): void;
-  /** Returns until when no tick is needed, unless there is input; `now` if regular ticks are needed. */
+  /** Returns the time until which no tick is needed unless input arrives, or `now` if regular ticks are
+   *  needed. */
   restsUntil(now: Millis): Millis;
 }
 
@@ -32,12 +35,13 @@ export class Ticker {
    *  fires. A peer is known to be silent only up to this time, because later bytes may still wait in its
    *  socket. */
   readUntil: Millis;
-  /** The total time in which work was due: from the first read of each turn to its end, and from the time of
-   *  each tick until it ran. Unlike processor time, it includes the wait for a core. */
+  /** The total time during which the process had work to do. It counts each turn from its first read to its
+   *  end, and each tick from its due time until it ran. Unlike CPU time, it includes the time spent waiting
+   *  for a CPU. */
   busyMillis: Millis = 0;
   #busyUntil: Millis = 0;
   #cancel = (): void => {};
-  /** null while the ticker is stopped. */
+  /** It is null while the ticker is stopped. */
   #everyTick: ((now: Millis) => void) | null = null;
   /** When the next tick is due without a rest, and by how much it is postponed. */
   #regularAt: Millis = 0;
@@ -46,9 +50,9 @@ export class Ticker {
   #turns = 0;
   #mayRest = true;
   #lateAt = NEVER;
-  /** When the last tick of a timer began. */
+  /** When a timer last started a tick. */
   #firedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When the first socket of this turn was read; NEVER before. */
+  /** When this turn's first socket was read; NEVER if none has been read yet. */
   #readsSince = NEVER;
 
   constructor(
@@ -101,9 +105,9 @@ export class Ticker {
     after(this.clock, millis, () => this.#fire(dueAt));
   }
 
-  /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
-   *  from this one, and this server must notice that before it forwards stale messages. Returns whether a
-   *  tick has run. */
+  /** Runs a tick if one is long overdue. Call it before bytes are read or flushed. If the process was
+   *  stopped, another server may have taken over from this one, and this server must notice that before it
+   *  forwards stale messages. Returns whether a tick has run. */
   tickIfLate(): boolean {
     const now = this.clock.now();
     this.#readsSince = Math.min(this.#readsSince, now);

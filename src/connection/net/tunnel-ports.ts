@@ -1,4 +1,6 @@
-// The listeners on which a tunnel accepts the gateway connections of its own cluster: one for each region.
+// The listeners on which a tunnel accepts the local cluster's gateway connections. Each remote region has its
+// own listener, either on a configured `tunnel_port` or on the loopback hop between the tunnel and its
+// co-located nats-server.
 
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
@@ -16,8 +18,8 @@ import { Listener } from "./listener.ts";
 
 class TunnelListener extends Listener {
   region = "";
-  /** On the loopback hop: the hosts for which its certificate was made. null: it has that of
-   *  `gateway.tls`. */
+  /** For a loopback listener, the hosts for which its certificate was issued. It is null if the listener uses
+   *  the certificate from `gateway.tls`. */
   hosts: readonly string[] | null = null;
 
   protected override get policy(): TlsPolicy {
@@ -30,22 +32,23 @@ class TunnelListener extends Listener {
   }
 }
 
-/** The TLS of a listener on the loopback hop. It admits only the holder of the hop's key, whatever the dates
- *  of its certificate; see appliance/server-certificate.ts. */
+/** The TLS context of a loopback listener. It admits only a peer that holds the loopback hop's key, and
+ *  ignores the validity dates of the peer's certificate; see appliance/server-certificate.ts. */
 class EntranceTls extends TlsContext {
   constructor(key: string, ca: string, hosts: readonly string[]) {
     const [cert, pinned] = [issue(key, "leaf", hosts), [keyDigestOf(new X509Certificate(ca))]];
     super({ ...SYSTEM_TLS, cert, key, ca, verify: true, insecure: true, pinned });
   }
 
-  /** Checks the server in the same way as when the tunnel dials it: with `insecure`, only the pin counts. */
+  /** Checks the connecting nats-server in the same way as when the tunnel dials it. Because `insecure` is
+   *  set, only the pinned key counts. */
   override refusalOfClient(socket: SecureSocket, success: boolean, error: Error | null | undefined) {
     return this.refusalOfServer(socket, success, error, [""]);
   }
 }
 
 export class TunnelPorts {
-  /** The listeners of the key `tunnel_port`, by port. */
+  /** The listeners that are configured with `tunnel_port`, by port. */
   #configured = new Map<number, TunnelListener>();
   /** The listeners of the loopback hop, by region. */
   readonly #onHop = new Map<string, TunnelListener>();
@@ -79,15 +82,15 @@ export class TunnelPorts {
     return { use, drop: () => stage.drop() };
   }
 
-  /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. */
+  /** Opens or closes the listener on a `tunnel_port`, or the listener on `gateway.listen`. */
   setAccepting(port: number | "listen", isAccepting: boolean): void {
     const listener = port === "listen" ? this.driver.listeners.of("gateway") : this.#configured.get(port);
     if (isAccepting) listener?.reopen();
     else listener?.stop();
   }
 
-  /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns why it
-   *  cannot be opened, or null. */
+  /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns null on
+   *  success, and otherwise the error message. */
   setLoopbackListener(region: string, entrance: LoopbackListener | null): string | null {
     const old = this.#onHop.get(region);
     if (entrance === null) {

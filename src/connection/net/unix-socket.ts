@@ -1,4 +1,4 @@
-// Where the admin socket usually is, and whether a process listens on a Unix socket.
+// The usual paths of the admin socket, and a check of whether a process listens on a Unix socket.
 
 /** The socket of a service or container, whose unit or image provides the folder. */
 export const SERVICE_SOCKET = "/run/isthmus/admin.sock";
@@ -10,21 +10,22 @@ export function usualSockets(): string[] {
   return home ? [SERVICE_SOCKET, `${home}/.isthmus.sock`] : [SERVICE_SOCKET];
 }
 
-/** Has a folder for each instance of isthmus-tunnel@.service. */
+/** This folder has a subfolder for each instance of isthmus-tunnel@.service. */
 export const TUNNELS_FOLDER = "/run/isthmus-tunnel";
 
-/** The socket of the tunnel of the nats-server whose systemd unit has this name. */
+/** Returns the path of a tunnel's admin socket. `name` is the systemd unit of the tunnel's nats-server. */
 export function tunnelSocket(name: string, folder = TUNNELS_FOLDER): string {
   return `${folder}/${name}/admin.sock`;
 }
 
-/** The file in which `isthmus tunnel run` says why it is in bypass, instead of listening on `socket`. */
+/** Returns the path of the file in which `isthmus tunnel run` records why it is in bypass. It writes this
+ *  file instead of listening on `socket`. */
 export function bypassNoteOf(socket: string): string {
   return `${socket}.bypass`;
 }
 
-/** Whether a process listens on the socket; the file alone may be left over from a killed process. Also false
- *  if this user may not open it. */
+/** Whether a process listens on the socket. The file's existence is not enough, because a killed process
+ *  leaves it behind. The result is also false if this user may not open the socket. */
 export async function isListening(socket: string): Promise<boolean> {
   try {
     const connection = await Bun.connect({ unix: socket, socket: { data: () => {} } });

@@ -34,8 +34,8 @@ export interface WebSocketOptions extends OriginRules {
   readonly handshakeTimeoutMillis: Millis;
 }
 
-/** Maximum bytes of a compressed message after login. A nats-server sends all pending bytes of a connection
- *  as one message, and allows 64 MiB of them. */
+/** Maximum bytes of a compressed message after login. A nats-server sends all of a connection's pending
+ *  output as one message, which can be up to 64 MiB. */
 const MESSAGE_BYTES_MAX = 64 * 1024 * 1024 + 65_536;
 
 /** Maximum bytes of a request. */
@@ -43,7 +43,8 @@ const REQUEST_BYTES_MAX = 16 * 1024;
 
 const HEAD_END = "\r\n\r\n";
 
-/** Used to derive the response from the key of a request. Source: RFC 6455 §4.2.2. */
+/** This constant is hashed with the request's key to produce Sec-WebSocket-Accept. Source: RFC 6455
+ *  §4.2.2. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
 const DEFLATE = "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
@@ -112,7 +113,8 @@ class WebSocketLink extends Link {
     this.input = (chunk) => this.#read(chunk);
   }
 
-  /** The connection is open, TLS included; the request comes next. */
+  /** Starts waiting for the HTTP request. Call it once the connection is open and any TLS handshake has
+   *  completed. */
   expect(address: Address, transport: SessionTransport): void {
     this.#address = address;
     this.#tls = transport;

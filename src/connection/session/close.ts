@@ -1,6 +1,6 @@
-// The reasons for closing a connection, as monitoring and logs show them. The names are those of nats-server,
-// where it has one. A reason is also derived from the text of an -ERR, so that both ends report the same
-// failure under the same name.
+// The reasons for closing a connection, as monitoring and logs show them. Where nats-server has a name for a
+// reason, the same name is used. A reason is also derived from the text of an -ERR, so that both ends report
+// the same failure under the same name.
 
 export type CloseReason =
   | "Client Closed"
@@ -50,14 +50,14 @@ export type DownReason = CloseReason | "Dial Failed" | "Disabled" | "Not Connect
 /** Why an attempt to connect has failed. */
 export interface DialFailure {
   readonly reason: DownReason;
-  /**
-   * refused: every address has rejected the SYN. That is usually a reset from the remote host, but Bun
-   * reports an ICMP "unreachable" and a failed ARP request with the same code, so a refusal alone does not
-   * prove that the network works. timeout: the lookup, the dial, the TLS handshake or the first INFO got no
-   * answer in time. other: anything else, including a missing route on this host.
-   */
+  /** How the attempt failed:
+   *  - refused: every address rejected the SYN. That is usually a reset from the remote host, but Bun reports
+   *  an ICMP "unreachable" and a failed ARP request with the same code. So a refusal alone does not prove
+   *  that the network works.
+   *  - timeout: the lookup, the dial, the TLS handshake or the wait for the first INFO timed out.
+   *  - other: anything else, including a missing route on this host. */
   readonly kind: "refused" | "timeout" | "other";
-  /** A text for people. No decision may depend on it. */
+  /** A human-readable description. No decision may depend on it. */
   readonly why: string;
 }
 
@@ -93,7 +93,8 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/maximum account active connections/i, "Maximum Account Connections Exceeded"],
 ];
 
-/** Returns the reason for the text of an -ERR; null if it does not close the connection by itself. */
+/** Returns the close reason that matches the text of an -ERR, or null if that error does not by itself close
+ *  the connection. */
 export function reasonOfError(text: string): CloseReason | null {
   return ERROR_REASONS.find(([words]) => words.test(text))?.[1] ?? null;
 }

@@ -19,7 +19,7 @@ import type { Backpressure } from "../../wan/queueing/backpressure.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 
-/** What a router and a tunnel both have. */
+/** The parts that a router and a tunnel both provide. */
 export interface SessionBase {
   readonly arena: Arena;
   /** The message or line that was parsed last. All connections share this one frame. */
@@ -29,7 +29,8 @@ export interface SessionBase {
   readonly filters: SharedFilters;
   readonly refusals: Refusals;
   readonly backpressure: Backpressure;
-  /** null: traffic is not counted by subject. Monitoring replaces the meter every few seconds. */
+  /** Counts traffic by subject, and is null if that is turned off. Monitoring replaces the meter every few
+   *  seconds. */
   readonly meter: TrafficMeter | null;
   /** Seed of the subject hashes. */
   readonly seed: number;
@@ -38,7 +39,7 @@ export interface SessionBase {
   isSystem(account: number): boolean;
 }
 
-/** A router. */
+/** The additional parts that a router provides. */
 export interface SessionCore extends SessionBase {
   readonly s2Buffers: S2Buffers;
   /** Names of queue groups. */
@@ -61,7 +62,7 @@ export interface SessionCore extends SessionBase {
   readonly hasGateways: boolean;
   /** Whether the account exists on this server. */
   hasAccount(account: number): boolean;
-  /** Records a new subscription as recent. It may be the inbox of a request, and the response may be sent
+  /** Records a new subscription as recent. It may be the inbox for a request, whose response may be sent
    *  before other regions have learned of the subscription. */
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void;
   /** Invalidates the cached receivers of the account, and of the accounts from which it imports streams. */
@@ -93,7 +94,7 @@ export interface SharedInterest {
   addOnce(interest: Interest): number;
   /** Lets the batch reader store a gateway's next interest lines without a queue group, and returns the
    *  number of bytes read. Reads nothing if the account has leaf nodes, because each line must then be passed
-   *  on to them. `room` is the most that the new rows may cost; see InterestBatchReader. */
+   *  on to them. `room` is the maximum that the new rows may cost; see InterestBatchReader. */
   receiveInterest(owner: number, room: number): number;
   /** Removes a row. Set `isSilent` if another member of the same queue group is removed next: only that later
    *  removal then advertises the new weight. */

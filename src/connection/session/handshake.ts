@@ -1,15 +1,18 @@
-// Runs the handshake of a connection between servers by its table of transitions. Rows are steps, columns are
-// events, and a cell has the next step and the method to call. A method that decides something reports its
-// result as another event, or closes the connection. Lines for which the table has no cell, and all -ERR
-// lines, are left to the session.
+// Runs the handshake between two servers from a table of transitions. Rows are steps, columns are events, and
+// each cell names the next step and the method to call. A method that decides something reports its result as
+// another event, or closes the connection. Lines for which the table has no cell, and all -ERR lines, are
+// left to the session.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Op } from "../../protocol/op.ts";
 import type { SessionBase } from "./core.ts";
 import type { ProtocolSession } from "./protocol-session.ts";
 
-/** The events of all protocols. Ping: PING, PONG or +OK. Interest: a line that adds or removes interest.
- *  Broken: input that cannot be read, or a message that comes too early. Late: the deadline has passed. */
+/** The events that all protocols share, besides the CONNECT and INFO lines:
+ *  - Ping: a PING, PONG or +OK line.
+ *  - Interest: a line that adds or removes interest.
+ *  - Broken: input that cannot be parsed, or a message that arrives too early.
+ *  - Late: the deadline has passed. */
 type CommonEvent = "CONNECT" | "INFO" | "Ping" | "Interest" | "Broken" | "Late";
 
 const LINE_EVENTS: Readonly<Partial<Record<Op, CommonEvent>>> = {
@@ -30,7 +33,7 @@ type HandshakeAction = (now: Millis) => void;
 /** The names of the methods that a cell may call. */
 export type ActionOf<H> = { [Name in keyof H]: H[Name] extends HandshakeAction ? Name : never }[keyof H];
 
-/** `Result`: the events that only this protocol has. */
+/** A protocol's transitions. `Result` lists the events that are specific to that protocol. */
 export type HandshakeTable<Step extends string, Result extends string, Action> = Readonly<
   Record<Step, Partial<Record<CommonEvent | Result, readonly [next: Step | "Closed", action: Action]>>>
 >;

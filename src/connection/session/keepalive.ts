@@ -1,4 +1,5 @@
-// PING and PONG of one connection: the next PING, stale peers, and the round trip time.
+// Keeps track of one connection's PINGs and PONGs. It schedules the next PING, detects a stale peer, and
+// measures the round-trip time.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 
@@ -38,7 +39,7 @@ export function awaitsFlush({ egress, blockedSince }: Output, position: number):
 export class Keepalive {
   /** When the next PING is due. */
   #pingAt: Millis = NEVER;
-  /** When to answer the peer's PING; NEVER: there is nothing to answer. */
+  /** When to answer the peer's PING; NEVER if there is nothing to answer. */
   #pongAt: Millis = NEVER;
   #unanswered = 0;
   /** When the transport took the last PING. The round trip is measured from then, so it excludes the time
@@ -82,7 +83,7 @@ export class Keepalive {
     this.#pingAt = now + delayMillis;
   }
 
-  /** Schedules the answer to a PING of the peer. */
+  /** Schedules the PONG for the peer's PING. */
   answerAt(at: Millis): void {
     this.#pongAt = at;
   }
@@ -131,7 +132,7 @@ export class Keepalive {
     this.#pingSentAt = NEVER;
   }
 
-  /** The transport has taken all protocol lines, PING included. */
+  /** Records that the transport has taken all protocol lines, PING included. */
   flushed(now: Millis): void {
     if (this.#pingSentAt === NEVER && this.#unanswered > 0) this.#pingSentAt = now;
     if (this.#timedPing !== 0) this.#timedSentAt = Math.min(this.#timedSentAt, now);

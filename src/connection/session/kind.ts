@@ -1,4 +1,4 @@
-// Kinds of connections, message sources and interest holders, as small integers.
+// Enumerates the kinds of connections, message sources and interest holders, as small integers.
 
 export const Kind = {
   Client: 0,
@@ -23,7 +23,8 @@ export const KIND_WORDS = {
   [Kind.Route]: "route",
 } as const;
 
-/** The kind of source for which the receivers of a message are looked up; see receivers.ts. */
+/** The kind of source for which the receivers of a message are looked up; see
+ *  router/routing/receivers/resolve.ts. */
 export const Source = {
   /** A client or leaf node of this server. */
   Local: 0,
@@ -38,7 +39,7 @@ export const Source = {
 
 export type Source = (typeof Source)[keyof typeof Source];
 
-/** Classes of rows in the interest store, by the holder of the interest. */
+/** The kinds of row in the interest store, according to who holds the interest. */
 export const InterestKind = {
   Client: 0,
   Gateway: 1,
@@ -46,16 +47,16 @@ export const InterestKind = {
   Spoke: 2,
   /** A leaf node connection on which this server is the spoke. */
   Hub: 3,
-  /** Interest of a client or spoke in another account, by a stream import. */
+  /** A client's or spoke's interest in another account's subjects, through a stream import. */
   Import: 4,
-  /** Interest of a hub in another account, by a stream import. */
+  /** A hub's interest in another account's subjects, through a stream import. */
   HubImport: 5,
   /** Internal subscriptions of this server: for responses to imported requests, and for requests to the
    *  system account. */
   Internal: 6,
   /** The subjects to which a service import or a mapping applies. */
   Service: 7,
-  /** Interest of another server's clients and leaf nodes, in the same cluster. */
+  /** The interest of clients and leaf nodes that are connected to another server of this cluster. */
   Route: 8,
 } as const;
 

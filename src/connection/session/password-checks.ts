@@ -13,8 +13,8 @@ import { FairQueue } from "./source-limits.ts";
  *  thread. */
 export type PasswordMatches = (given: string, wanted: string) => boolean | (() => Promise<boolean>);
 
-/** Checks a password for a login. "waits": the check is running, and the login is repeated when it is
- *  done. */
+/** Checks a password for a login. It returns "waits" if the check runs in the background. The login is then
+ *  repeated when the check has finished. */
 export type AskPassword = (given: string, wanted: string) => boolean | "waits";
 
 /** A connection that waits for a login decision. */
@@ -32,7 +32,7 @@ export interface PasswordWorld {
   readonly clock: Clock;
   readonly log: Log;
   readonly passwordMatches: PasswordMatches;
-  /** How many passwords are checked in parallel, on other threads; absent: one. */
+  /** How many passwords are checked in parallel, on other threads. The default is one. */
   readonly passwordThreads?: number;
 }
 
@@ -54,7 +54,7 @@ export class PasswordChecks {
   #running = 0;
   /** Results, kept until the login that needs them is repeated. */
   readonly #answers = new WeakMap<Waiter, Answer>();
-  /** For each configured password of gateways, the digest of the password that has matched it last. */
+  /** For each configured gateway password, the digest of the last password that matched it. */
   readonly #matched = new Map<string, string>();
 
   constructor(private readonly world: PasswordWorld) {}
@@ -76,8 +76,8 @@ export class PasswordChecks {
 
   /** Like checkFor(), but a password that has matched before needs no further check. Otherwise wrong
    *  passwords from a region's own address, such as that of a load balancer, would delay the region's logins
-   *  beyond their timeout. Not for clients: the quick answer lets a peer guess as fast as at a password in
-   *  plain text. */
+   *  beyond their timeout. Do not use it for clients: the quick answer lets a peer test guesses as fast as if
+   *  the password were stored in plain text. */
   checkForGateway(from: Waiter): AskPassword {
     const check = this.checkFor(from);
     return (given, wanted) => {
@@ -88,8 +88,8 @@ export class PasswordChecks {
   }
 
   /** Repeats the login of an open connection after a reload. Calls `decide` now, and again whenever a
-   *  password check that it waits for is done, unless the connection has closed. `known`: the configured
-   *  password that the login matched before, which is not checked again. */
+   *  password check that it waits for is done, unless the connection has closed. `known` is the configured
+   *  password that the login matched before, and is not checked again. */
   repeat(of: Omit<Waiter, "resume">, known: string | null, decide: (check: AskPassword) => void): void {
     const { name, remote } = of;
     const resume = (): void => {

@@ -1,4 +1,5 @@
-// A session that reads a NATS protocol: the input loop and the line handling that all protocols share.
+// The base class of sessions that read a NATS protocol. It has the input loop and the line handling that all
+// protocols share.
 
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -117,7 +118,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     };
   }
 
-  /** Stops the reading if the connection has used up its time in this turn. Call it after each line. */
+  /** Stops reading if the connection has used up its time in this turn. Call it after each line. */
   protected stopIfOutOfTime(): void {
     if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
   }
@@ -211,8 +212,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.lastError = error.message;
   }
 
-  /** Returns the id of the queue group in a subscription; 0, with a log line, if the account uses too many
-   *  names. */
+  /** Returns the id of a subscription's queue group. If the account already has too many queue groups, it
+   *  logs a warning and returns 0. */
   groupId(this: ProtocolSession, account: number, buf: Uint8Array, from: number, to: number): number {
     const id = this.core.queues.internBytes(buf, from, to, account);
     const why = "too many queue groups in its account";
@@ -220,8 +221,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     return id;
   }
 
-  /** Closes a peer that makes us write protocol lines, such as PONGs, but does not read them. Call it after
-   *  writing control lines. */
+  /** Closes the connection if the peer makes us write protocol lines, such as PONGs, but does not read them.
+   *  Call it after writing control lines. */
   enforcePendingMax(): void {
     // Messages in the queue are not counted here: it has its own limits.
     const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
@@ -249,7 +250,7 @@ class FastPathBackoff {
     return false;
   }
 
-  /** Records how many messages the fast path took. */
+  /** Records how many messages the fast path forwarded. */
   record(messages: number): void {
     this.#pause = messages > 0 ? 0 : Math.min(PAUSE_MAX, this.#pause * 2 + 1);
     this.#left = this.#pause;

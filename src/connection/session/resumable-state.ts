@@ -1,5 +1,5 @@
-// What a session asks of its transport when the rest of its connection is a resumable link, and what it
-// knows of that link.
+// A session's side of a resumable link: the request with which it asks the driver for the link, and the state
+// of that link.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Carries } from "../../wan/compression/line-owners.ts";
@@ -7,12 +7,11 @@ import type { Limits } from "../../wan/frame.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
 import type { Session } from "./session.ts";
 
-/** What a session knows of its resumable link. */
 export class ResumableState {
-  /** Since when the resumable link is without a connection; NEVER while it has one. */
+  /** When the resumable link lost its connection; NEVER while it has a connection. */
   disconnectedAt: Millis = NEVER;
-  /** How many sent bytes the peer has not acknowledged, and how many messages it has acknowledged. null until
-   *  the link has begun, and after the session has ended. */
+  /** How many sent bytes the peer has not acknowledged, and how many messages it has acknowledged. It is null
+   *  until the link has begun, and after the session has ended. */
   sent: { readonly unconfirmedBytes: number; readonly confirmedMessages: number } | null = null;
 
   /** `request` asks the driver for the link. The driver then flushes pending bytes, starts the resumable link
@@ -20,7 +19,7 @@ export class ResumableState {
   constructor(public request: ResumableRequest | null = null) {}
 }
 
-/** A session that can give up its transport for the socket of another one; see connection/net/moves.ts. */
+/** A session that can replace its transport with another session's socket; see connection/net/moves.ts. */
 export interface Successor extends Session {
   readonly takesSocket: boolean;
   tookSocket(donor: Session, now: Millis): void;
@@ -30,14 +29,15 @@ export interface Successor extends Session {
 export type ResumableRequest = {
   /** Returns the current options, which a reload may change. */
   readonly options: () => ResumableOptions;
-  /** See carriedBy(). */
+  /** Says which accounts' messages the link carries; see carriedBy() in wan/compression/line-owners.ts. */
   readonly carries: Carries;
-  /** Returns what this end holds for a new link; `release` is called when the link is over. Absent for an end
-   *  that receives no messages. */
+  /** Reserves the resources for receiving on a new link, and returns the resulting limits. `release` is
+   *  called when the link ends. It is absent if this end receives no messages. */
   readonly reserve?: () => Limits & { release?(): void };
-  /** True if the link keeps a socket on which the peer is silent, as TCP does. The session can then tell a
-   *  peer that has died, which resets the socket, from one that is paused. It must end the wait itself.
-   *  After a pause, such a link also discards the input of a socket that was reset. */
+  /** If true, the link keeps its socket open while the peer is silent, as plain TCP does. The session can
+   *  then distinguish a dead peer, whose socket is reset, from a paused peer, but it must limit the wait
+   *  itself. If this process was paused, such a link also discards the input of a socket that has been
+   *  reset. */
   readonly keepsSilentSocket?: boolean;
 } & (
   | {
@@ -53,7 +53,7 @@ export type ResumableRequest = {
       /** Identifies the peer's login and certificate. Only a connection with the same owner may continue the
        *  resumable link later. */
       readonly owner: string;
-      /** Resumable links with the same `login` share the limits for disconnected links. Absent: the same as
+      /** Resumable links with the same `login` share the limits for disconnected links. It defaults to
        *  `owner`. */
       readonly login?: string;
       /** Whether the login may have this many links, counting the new one. */

@@ -7,7 +7,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 
-/** What must be remembered about a request's reply subject, buf[from, to), to route the response back. */
+/** The information that is needed to route a response back. The request's reply subject is buf[from, to). */
 export interface WayBack {
   readonly account: number;
   readonly buf: Uint8Array;
@@ -65,7 +65,7 @@ export class RoutedReplies {
     if (this.deadline === NEVER) this.#setDeadline(now + REPLY_MAPPING_MILLIS);
   }
 
-  /** At or after `deadline`: removes expired entries. */
+  /** Removes expired entries. Call it at or after `deadline`. */
   expire(now: Millis): void {
     if (now < this.deadline) return;
     this.#sweep(now);

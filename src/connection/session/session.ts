@@ -1,6 +1,6 @@
-// A session as the network code sees it. A session gets bytes and the time, and produces bytes, a deadline
-// and at most one request to close. It never blocks, reads a clock or touches a socket, so the simulator runs
-// the same code.
+// The base class of all sessions, and all that the network code knows about them. A session holds one
+// connection's protocol state. It receives bytes and the time, and produces bytes, a deadline and at most one
+// request to close. It never blocks, reads a clock or touches a socket, so the simulator runs the same code.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
@@ -26,7 +26,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** What every new session gets. */
+/** The connection for which a session is created. */
 export interface Connection {
   readonly id: number;
   readonly egress: Egress;
@@ -39,7 +39,7 @@ export interface Connection {
 
 export interface PingOptions {
   readonly pingMillis: Millis;
-  /** Unanswered PINGs after which the peer is stale. */
+  /** The number of unanswered PINGs after which the peer is stale. */
   readonly pingMax: number;
 }
 
@@ -69,11 +69,12 @@ export abstract class Session {
   readonly prefixed = new RoutedReplies();
   startedAt: Millis = 0;
   lastActivity: Millis = 0;
-  /** For servers: the protocol version, as numbered by nats-server. */
+  /** The protocol version of a peer that is a server, as nats-server numbers it. */
   proto = 0;
-  /** Why the session closes; set once. The driver then flushes, closes the transport and calls lost(). */
+  /** Why the session is closing. It is set only once. The driver then flushes, closes the transport and calls
+   *  lost(). */
   closing: CloseReason | null = null;
-  /** With `closing`: do not wait for pending bytes. */
+  /** If true, a closing session does not wait for its pending output to be sent. */
   abort = false;
   /** Text of the last -ERR or fault, for monitoring. */
   lastError = "";
@@ -83,37 +84,38 @@ export abstract class Session {
   /** Messages from this connection are not sent to connections with the same origin. "" means that only this
    *  connection itself is excluded. */
   originKey = "";
-  /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls tlsEstablished(). */
+  /** Set to request TLS. The driver then flushes pending bytes, starts TLS and calls tlsEstablished(). */
   wantsTls = false;
   /** The session's resumable link, from the time it is requested; null on a plain connection. */
   resumable: ResumableState | null = null;
-  /** The session is no longer needed. Usually it has passed its connection to an earlier session, whose
-   *  resumable link continues on that connection. */
+  /** Whether the session is no longer needed. Usually it has passed its connection to an earlier session,
+   *  whose resumable link continues on that connection. */
   isReplaced = false;
-  /** The session that gets this one's socket at the next flush. */
+  /** The session that takes over this session's socket at the next flush. */
   successor: Successor | null = null;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
   /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
   readonly progress = new LinkProgress();
-  /** The peer is a region or leaf node under an allow list. A backlog of messages for such a peer never makes
-   *  us pause their senders. */
+  /** Whether the peer is a region or leaf node that is restricted by an allow list. A backlog of messages for
+   *  such a peer never makes us pause their senders. */
   isUntrusted = false;
   readonly source = new MessageSource();
-  /** Input has low priority: it is read in chunks, and other connections are read in between. */
+  /** If true, input is read in small chunks, and other connections are read in between. */
   readonly isLowPriority: boolean = false;
-  /** The connection carries the election's heartbeats, so it never waits behind other connections. */
+  /** Whether the connection carries the heartbeats between two sidecars. If so, it never waits behind other
+   *  connections. */
   isUrgent = false;
   /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
-   *  time budget in each turn. null: the peer is not another region, or has not logged in. */
+   *  time budget in each turn. It is null if the peer is not another region, or has not logged in. */
   region: string | null = null;
   /** When reading last resumed after input was deferred; NEVER while it is deferred. Set by the driver. */
   deferredAt: Millis = Number.NEGATIVE_INFINITY;
   /** How many more lines may be read now. At 0, the session leaves the rest of its input in `unread` and
    *  `undecoded`, so a caller that sets this limit must pass that input again later. */
   linesLeft = Number.POSITIVE_INFINITY;
-  /** The peer's login arrived in time but is still queued for handling, so the handshake must not time out.
-   *  Set by the driver. */
+  /** True while the peer's login has arrived in time but is still queued for handling, so the handshake must
+   *  not time out. Set by the driver. */
   isLoginQueued = false;
   /** Called after each line while `linesLeft` is finite. If it returns true, `linesLeft` is set to 0. */
   isOutOfTime = (): boolean => false;
@@ -190,7 +192,7 @@ export abstract class Session {
     return this.isLongDistance;
   }
 
-  /** The transport took bytes. */
+  /** Called after each flush of the session's output. */
   flushed(now: Millis): void {
     if (this.egress.areLinesSent) this.keepalive.flushed(now);
   }
@@ -201,41 +203,44 @@ export abstract class Session {
     this.keepalive.changeInterval(pingMillis, pingMax, now);
   }
 
-  /** TLS is established. The certificate's names are null if the peer has no certificate. */
+  /** Called when TLS is established. `certificate` is null if the peer sent none. */
   tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
 
-  /** Since when the resumable link is without a connection; NEVER while it has one, and without a link. */
+  /** When the resumable link lost its connection; NEVER while it has a connection, or if there is no such
+   *  link. */
   get disconnectedAt(): Millis {
     return this.resumable?.disconnectedAt ?? NEVER;
   }
 
-  /** From now on, everything written goes into the resumable link. */
+  /** Called when the resumable link has begun. All further output is written to that link. */
   resumableBegins(_now: Millis): void {}
 
-  /** The resumable link lost its connection, or an attempt to continue it failed. `why`: "" or a readable
-   *  reason. */
+  /** Called when the resumable link has lost its connection, or an attempt to resume it has failed. `why` is
+   *  a human-readable reason, or "". */
   linkPaused(_why: string, now: Millis): void {
     this.resumable!.disconnectedAt = Math.min(this.disconnectedAt, now);
     if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
   }
 
-  /** Called with true when the peer's acknowledgement is seconds late, and with false when it no longer
-   *  is. */
+  /** Called with true when the peer's acknowledgement is overdue, and with false when it no longer is. */
   linkOverdue(_isOverdue: boolean): void {}
 
-  /** The peer refused our renewed login. The resumable link continues over its current connection. */
+  /** Called when the peer has refused our renewed login. The resumable link continues over its current
+   *  connection. */
   linkRefused(_why: string, _now: Millis): void {}
 
-  /** The resumable link continues over a new connection. */
+  /** Called when the resumable link continues over a new connection. */
   linkResumed(now: Millis): void {
     this.resumable!.disconnectedAt = NEVER;
     this.lastActivity = now;
   }
 
-  /** The resumable link continues over the connection of `later`, a newer session with the same login. */
+  /** Called when the resumable link continues over the connection of `later`, a newer session with the same
+   *  login. */
   loggedInAgain(_later: Session): void {}
 
-  /** Records what only monitoring and the log need. Must be called several times a second. */
+  /** Ages the pending output, updates its statistics, and logs periods of message loss. Call it several times
+   *  per second. */
   observeOutput(now: Millis): void {
     this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
     this.pendingAge.record(this.egress, now);
@@ -245,12 +250,14 @@ export abstract class Session {
     if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
   }
 
-  /** The transport is closed. Returns true to stay without one, instead of lost(). */
+  /** Called when the transport has closed. If it returns true, the session continues without a transport, and
+   *  lost() is not called. */
   survives(_reason: CloseReason, _now: Millis): boolean {
     return false;
   }
 
-  /** The transport is closed. The driver calls it once, even if the session requested the close. */
+  /** Ends the session after its transport has closed. The driver calls it once, even if the session requested
+   *  the close. */
   lost(reason: CloseReason, now: Millis): void {
     if (this.ended) return;
     this.ended = true;
@@ -342,14 +349,14 @@ export abstract class Session {
     this.read(input, now);
   }
 
-  /** Ends the wait for a decision, and returns the kept input. */
+  /** Ends the wait for a decision, and returns the buffered input. */
   release(): Uint8Array {
     const held = this.held?.all() ?? NOTHING;
     this.held = null;
     return held;
   }
 
-  /** Sends PING when it is due, and closes a stale peer. */
+  /** Sends a PING or PONG when it is due, and closes the connection if the peer is stale. */
   protected checkHeartbeat(now: Millis): void {
     this.prefixed.expire(now);
     if (this.disconnectedAt !== NEVER) return;
@@ -381,7 +388,7 @@ export abstract class Session {
     return true;
   }
 
-  /** Passes everything that is read and written from now on to `observer`; null ends it. */
+  /** Passes everything that is read and written from now on to `observer`; null stops observing. */
   observe(observer: Observer | null): void {
     this.observer = observer;
     this.egress.observe(observer && ((lines) => observer.written(lines)));
@@ -412,7 +419,7 @@ export class HeldInput {
   #bytes: number;
 
   constructor(
-    /** What was unread when the wait began. It is not copied. */
+    /** The input that was unread when the wait began. It is not copied. */
     readonly first: Uint8Array,
     private readonly bytesMax: number,
     /** Makes the decision when the session is resumed; null if the session ends the wait itself. */

@@ -1,11 +1,11 @@
 // Shares limited resources between source addresses, so that one busy address delays only itself. FairQueue
-// shares a bounded queue, and FairShare a number of slots.
+// divides a bounded queue between them, and FairShare divides a fixed number of slots.
 
 export class FairQueue<T> {
   readonly #waiting = new Map<string, T[]>();
   #size = 0;
 
-  /** `max`: maximum number of queued items. */
+  /** `max` is the maximum number of queued items. */
   constructor(private readonly max: number) {}
 
   /** Adds an item. If the queue is full, removes and returns the newest item of the address with the most
@@ -36,7 +36,8 @@ export class FairQueue<T> {
   }
 }
 
-/** The address itself, or the /64 network of an IPv6 address: one host usually has a whole /64. */
+/** Returns an IPv4 address unchanged, and the /64 network of an IPv6 address, because one host usually has a
+ *  whole /64. */
 function networkOf(ip: string): string {
   if (!ip.includes(":")) return ip;
   const [head = "", tail] = ip.split("::");

@@ -1,4 +1,4 @@
-// Properties of a session's transport: TLS, certificate names and WebSocket.
+// Describes a session's transport: whether it uses TLS or WebSocket, and the names in the peer's certificate.
 
 import { subjectTexts } from "../../access/accounts/distinguished-name.ts";
 
@@ -12,12 +12,13 @@ export interface CertificateNames {
   readonly subject?: string;
 }
 
-/** The e-mail, DNS and URI names, in this order. */
+/** Returns the e-mail, DNS and URI names, in this order. */
 export function alternativeNamesOf({ all, subject }: CertificateNames): string[] {
   return all.filter((name) => name !== subject);
 }
 
-/** The user names for which a certificate logs in with verify_and_map, in nats-server's order. */
+/** Returns the user names that verify_and_map derives from a certificate, in the order in which nats-server
+ *  tries them. */
 export function userNamesOf(certificate: CertificateNames | null): string[] {
   if (certificate === null) return [];
   return [...alternativeNamesOf(certificate), ...subjectTexts(certificate.subject ?? "")];
@@ -25,7 +26,7 @@ export function userNamesOf(certificate: CertificateNames | null): string[] {
 
 /** The transport of a leaf node or client when its session begins. */
 export interface SessionTransport {
-  /** TLS is already established: by handshake_first, wss or a TLS proxy. */
+  /** Whether TLS is already established, by handshake_first, wss or a TLS proxy. */
   readonly secure: boolean;
   readonly webSocket: boolean;
   /** The names in the peer's certificate; null without TLS or certificate. */

@@ -1,4 +1,4 @@
-// Reads certificates: the names in them, their validity and their key.
+// Reads the names, validity dates and keys of certificates, and checks their chains.
 
 import { createHash, X509Certificate } from "node:crypto";
 import { getCACertificates } from "node:tls";
@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../session/transport.ts";
 import type { TlsFiles } from "./options.ts";
 
-/** The names in a peer's certificate. Without a subject, only its alternative names are returned. Source:
+/** Returns the names in a peer's certificate: its alternative names, and its subject if it has one. Source:
  *  gateway.md §6, leafnode.md §11. */
 export function namesOf(certificate: X509Certificate): CertificateNames {
   const alternatives = (certificate.subjectAltName ?? "").split(", ");
@@ -36,8 +36,8 @@ export function isIssuedBy(certificate: X509Certificate, authorities: string | n
   return certificatesIn(authorities).some((authority) => hasSigned(authority, certificate));
 }
 
-/** Whether the first certificate of `cert` leads to an authority of `ca`, by way of the others in `cert`.
- *  False if one of the files is not configured. */
+/** Whether the first certificate in `cert` chains to an authority in `ca`, using the other certificates in
+ *  `cert` as intermediates. It is false if either file is not configured. */
 export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
   const [own, ...intermediates] = certificatesIn(cert);
   const chain = new Set(own === undefined ? [] : [own]);
@@ -52,10 +52,10 @@ export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
  *  SHA-384 or SHA-512, RSA-PSS, and Ed25519. Bun's TLS library also accepts SHA-1. */
 const SECURE_SIGNATURE = /^1\.(2\.840\.113549\.1\.1\.1[0-3]|2\.840\.10045\.4\.3\.[2-4]|3\.101\.112)$/;
 
-/** Returns why the certificates that a peer has sent must be refused, although they verify; null if they need
- *  no insecure signature and have no weak key. The peer's own comes first, and the others are in any order.
- *  The signature of a trusted certificate does not count. `authorities` is in PEM; null: those of the
- *  system. */
+/** Applies nats-server's stricter checks to a chain that Bun has already verified. Returns the reason to
+ *  refuse the chain if it has a weak key or depends on an insecure signature, and otherwise null. A trusted
+ *  certificate's own signature is not checked. `all` has the peer's certificate first, and the others in any
+ *  order. `authorities` is in PEM, or null for the system's authorities. */
 export function refusalOfChain(all: readonly X509Certificate[], authorities: string | null): string | null {
   // A peer can add any certificate, but one with an unknown type of key is not part of the verified chain.
   const sent = all.filter(hasKnownKey);
@@ -79,7 +79,7 @@ function isSecurelySigned({ signatureAlgorithmOid }: X509Certificate): boolean {
   return SECURE_SIGNATURE.test(signatureAlgorithmOid);
 }
 
-/** If this returns false, reading `publicKey` throws. */
+/** Whether Bun knows the type of the certificate's key. If it does not, reading `publicKey` throws. */
 export function hasKnownKey(certificate: X509Certificate): boolean {
   try {
     return certificate.publicKey.type === "public";
@@ -93,7 +93,8 @@ export function hasWeakKey({ publicKey }: X509Certificate): boolean {
   return (publicKey.asymmetricKeyDetails?.modulusLength ?? Infinity) < 1_024;
 }
 
-/** Returns the certificates of a PEM file, without those that are commented out. Throws for a damaged one. */
+/** Returns the certificates in a PEM file, except those that are commented out. Throws if a certificate is
+ *  malformed. */
 export function certificatesIn(pem: string | null): X509Certificate[] {
   const blocks = pem?.match(/^-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gms) ?? [];
   return blocks.map((block) => new X509Certificate(block));
@@ -106,18 +107,19 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** SHA-256 of the public key info, hex. */
+/** Returns the SHA-256 digest of the certificate's SubjectPublicKeyInfo, in hexadecimal. */
 export function keyDigestOf(certificate: X509Certificate): string {
   const spki = certificate.publicKey.export({ type: "spki", format: "der" });
   return createHash("sha256").update(spki).digest("hex");
 }
 
-/** SHA-256 of the whole certificate, hex. */
+/** Returns the SHA-256 digest of the whole certificate, in hexadecimal. */
 export function digestOf({ raw }: X509Certificate): string {
   return createHash("sha256").update(raw).digest("hex");
 }
 
-/** Validity of the first certificate in a PEM chain. Throws if there is none. */
+/** Returns the validity period of the first certificate in a PEM chain, in milliseconds since 1970. Throws if
+ *  there is none. */
 export function validityOf(pem: string): { readonly from: Millis; readonly to: Millis } {
   const { validFrom, validTo } = new X509Certificate(pem);
   return { from: Date.parse(validFrom), to: Date.parse(validTo) };

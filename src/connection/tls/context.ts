@@ -1,4 +1,4 @@
-// TLS contexts: our own certificates, and the checks of the peers' certificates. Source: gateway.md §6,
+// A TLS context holds our own certificate and checks the peers' certificates. Source: gateway.md §6,
 // leafnode.md §11.
 
 import { X509Certificate } from "node:crypto";
@@ -19,12 +19,12 @@ export interface TlsDetails {
   readonly first?: boolean;
   /** The peer's certificate, if it sent one. */
   readonly peer?: X509Certificate;
-  /** The authorities that verified the peer's certificate, in PEM; null: those of the system. */
+  /** The authorities that verified the peer's certificate, in PEM; null for the system's authorities. */
   readonly authorities?: string | null;
 }
 
-/** The certificate of a dialed server must be for one of these: the name that the handshake asks for (SNI),
- *  and the host of the URL. They differ if the host is an IP address, see `tlsNameOf`. */
+/** A dialed server's certificate must match one of these names: the name that the handshake asks for (SNI),
+ *  or the host of the URL. They differ if the host is an IP address, see `tlsNameOf`. */
 export type ServerNames = readonly [name: string] | readonly [name: string, host: string];
 
 /** The part of a socket that is read after its handshake; Bun's sockets have it. Cipher and version may be
@@ -38,14 +38,15 @@ export interface SecureSocket {
   getTLSVersion(): string | null;
 }
 
-/** A certificate in DER, and the next one that the peer has sent. The last one may point to itself. */
+/** A certificate in DER, and the next one that the peer has sent. The last certificate may point to
+ *  itself. */
 interface ChainLink {
   readonly raw?: Buffer;
   readonly issuerCertificate?: ChainLink;
 }
 
-/** One tls block. Its certificate can be renewed: new handshakes use the new one, and open connections stay
- *  as they are. */
+/** The context for one `tls` block of the configuration. Its certificate can be renewed: new handshakes use
+ *  the new certificate, and open connections stay as they are. */
 export class TlsContext {
   #options: TlsOptions;
   #server: TLSOptions;
@@ -156,7 +157,7 @@ export class TlsContext {
     };
   }
 
-  /** Why the peer of an open connection would be refused now; null if it would be accepted. */
+  /** Returns why the current options would refuse an open connection's peer, or null if they accept it. */
   refusalOfOpen({ peer, authorities }: TlsDetails): string | null {
     const { verify, insecure, ca, pinned } = this.#options;
     if (peer === undefined) {
@@ -170,7 +171,7 @@ export class TlsContext {
     return this.#refusalByPins(peer);
   }
 
-  /** The reason to refuse a client that connected; null if it is accepted. */
+  /** Returns the reason to refuse a client that has connected to us, or null if it is accepted. */
   refusalOfClient(socket: SecureSocket, success: boolean, error: Error | null | undefined): string | null {
     const { verify } = this.#options;
     if (!success) return reasonOf(error);
@@ -179,7 +180,7 @@ export class TlsContext {
     return (verify ? this.#insecurelySigned(socket) : null) ?? this.#unpinned(socket);
   }
 
-  /** The reason to refuse a server that we connected to; null if it is accepted. */
+  /** Returns the reason to refuse a server that we have dialed, or null if it is accepted. */
   refusalOfServer(
     socket: SecureSocket,
     success: boolean,
@@ -210,7 +211,7 @@ export class TlsContext {
     return refusalOfChain(chain, this.#options.ca);
   }
 
-  /** The reason to refuse a certificate that verifies but is not pinned; null if it is accepted. */
+  /** Returns the reason to refuse a certificate that is not in `pinned_certs`, or null if it is accepted. */
   #unpinned(socket: SecureSocket): string | null {
     const { pinned } = this.#options;
     if (pinned.length === 0) return null;
@@ -235,14 +236,14 @@ const LITERALLY = { subject: "never", wildcards: false } as const;
 
 const TWO_LABELS = /^[^.]+\.[^.]+\.?$/;
 
-/** For `checkServerIdentity` of fetch, which replaces Bun's own check of the name. */
+/** Implements fetch's `checkServerIdentity`, which replaces Bun's own check of the name. */
 export function checkServerName(host: string, { raw }: { readonly raw: Buffer }): Error | undefined {
   const refusal = refusalOfLone(new X509Certificate(raw), [host], null);
   return refusal === null ? undefined : new Error(refusal);
 }
 
-/** The reason to refuse a verified server of a fetch or a WebSocket. There Bun shows no intermediate
- *  certificates, so their signatures cannot be checked. */
+/** Returns the reason to refuse a server that Bun has verified for a fetch or a WebSocket, or null. Bun does
+ *  not expose the intermediate certificates of such connections, so their signatures cannot be checked. */
 function refusalOfLone(certificate: X509Certificate, names: ServerNames, ca: string | null): string | null {
   return isFor(certificate, names) ? refusalOfChain([certificate], ca) : OTHER_NAME;
 }

@@ -1,4 +1,4 @@
-// Reads the extensions of a certificate for which Bun has no accessor. Source: RFC 5280 §4, X.690 (DER).
+// Reads the certificate extensions for which Bun has no accessor. Source: RFC 5280 §4, X.690 (DER).
 
 import type { X509Certificate } from "node:crypto";
 

@@ -1,5 +1,6 @@
-// Makes the certificates of a private CA. The runtime can read certificates, but not write them. Source:
-// RFC 5280 §4.1, X.690 (DER).
+// Issues certificates from a private CA, for the loopback hop between a tunnel and its nats-server. They are
+// encoded by hand, because Bun can read certificates but cannot create them. Source: RFC 5280 §4.1, X.690
+// (DER).
 
 import { createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from "node:crypto";
 import { isIPv4 } from "node:net";
@@ -25,9 +26,10 @@ export function newKey(): string {
   return privateKey.export({ type: "pkcs8", format: "pem" }).toString();
 }
 
-/** Returns a certificate in PEM for these IPv4 addresses and DNS names. It has the public key of `key`, and
- *  is signed with it. The certificate of the role "authority" verifies itself and those of the role
- *  "leaf". It is valid from 1970 to `expiry`, in milliseconds since then. */
+/** Returns a certificate in PEM for these IPv4 addresses and DNS names. `key` both supplies the public key
+ *  and signs the certificate. An "authority" certificate is self-signed, and verifies the "leaf" certificates
+ *  that are issued with the same key. The certificate is valid from 1970 until `expiry`, in milliseconds
+ *  since 1970. */
 export function issue(
   key: string,
   role: "authority" | "leaf",

@@ -8,32 +8,34 @@ import { certificatesIn } from "./certificate.ts";
 
 /** The contents of the files that a tls block names, in PEM. */
 export interface TlsFiles {
-  /** null: no certificate of our own, which works only with servers that do not verify their clients. */
+  /** Our own certificate. Without it, we can only dial servers that do not verify their clients. */
   readonly cert: string | null;
   readonly key: string | null;
-  /** null: the system's certificate authorities. */
+  /** The trusted authorities, or null for the system's authorities. */
   readonly ca: string | null;
 }
 
 export interface TlsOptions extends TlsFiles {
-  /** Clients must show a certificate that verifies. */
+  /** If true, clients must present a valid certificate. */
   readonly verify: boolean;
-  /** Does not verify servers that we connect to. */
+  /** If true, the servers that we dial are not verified. */
   readonly insecure: boolean;
-  /** SHA-256 of the public key info, hex; empty: any certificate that verifies. */
+  /** The SHA-256 digests of the accepted public keys, in hexadecimal. If it is empty, any valid certificate
+   *  is accepted. */
   readonly pinned: readonly string[];
   /** Maximum duration of a handshake. */
   readonly timeoutMillis: Millis;
-  /** Minimum TLS version. Absent: 1.2. */
+  /** The minimum TLS version. The default is 1.2. */
   readonly minVersion?: "1.2" | "1.3";
-  /** OpenSSL names of TLS 1.2 cipher suites; those of TLS 1.3 are fixed. Absent: the same as nats-server. */
+  /** The OpenSSL names of the TLS 1.2 cipher suites; the TLS 1.3 suites are fixed. The default is the same as
+   *  nats-server's. */
   readonly ciphers?: readonly string[] | null;
-  /** OpenSSL names, most preferred first. Absent: those of nats-server that Bun has. */
+  /** The OpenSSL names of the curves, most preferred first. The default is CURVES. */
   readonly curves?: readonly string[] | null;
 }
 
-/** For remotes that require TLS but have no tls block: no own certificate, verification with the system's
- *  authorities. Source: leafnode.md §11, §10. */
+/** The options for remotes that require TLS but have no tls block. We present no certificate, and verify the
+ *  server with the system's authorities. Source: leafnode.md §11, §10. */
 export const SYSTEM_TLS: TlsOptions = {
   cert: null,
   key: null,
@@ -52,20 +54,20 @@ const CIPHERS = [
   ...["ECDHE-ECDSA-AES128-SHA", "ECDHE-RSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA", "ECDHE-RSA-AES256-SHA"],
 ];
 
-/** The default curves of nats-server that Bun has. Bun's own default lacks P-521. */
+/** nats-server's default curves, as far as Bun supports them. Bun's own default lacks P-521. */
 const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
 
 /** Version numbers of the TLS protocol. */
 const VERSIONS = { "1.2": 0x0303, "1.3": 0x0304 };
 
-/** The files as options of Bun and node:tls. As in nats-server, each certificate of `ca` is a trust anchor,
- *  also one that is not self-signed. */
+/** Returns the files as options for Bun and node:tls. As in nats-server, every certificate in `ca` is a trust
+ *  anchor, even if it is not self-signed. */
 export function fileOptions({ cert, key, ca }: TlsFiles): { cert?: string; key?: string; ca?: string } {
   const trusted = ca === null ? {} : { ca, allowPartialTrustChain: true };
   return { ...(cert === null || key === null ? {} : { cert, key }), ...trusted };
 }
 
-/** Options for both ends of a connection. Some are missing in Bun's types. */
+/** Returns the options that clients and servers share. Some of them are missing from Bun's types. */
 export function bunOptions(options: TlsOptions): TLSOptions {
   const { minVersion = "1.2", ciphers, curves } = options;
   const chosen = ciphers ?? CIPHERS;
@@ -82,7 +84,8 @@ export function nodeOptions(options: TlsOptions): SecureContextOptions {
   return { ...(bunOptions(options) as SecureContextOptions), minVersion: `TLSv${minVersion}` };
 }
 
-/** Throws an Error that names the invalid content and the reason. */
+/** Checks that Bun can use the options. If it cannot, throws an Error that says which part is invalid, and
+ *  why. */
 export function checkOptions(options: TlsOptions): void {
   const { cert, key, ca } = options;
   if (cert !== null && key !== null) checkPair(cert, key);

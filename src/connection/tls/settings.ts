@@ -1,42 +1,43 @@
-// TLS settings by kind of connection, as the configuration has them.
+// The configured TLS settings for each kind of connection.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { TlsContext } from "./context.ts";
 
 export type ListenerKind = "client" | "gateway" | "leaf" | "route" | "websocket";
 
-/** When TLS begins: before INFO, after it, or before it only if the peer sends something within this many
- *  milliseconds. Source: leafnode.md §11. */
+/** Whether TLS begins before INFO (true) or after it (false). A number means before INFO if the peer sends
+ *  something within that many milliseconds, and otherwise after it. Source: leafnode.md §11. */
 export type HandshakeFirst = boolean | Millis;
 
-/** TLS of a listener. */
+/** A listener's TLS settings. */
 export interface ListenerTls {
-  /** null: no TLS. Each handshake uses the current certificate of the context. */
+  /** It is null without TLS. Each handshake uses the context's current certificate. */
   readonly context: TlsContext | null;
   readonly handshakeFirst: HandshakeFirst;
-  /** Whether clients that do not start TLS are accepted unencrypted. Absent: false. Has no effect if
-   *  `handshakeFirst` is true. */
+  /** Whether clients that do not start TLS are accepted unencrypted. The default is false. It has no effect
+   *  if `handshakeFirst` is true. */
   readonly allowClear?: boolean;
-  /** Maximum number of TLS handshakes per second; connections over it are closed. Absent or null: no
-   *  limit. */
+  /** The maximum number of TLS handshakes per second, above which connections are closed. If it is absent or
+   *  null, there is no limit. */
   readonly handshakesPerSecondMax?: number | null;
 }
 
-/** TLS of leaf node connections. */
+/** The TLS settings for accepted and solicited leaf node connections. */
 export interface LeafTls extends ListenerTls {
-  /** Contexts of remotes with a tls block, by index; the others are verified with the system's
-   *  authorities. */
+  /** The contexts of the remotes that have a tls block, by index in the configuration. Other remotes are
+   *  verified with the system's authorities. */
   readonly remotes: ReadonlyMap<number, TlsContext>;
   /** Contexts for the HTTPS proxies of those remotes, by the same index. */
   readonly proxies: ReadonlyMap<number, TlsContext>;
 }
 
-/** TLS of all connections except accepted WebSockets, whose listener has it in its own options. */
+/** The TLS settings for all connections except accepted WebSockets, which are configured in
+ *  WebSocketOptions. */
 export interface TlsSettings {
   readonly clients: ListenerTls;
-  /** null: routes do not use TLS. */
+  /** It is null if routes do not use TLS. */
   readonly routes: TlsContext | null;
-  /** null: gateways do not use TLS. */
+  /** It is null if gateways do not use TLS. */
   readonly gateways: TlsContext | null;
   /** Remote gateways with their own tls block, by name. */
   readonly remotes: ReadonlyMap<string, TlsContext>;

@@ -32,11 +32,9 @@ export function unsupportedInOwn({ cert }: TlsFiles): string | null {
   return reliesOnAnyPurpose(own) ? ANY_PURPOSE : null;
 }
 
-/**
- * Returns why chains under these CAs would not be verified as nats-server verifies them, as a sentence that
- * names the certificate; null if no reason is known. The peers' certificates are not available yet, so our
- * own chain stands for theirs.
- */
+/** Returns why chains under these CAs would not be verified as nats-server verifies them, as a sentence that
+ *  names the certificate; null if no reason is known. The peers' certificates are not available yet, so our
+ *  own chain is checked in their place. */
 export function unsupportedInChain({ cert, ca }: TlsFiles): string | null {
   if (ca?.includes("BEGIN X509 CERTIFICATE"))
     return 'ca_file has a block "X509 CERTIFICATE", which nats-server ignores';

@@ -1,4 +1,4 @@
-// permessage-deflate: compresses and inflates WebSocket messages, each on its own. Source: RFC 7692.
+// Implements permessage-deflate, which compresses each WebSocket message independently. Source: RFC 7692.
 
 import { constants, createInflateRaw, deflateRawSync, inflateRawSync } from "node:zlib";
 import { grown } from "../../lib/grown.ts";
@@ -22,10 +22,10 @@ export const INFLATE_STEP_BYTES = 4 * 1024;
 
 const NOTHING = new Uint8Array(0);
 
-/** Inflates one message. A short one is collected and inflated at once, which is faster. A long one is
- *  inflated as it arrives, since 64 KB can become 64 MB. */
+/** Inflates one message. A short message is collected and inflated at once, which is faster. A long message
+ *  is inflated as it arrives, since 64 KB can become 64 MB. */
 export class Inflater {
-  /** Compressed bytes so far. */
+  /** The number of compressed bytes received so far. */
   inBytes = 0;
   #outBytes = 0;
   /** The compressed bytes, in one buffer: a list of chunks would grow with each frame, even an empty one. */
@@ -77,7 +77,7 @@ export class Inflater {
   }
 }
 
-/** Inflates a whole message. null: the data is invalid or inflates to more than `bytesMax`. */
+/** Inflates a whole message. Returns null if the data is invalid or inflates to more than `bytesMax`. */
 function inflated(parts: readonly Uint8Array[], bytesMax: number): Uint8Array | null {
   const message = Buffer.concat([...parts, TAIL]);
   try {

@@ -1,6 +1,6 @@
 // Reads and writes WebSocket frames for accepted connections. NATS ignores message boundaries, so
-// uncompressed payload is passed on as it arrives, without buffering; compressed messages are inflated each
-// on its own. Source: RFC 6455, RFC 7692, leafnode.md §15.
+// uncompressed payload is passed on as it arrives, without buffering; each compressed message is inflated
+// independently. Source: RFC 6455, RFC 7692, leafnode.md §15.
 
 import { deflated, INFLATE_STEP_BYTES, Inflater } from "./deflate.ts";
 
@@ -14,7 +14,7 @@ const Opcode = { Continuation: 0, Text: 1, Binary: 2, Close: 8, Ping: 9, Pong: 1
 /** Maximum payload of a control frame. */
 const CONTROL_BYTES_MAX = 125;
 
-/** Must be 0 in a length of 8 bytes. Source: RFC 6455 §5.2. */
+/** This bit must be 0 in an 8-byte payload length. Source: RFC 6455 §5.2. */
 const TOP_BIT = 0x80;
 
 /** Two bytes, a length of 8 bytes, and a mask. */
@@ -43,7 +43,7 @@ export class FrameReader {
   readonly #mask = new Uint8Array(4);
   /** Position in the payload, for the mask. */
   #at = 0;
-  /** A message has begun and is not complete. */
+  /** Whether a fragmented message has begun and is not complete. */
   #isOpen = false;
   /** The inflater of the current message; null if the message is not compressed. */
   #inflater: Inflater | null = null;
@@ -56,7 +56,7 @@ export class FrameReader {
     private readonly events: FrameEvents,
   ) {}
 
-  /** Modifies the chunk. Returns the protocol error, or null. */
+  /** Parses a chunk, and unmasks it in place. Returns a description of the protocol error, or null. */
   feed(chunk: Uint8Array): string | null {
     this.unread = 0;
     for (let at = 0; at < chunk.length; ) {
@@ -155,7 +155,7 @@ export class FrameReader {
   }
 }
 
-/** A binary message as one frame, compressed if `deflate`. */
+/** Returns a binary message as a single frame, which is compressed if `deflate` is true. */
 export function messageFrame(message: Uint8Array, deflate: boolean): Uint8Array {
   const first = FINAL | Opcode.Binary;
   return deflate ? frame(first | COMPRESSED, deflated(message)) : frame(first, message);
@@ -165,7 +165,7 @@ export function pongFrame(payload: Uint8Array): Uint8Array {
   return frame(FINAL | Opcode.Pong, payload);
 }
 
-/** A close frame with a status of RFC 6455. */
+/** Returns a close frame with one of RFC 6455's status codes. */
 export function closeFrame(status: number): Uint8Array {
   return frame(FINAL | Opcode.Close, Uint8Array.of(status >> 8, status & 0xff));
 }
@@ -184,7 +184,8 @@ function frame(first: number, payload: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** `at`: position of the part in the payload. Unmasks four bytes at a time where they are aligned. */
+/** Unmasks `part` in place, four bytes at a time where they are aligned. `at` is the offset of `part` in the
+ *  payload. */
 function unmask(part: Uint8Array, mask: Uint8Array, at: number): void {
   const { length, buffer, byteOffset } = part;
   let i = 0;

@@ -4,9 +4,9 @@ import { requestUrl } from "../../lib/request-url.ts";
 
 /** Origins from which browsers may open a WebSocket. */
 export interface OriginRules {
-  /** Origin must be the requested host. */
+  /** If true, the Origin header must match the requested host. */
   readonly sameOrigin: boolean;
-  /** Origins such as "https://example.com"; empty: any. */
+  /** Origins such as "https://example.com". If the list is empty, any origin is allowed. */
   readonly allowedOrigins: readonly string[];
 }
 
@@ -59,7 +59,8 @@ export function refusalOf(request: Request, rules: OriginRules): HttpRefusal | n
   return why === null ? null : wrong(403, `origin not allowed: ${why}`);
 }
 
-/** Leaf nodes request any path with this ending (leafnode.md §15). */
+/** Whether the request comes from a leaf node, which may use any path that ends in `/leafnode` (leafnode.md
+ *  §15). */
 export function isLeafRequest(request: Request): boolean {
   return pathOf(request).endsWith("/leafnode");
 }

@@ -1,5 +1,6 @@
-// Sends the NATS byte stream as binary WebSocket messages, split anywhere. Little is buffered in Bun, so that
-// the output buffer knows how many bytes are pending. Source: leafnode.md §15.
+// The transports for accepted and dialed WebSockets. They send the NATS byte stream as binary messages,
+// without regard to line boundaries. They let Bun buffer very little, so that the session's output buffer
+// knows how many bytes are pending. Source: leafnode.md §15.
 
 import type { Millis } from "../../lib/clock.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
@@ -12,8 +13,8 @@ const MESSAGE_BYTES = 65_536;
 /** Maximum bytes in Bun's own buffer; the rest stays in the output buffer. */
 const HELD_BYTES_MAX = 131_072;
 
-/** Shorter messages are sent uncompressed, since compressing them costs more than it saves. nats-server
- *  compresses from 64 bytes on. */
+/** Shorter messages are sent uncompressed, since compressing them costs more than it saves. nats-server uses
+ *  a threshold of 64 bytes. */
 const DEFLATE_BYTES_MIN = 256;
 
 const NOTHING = new Uint8Array(0);
@@ -21,7 +22,7 @@ const NOTHING = new Uint8Array(0);
 /** How often a WebSocket without a drain event is checked for room. */
 const CHECK_MILLIS: Millis = 2;
 
-/** Normal closure. */
+/** The status code for a normal closure. */
 const CLOSE_CODE = 1_000;
 
 /** An accepted WebSocket, on top of the transport that carries its frames. */

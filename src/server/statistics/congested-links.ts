@@ -1,5 +1,6 @@
-// Remembers the account that fills a link: the one that has most of the backlog, and whose messages wait
-// long. Even under a steady overload the backlog comes and goes, so the result is kept for a while.
+// Detects congested links and their top talkers. A link is reported if one account has more than half of its
+// backlog, and that account's messages are late. The backlog comes and goes even under a steady overload, so
+// a result is retained for a few seconds.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { type TopTalker, topTalkerOf } from "../../wan/queueing/top-talker.ts";
@@ -15,12 +16,12 @@ export interface CongestedLink extends Pick<TopTalker, "account" | "flow"> {
   /** See TopTalker.busiestSubject(). */
   readonly subject: string | null;
   readonly since: Millis;
-  /** When a check last found the link congested. The other fields are of that time. */
+  /** When a check last found the link congested. The other fields describe the link at that time. */
   readonly lastAt: Millis;
 }
 
 export class CongestedLinks {
-  /** By gateway. */
+  /** The congested links, by gateway name. */
   readonly all = new Map<string, CongestedLink>();
   #checksAt: Millis = 0;
 

@@ -1,4 +1,5 @@
-// What monitoring keeps of a closed connection: copied values only, so that the session's memory is released.
+// The record that monitoring keeps of a closed connection. It holds only copied values, so that the session's
+// memory can be released.
 
 import type { Identity } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -22,7 +23,7 @@ export interface Closed {
   readonly at: Millis;
 }
 
-/** Has the fields of the session that monitoring reads. */
+/** A copy of the session's fields that monitoring reads. */
 export class EndedSession {
   readonly id: number;
   readonly kind: Kind;

@@ -25,7 +25,7 @@ export interface RegionConnection {
   /** The accounts that may have sent messages; empty for an inbound connection. */
   readonly senders: ReadonlyMap<number, OutboundAccount | TunnelAccount>;
   readonly modes: ModeHistory;
-  /** null: this server is the end of the connection. */
+  /** The tunneled connection, or null if the connection ends at this server. */
   readonly tunneled: AdmittedConnection | null;
 }
 
@@ -37,7 +37,7 @@ export function ownConnection(session: GatewayInbound | GatewayOutbound): Region
     : { ...common, direction: "inbound", senders: new Map() };
 }
 
-/** The connection must be ready. */
+/** Describes a tunneled connection, which must have completed its handshake. */
 export function tunneledConnection(tunneled: AdmittedConnection): RegionConnection {
   const { region: gateway, direction, wan, relay } = tunneled;
   const { all: accounts, modes } = relay.accounts;
@@ -45,7 +45,8 @@ export function tunneledConnection(tunneled: AdmittedConnection): RegionConnecti
   return { gateway, direction, session: wan, accounts, senders, modes, tunneled };
 }
 
-/** Returns the denied messages by the name of the rule, with 0 for the other rules of the account. */
+/** Returns the number of messages that each of the account's rules has denied, by rule name. Rules without
+ *  hits have 0. */
 export function deniedByRule(state: GatewayAccount): Map<string, number> {
   if (!(state instanceof TunnelAccount)) return state.ruleHits.byRule();
   return new Map([...state.rules.names.map((name) => [name, 0] as const), ...(state.denied ?? [])]);

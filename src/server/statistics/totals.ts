@@ -1,5 +1,5 @@
-// Sums of the counters of connections, open and closed: by kind, by link, and by account on a gateway link.
-// Closed connections stay counted, so that totals continue after a reconnect.
+// Sums the counters of open and closed connections by kind, by link, and by account on a gateway link. Closed
+// connections stay counted, so that totals continue after a reconnect.
 
 import type { TransitionCause } from "../../connection/gateway/mode-history.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -35,7 +35,7 @@ function countedKind({ kind }: Session): CountedKind {
   return kind === Kind.Client ? "clients" : "gateways";
 }
 
-/** The counters of closed and open connections together. */
+/** Returns the combined counters of closed and open connections. */
 export function totalsOf(past: Readonly<Record<CountedKind, Float64Array>>, open: Iterable<Session>): Totals {
   const totals = {
     clients: past.clients.slice(),
@@ -71,7 +71,8 @@ export interface AccountTotals {
   transitionMillis: Millis;
 }
 
-/** The sum over the connections of one link: to a region in one direction, a leaf node or another server. */
+/** The totals of one link's connections. A link is one direction to or from a region, or the path to a leaf
+ *  node or another server of the cluster. */
 export class LinkTotals {
   readonly counters = makeCounters();
   /** The messages that were dropped while they waited for the link. */
@@ -98,8 +99,8 @@ export class LinkTotals {
     for (const session of open) this.add(session);
   }
 
-  /** Adds a connection. For an outbound tunneled one, also adds the drops of its socket to our cluster: a
-   *  tunnel drops an oversized message at the socket on which it arrives. */
+  /** Adds a connection. For an outbound tunneled connection, it also adds the drops on the socket from the
+   *  local cluster, because a tunnel drops an oversized message at the socket on which it arrives. */
   addConnection({ session, tunneled }: RegionConnection): void {
     this.add(session);
     if (tunneled?.direction !== "outbound") return;
@@ -145,6 +146,7 @@ export function leafKey({ account, remoteName, isHub }: LeafSession): string {
   return keyOf(isHub ? "hub" : "spoke", account, remoteName);
 }
 
+/** The totals of all connections that have closed. */
 export class PastTraffic {
   readonly gateways = new Map<string, LinkTotals>();
   /** By `accountKey`. */
@@ -173,7 +175,7 @@ export class PastTraffic {
 
   constructor(private readonly names: Pick<NameTable, "text">) {}
 
-  /** Adds the counters of a closed connection. `own`: the local accounts. */
+  /** Adds the counters of a closed connection. `own` lists the ids of the local accounts. */
   add(session: Session, reason: CloseReason, own: Iterable<number>, now: Millis): void {
     const kind = countedKind(session);
     if (reason.startsWith("Slow Consumer")) this.slowConsumers[kind]++;
@@ -240,7 +242,7 @@ export function addAccount(to: AccountTotals, state: GatewayAccount): void {
   to.transitionMillis += state.transitions.totalMillis;
 }
 
-/** A copy with its own maps. */
+/** Returns a copy that shares no maps with the original. */
 export function copyOf(totals: AccountTotals): AccountTotals {
   return { ...totals, refused: new Map(totals.refused), transitions: new Map(totals.transitions) };
 }
