@@ -9,7 +9,7 @@ import type { FailoverHost } from "../router/sidecar/failover/failover.ts";
 import type { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 
-interface Parts {
+interface Dependencies {
   readonly options: CoreOptions;
   readonly world: Environment;
   readonly clashWatch: ClashWatch;
@@ -23,7 +23,7 @@ interface Parts {
 
 /** The returned functions read the core on each call, because a reload replaces its options and may add leaf
  *  nodes. */
-export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost {
+export function failoverHostOf(core: Dependencies & FailoverHost["core"]): FailoverHost {
   return {
     core,
     log: core.world.log,

@@ -22,7 +22,7 @@ const REVIEW_MILLIS: Millis = 100;
 /** The maximum number of missing regions and accounts that an explanation names. */
 const NAMED_MAX = 3;
 
-interface Parts {
+interface Dependencies {
   readonly failover: Failover;
   readonly pair: Pair | null;
   readonly leafs: Leafs | null;
@@ -40,7 +40,7 @@ export class Readiness {
   #completeSince: Millis = NEVER;
   #reviewAt: Millis = 0;
 
-  constructor(private readonly core: Parts) {}
+  constructor(private readonly core: Dependencies) {}
 
   tick(now: Millis): void {
     if (now < this.#reviewAt) return;
@@ -56,8 +56,8 @@ export class Readiness {
     this.#completeSince = missing === null ? Math.min(this.#completeSince, now) : NEVER;
     if (missing !== null) return missing;
     const { pair, gateways, routes } = this.core;
-    const isBoxOfCluster = gateways !== null && routes.remotes.all.size > 0;
-    const mustSettle = pair?.isForwarding === false || isBoxOfCluster;
+    const isClustered = gateways !== null && routes.remotes.all.size > 0;
+    const mustSettle = pair?.isForwarding === false || isClustered;
     this.#isReady = !mustSettle || now - this.#completeSince >= SETTLE_MILLIS;
     return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
   }
@@ -66,7 +66,7 @@ export class Readiness {
    *  missing. */
   missing(): string | null {
     const { pair } = this.core;
-    return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
+    return this.#whyNoCluster() ?? (pair === null ? this.#behindCluster() : this.#behindPeer(pair));
   }
 
   /** Returns an explanation if this server is a standby whose rules differ from the active server's; else
@@ -103,7 +103,7 @@ export class Readiness {
   /** Names a region that another server of our cluster is connected to but this server is not, or returns
    *  null if there is none. Only this server's outbound connections are checked. Each server dials every
    *  region, whereas a region may have made its inbound connections to other servers of our cluster. */
-  #behindBoxes(): string | null {
+  #behindCluster(): string | null {
     const { gateways, routes } = this.core;
     if (gateways === null) return null;
     const dialed = gateways.outbounds.filter(({ confirmed }) => confirmed);

@@ -11,7 +11,7 @@ import { type RegionRemote, RegionView, type ServerReport } from "./region-view.
 import { ownConnection, type RegionConnection } from "./statistics/region-connection.ts";
 import type { PastTraffic } from "./statistics/totals.ts";
 
-interface Parts {
+interface Dependencies {
   readonly options: CoreOptions;
   readonly gateways: Gateways | null;
   readonly routes: Routes;
@@ -24,7 +24,7 @@ export class RouterRegions extends RegionView {
   readonly exemptAccount = null;
   readonly storesInterest = true;
 
-  constructor(protected readonly core: Parts) {
+  constructor(protected readonly core: Dependencies) {
     super();
   }
 

@@ -43,23 +43,23 @@ const INTEREST: Record<Kind, readonly [wanted: string, unwanted: string]> = {
 const HIDDEN = "…";
 
 /** Returns the event for a frame that was read; null if the operation is not a complete protocol line. */
-export function readEvent(session: Session, op: Op, frame: Frame, own: string): TapEvent | null {
-  if (op === Op.Message) return readMessage(session, frame, own);
+export function readEvent(session: Session, op: Op, frame: Frame, ownAccount: string): TapEvent | null {
+  if (op === Op.Message) return readMessage(session, frame, ownAccount);
   if (op === Op.Starved || op === Op.Broken) return null;
   const { buf, lineFrom, lineTo } = frame;
   const [wanted, unwanted] = INTEREST[session.kind];
   const verb = op === Op.Subscribe ? wanted : op === Op.Unsubscribe ? unwanted : OP_VERBS[op];
-  return control("in", verb, textOf(buf, lineFrom, lineTo), own);
+  return control("in", verb, textOf(buf, lineFrom, lineTo), ownAccount);
 }
 
-function readMessage({ kind }: Session, frame: Frame, own: string): TapEvent {
+function readMessage({ kind }: Session, frame: Frame, ownAccount: string): TapEvent {
   const { buf, accountFrom, accountTo, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
   const { queuesFrom, queuesTo, headerBytes, size, payloadFrom } = frame;
   const isGateway = kind === Kind.GatewayInbound;
   return {
     dir: "in",
     verb: MESSAGES[kind][headerBytes >= 0 ? 1 : 0],
-    account: isGateway ? textOf(buf, accountFrom, accountTo) : own,
+    account: isGateway ? textOf(buf, accountFrom, accountTo) : ownAccount,
     subject: textOf(buf, subjectFrom, subjectTo),
     ...(replyTo > replyFrom ? { reply: textOf(buf, replyFrom, replyTo) } : {}),
     ...(queuesTo > queuesFrom ? { queues: textOf(buf, queuesFrom, queuesTo).split(" ") } : {}),
@@ -71,9 +71,13 @@ function readMessage({ kind }: Session, frame: Frame, own: string): TapEvent {
 
 const LINE_END = bytesOf("\r\n");
 
-/** Yields an event for each line in `chunk`, which must contain only whole lines. `own` is the connection's
- *  account, or "" if it has none. */
-export function* writtenEvents({ kind }: Session, chunk: Uint8Array, own: string): Generator<TapEvent> {
+/** Yields an event for each line in `chunk`, which must contain only whole lines. `ownAccount` is the
+ *  connection's account, or "" if it has none. */
+export function* writtenEvents(
+  { kind }: Session,
+  chunk: Uint8Array,
+  ownAccount: string,
+): Generator<TapEvent> {
   const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
   for (let at = 0; at < bytes.length; ) {
     const end = bytes.indexOf(LINE_END, at);
@@ -82,13 +86,13 @@ export function* writtenEvents({ kind }: Session, chunk: Uint8Array, own: string
     const verb = words[0]!;
     at = end + LINE_END.length;
     if (!/^[RLH]?MSG$/.test(verb)) {
-      yield control("out", verb, words.slice(1).join(" "), own);
+      yield control("out", verb, words.slice(1).join(" "), ownAccount);
       continue;
     }
     const hasHeaders = verb === "HMSG";
     const size = Number(words.at(-1));
     const rest = words.slice(1, hasHeaders ? -2 : -1);
-    const account = kind === Kind.GatewayOutbound ? rest.shift()! : own;
+    const account = kind === Kind.GatewayOutbound ? rest.shift()! : ownAccount;
     yield {
       dir: "out",
       verb,
@@ -112,14 +116,14 @@ function receivers(kind: Kind, words: readonly string[]): Partial<TapEvent> {
   return words.length > 0 ? { reply: words[0]! } : {};
 }
 
-function control(dir: "in" | "out", verb: string, args: string, own: string): TapEvent {
+function control(dir: "in" | "out", verb: string, args: string, ownAccount: string): TapEvent {
   const words = args.split(" ");
   const isInterest = /^(?:SUB|[RL]S[+-])$/.test(verb);
   const named = verb.startsWith("RS") || verb.startsWith("A");
   return {
     dir,
     verb,
-    account: named ? words[0]! : own,
+    account: named ? words[0]! : ownAccount,
     subject: isInterest ? (words[named ? 1 : 0] ?? "") : "",
     args: verb === "CONNECT" ? HIDDEN : args,
   };

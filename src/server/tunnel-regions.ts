@@ -13,7 +13,7 @@ import { CongestedLinks } from "./statistics/congested-links.ts";
 import { type RegionConnection, tunneledConnection } from "./statistics/region-connection.ts";
 import type { PastTraffic } from "./statistics/totals.ts";
 
-interface Parts {
+interface Dependencies {
   readonly accounts: NameTable;
   readonly past: PastTraffic;
   readonly world: { readonly clock: Clock };
@@ -26,7 +26,7 @@ export class TunnelRegions extends RegionView {
   readonly #countedBytes = new WeakMap<AdmittedConnection, number>();
 
   constructor(
-    protected readonly core: Parts,
+    protected readonly core: Dependencies,
     private readonly tunnel: Tunnel,
   ) {
     super();

@@ -150,8 +150,8 @@ export class ModeSwitchLog {
     if (this.#count === 0 || now < this.#quietUntil) return null;
     this.#quietUntil = now + GAP_MILLIS;
     const what = this.#count === 1 ? `account "${nameOf(this.#last)}"` : `${this.#count} accounts`;
-    const said = `switched ${what} to interest-only (${this.#subjects} subjects, ${this.#millis.toFixed(1)} ms)`;
+    const text = `switched ${what} to interest-only (${this.#subjects} subjects, ${this.#millis.toFixed(1)} ms)`;
     this.#count = this.#subjects = this.#millis = 0;
-    return said;
+    return text;
   }
 }

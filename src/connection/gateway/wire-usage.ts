@@ -122,9 +122,8 @@ export class WireUsage {
    *  `rows` are kept. */
   restore(rows: Iterable<UsageRow>): void {
     for (const [name, ...counts] of rows) {
-      const [periods, most] =
-        name.length === MONTH_LENGTH ? [this.months, MONTHS_MAX] : [this.days, DAYS_MAX];
-      if (periods.length < most && !periods.some((period) => period.name === name))
+      const [periods, max] = name.length === MONTH_LENGTH ? [this.months, MONTHS_MAX] : [this.days, DAYS_MAX];
+      if (periods.length < max && !periods.some((period) => period.name === name))
         periods.unshift(new Period(name));
       periods.find((period) => period.name === name)?.add(...counts);
     }
@@ -178,9 +177,9 @@ export class WireUsage {
       open.reduce((sum, [, bytes]) => sum + bytes, 0),
     );
     for (const [account, bytes] of open) {
-      const part = bytes / all;
-      counted.accounts.set(account, (counted.accounts.get(account) ?? 0) + part * plainBytes);
-      this.#add(gateway, this.accountName(account), part * wireBytes, part * plainBytes);
+      const share = bytes / all;
+      counted.accounts.set(account, (counted.accounts.get(account) ?? 0) + share * plainBytes);
+      this.#add(gateway, this.accountName(account), share * wireBytes, share * plainBytes);
     }
   }
 
@@ -215,9 +214,9 @@ function lostBytes({ egress }: Session): Map<string, number> {
 
 /** Makes the period with this name the current one. If the clock was set back, an earlier period is
  *  reused. */
-function beginPeriod(periods: Period[], name: string, most: number): void {
+function beginPeriod(periods: Period[], name: string, max: number): void {
   if (periods.at(-1)?.name === name) return;
   const known = periods.findIndex((period) => period.name === name);
   periods.push(known < 0 ? new Period(name) : periods.splice(known, 1)[0]!);
-  if (periods.length > most) periods.shift();
+  if (periods.length > max) periods.shift();
 }

@@ -12,8 +12,8 @@ import type { Session } from "../session/session.ts";
 export const INPUT_MILLIS: Millis = 5;
 /** Minimum time for each connection in a turn, even if other connections have used up INPUT_MILLIS. It is
  *  enough for a few ordinary lines. */
-const LEAST_MILLIS: Millis = 0.05;
-/** Minimum time for each remote region in a turn. It replaces LEAST_MILLIS for the region's connections,
+const CONNECTION_MILLIS: Millis = 0.05;
+/** Minimum time for each remote region in a turn. It replaces CONNECTION_MILLIS for the region's connections,
  *  which share it. It is enough for a few lines from each of the region's servers. */
 const REGION_MILLIS: Millis = 0.25;
 
@@ -43,7 +43,7 @@ export class InputBudget {
     // a busy server, several heartbeats can arrive in one turn, so a session that read only one line per turn
     // would fall behind.
     if (isUrgent) return now + INPUT_MILLIS;
-    if (region === null) return now + LEAST_MILLIS;
+    if (region === null) return now + CONNECTION_MILLIS;
     const own = this.#regions.get(region) ?? { turn: -1, until: NEVER };
     if (own.turn === this.#turn) return own.until;
     this.#regions.set(region, own);

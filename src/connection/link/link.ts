@@ -23,7 +23,7 @@ const IGNORE = (): void => {};
 
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
  *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
-export interface Carried {
+export interface CarriedLink {
   /** Called when the transport can accept output again. */
   drained(): void;
   /** Called when the connection has closed. */
@@ -50,9 +50,9 @@ export class Link extends LinkInput {
   startTls: (() => void) | null = null;
   /** Begins the resumable link that the session requested. It is null if the transport cannot carry one. */
   startResumable: (() => void) | null = null;
-  carried: Carried | null = null;
-  /** Lets a session outlive its transport; see ../net/moves.ts. The driver sets it. */
-  moves: { park(session: Session): void; passOn(link: Link): void } | null = null;
+  carried: CarriedLink | null = null;
+  /** Lets a session outlive its transport; see ../net/handover.ts. The driver sets it. */
+  handover: { park(session: Session): void; handOver(link: Link): void } | null = null;
   #wasWritePartial = false;
   /** Set between startTls() and secured(), while nothing may be written. */
   #isSecuring = false;
@@ -141,8 +141,8 @@ export class Link extends LinkInput {
     session.flushed(now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
     else if (egress.sendableBytes > 0 || this.hasDeferredInput) return;
-    else if (session.successor !== null) this.moves!.passOn(this);
-    else if (session.wantsTls) this.#secure();
+    else if (session.successor !== null) this.handover!.handOver(this);
+    else if (session.wantsTls) this.#beginTls();
     else if (session.resumable?.request) this.#startResumable();
   }
 
@@ -193,15 +193,15 @@ export class Link extends LinkInput {
     }
     if (session !== null) this.readLast(session);
     this.isClosed = true;
-    this.attempt(() => session && this.#part(session, reason));
+    this.attempt(() => session && this.#detach(session, reason));
     this.transport.terminate();
     this.carried?.disconnected(reason);
   }
 
-  #part(session: Session, reason: CloseReason): void {
+  #detach(session: Session, reason: CloseReason): void {
     if (!session.survives(reason, this.clock.now())) return session.lost(reason, this.clock.now());
     this.session = null;
-    this.moves!.park(session);
+    this.handover!.park(session);
   }
 
   #startResumable(): void {
@@ -209,7 +209,7 @@ export class Link extends LinkInput {
     this.startResumable();
   }
 
-  #secure(): void {
+  #beginTls(): void {
     if (this.startTls === null) return this.close("TLS Handshake Failure");
     this.#isSecuring = true;
     this.startTls();

@@ -73,12 +73,12 @@ function searchList(host: string, domains: readonly string[], ndots: number): st
 function readResolvConf() {
   const lines = linesOf("/etc/resolv.conf");
   const options = lines.filter(([keyword]) => keyword === "options").flat();
-  const option = (name: string, fallback: number, least: number, most: number): number => {
+  const option = (name: string, fallback: number, min: number, max: number): number => {
     const value = Number.parseInt(
       options.findLast((each) => each.startsWith(`${name}:`))?.split(":")[1] ?? "",
       10,
     );
-    return Number.isNaN(value) ? fallback : Math.min(Math.max(value, least), most);
+    return Number.isNaN(value) ? fallback : Math.min(Math.max(value, min), max);
   };
   const search = lines.findLast(([keyword]) => keyword === "search" || keyword === "domain")?.slice(1);
   const ownDomain = hostname().split(".").slice(1).join(".");

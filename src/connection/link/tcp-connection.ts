@@ -65,13 +65,14 @@ export class TcpConnection {
   #sample(before: TcpInfo, info: TcpInfo): TcpSample {
     // Bytes that this host's own firewall or routing table drops never count as in flight. They stay unsent
     // although the peer's window is open.
-    const isRefused = before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
-    const isOwed = before.unacknowledgedSegments > 0 || isRefused;
+    const isDroppedLocally =
+      before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
+    const expectsAck = before.unacknowledgedSegments > 0 || isDroppedLocally;
     const rates = this.#perSecond;
     for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
       rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
     return {
-      isStuck: isOwed && info.acknowledgedBytes === before.acknowledgedBytes,
+      isStuck: expectsAck && info.acknowledgedBytes === before.acknowledgedBytes,
       sendBufferBytes: info.bufferBytes,
       rttMillis: info.smoothedRttMillis,
       shortestRttMillis: info.rttMillis,

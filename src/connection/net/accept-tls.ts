@@ -76,7 +76,7 @@ export class TlsAcceptor {
   #acceptWithin(waitMillis: Millis): void {
     const link = this.#link;
     const handshake = this.#handshake();
-    const begun = startTls(this.driver, this.socket, {
+    const sockets = startTls(this.driver, this.socket, {
       ...handshake,
       timeoutMillis: waitMillis + this.context.timeoutMillis,
       failed: (why, isEncrypted) => {
@@ -86,8 +86,8 @@ export class TlsAcceptor {
       received: () => clearTimeout(timer),
     });
     const timer = setTimeout(() => {
-      if (begun === undefined || link.isClosed) return;
-      const { raw, secure } = begun;
+      if (sockets === undefined || link.isClosed) return;
+      const { raw, secure } = sockets;
       link.transport = raw;
       link.startTls = () => {
         link.transport = secure;

@@ -15,7 +15,7 @@ const READ_MILLIS: Millis = 2;
 /** Once this many links have deferred input, a link that has not logged in is closed if it has more than
  *  HELD_BYTES_MAX of unread input. This bounds memory: otherwise each such link could hold a whole socket
  *  read of 512 KiB. */
-const CROWD = 100;
+const MANY_LINKS = 100;
 
 /** Maximum time for which a sender stays paused after one read, while a receiver's output is compressed or
  *  written; see stall(). Compressing the data of one read with deflate takes half this time. With a longer
@@ -38,7 +38,7 @@ export class DeferredLinks {
   }
 
   add(link: Link): void {
-    if (this.#links.size >= CROWD && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
+    if (this.#links.size >= MANY_LINKS && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
       link.session!.refuse("Protocol Violation", "too much input before the login");
     this.#enqueue(link);
   }

@@ -26,14 +26,14 @@ interface Dialed {
   readonly ownAddresses?: ReadonlySet<string>;
 }
 
-interface Place {
+interface Endpoint {
   readonly host: string;
   readonly port: number;
 }
 
 /** Reports that an address does not accept the connection. If `kind` is absent, it is derived from the error
  *  code. */
-export type Unreached = (cause: SystemError | string, kind?: DialFailure["kind"]) => void;
+export type OnUnreachable = (cause: SystemError | string, kind?: DialFailure["kind"]) => void;
 
 const KINDS = new Map<string | undefined, DialFailure["kind"]>([
   ["ECONNREFUSED", "refused"],
@@ -64,7 +64,7 @@ export class DialAttempt {
    *  timeout, so that the peer times out first. The peer's error says more about the cause than our own
    *  timeout would. */
   connect(
-    place: Place,
+    endpoint: Endpoint,
     tls: DialTls | null,
     timeoutMillis: Millis,
     opened: (socket: Socket<Link>) => void,
@@ -76,14 +76,14 @@ export class DialAttempt {
     };
     const closed = (reason: CloseReason, why = CLOSED_IN_HANDSHAKE): void =>
       this.fail(why, "other", reason === "TLS Handshake Failure" ? reason : "Dial Failed");
-    this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
+    this.tryAddresses(endpoint, timeoutMillis, (hostname, onUnreachable) => {
       // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
       // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
       // Its code is ECONNREFUSED, although no SYN was sent.
       let hasReturned = false;
       const connecting = this.driver.sockets.connect({
         hostname,
-        port: place.port,
+        port: endpoint.port,
         ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
         socket: {
           ...socketHandlers(this.driver, closed),
@@ -93,7 +93,7 @@ export class DialAttempt {
             // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
             if (this.#isOver) socket.terminate();
             else if (tls === null) ready(socket);
-            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, this.unreachedAt(place));
+            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, this.onUnreachableAt(endpoint));
           },
           handshake: (socket, success, error) => {
             if (tls === null) return;
@@ -102,34 +102,35 @@ export class DialAttempt {
             else this.failHandshake(refusal);
           },
           connectError: (_socket, error) => {
-            if (hasReturned) unreached(error);
+            if (hasReturned) onUnreachable(error);
           },
         },
       });
       hasReturned = true;
-      connecting.catch((error) => unreached(error, "other"));
+      connecting.catch((error) => onUnreachable(error, "other"));
     });
   }
 
   /** Resolves the host name without a cache, and tries its addresses one after the other. `timeoutMillis`
    *  covers all addresses together, and starts after the lookup. */
   tryAddresses(
-    { host, port }: Place,
+    { host, port }: Endpoint,
     timeoutMillis: Millis,
-    open: (address: string, unreached: Unreached) => void,
+    open: (address: string, onUnreachable: OnUnreachable) => void,
   ): void {
-    const place = authority(host, port);
-    const unreached = this.unreachedAt({ host, port });
+    const endpoint = authority(host, port);
+    const onUnreachable = this.onUnreachableAt({ host, port });
     const begin = (addresses: readonly string[]): void => {
       if (this.#isOver) return;
-      this.expireAfter(timeoutMillis, unreached);
+      this.expireAfter(timeoutMillis, onUnreachable);
       const others = addresses.filter((address) => this.remote.ownAddresses?.has(address) !== true);
-      const left = rotated(others.length > 0 ? others : addresses, place, this.remote.outage);
+      const left = rotated(others.length > 0 ? others : addresses, endpoint, this.remote.outage);
       let haveAllRefused = true;
       const next = (cause: SystemError | string, kind: DialFailure["kind"]): void => {
         if (this.#isOver) return;
         const { done, value } = left.next();
-        if (done === true) return unreached(cause, kind === "refused" && !haveAllRefused ? "other" : kind);
+        if (done === true)
+          return onUnreachable(cause, kind === "refused" && !haveAllRefused ? "other" : kind);
         // Bun reports a failure twice. Ignore the second report, which would otherwise start another address.
         let hasFailed = false;
         open(value, (why, whyKind = kindOf(why)) => {
@@ -143,12 +144,12 @@ export class DialAttempt {
     };
     const { lookup } = this.driver.sockets;
     if (lookup === null || isIP(host) !== 0) return begin([host]);
-    this.expireAfter(LOOKUP_MILLIS, () => unreached("i/o timeout of the name server", "timeout"));
-    lookup(host).then(begin).catch(unreached);
+    this.expireAfter(LOOKUP_MILLIS, () => onUnreachable("i/o timeout of the name server", "timeout"));
+    lookup(host).then(begin).catch(onUnreachable);
   }
 
-  /** Returns a function that fails the attempt with a text that names `place`. */
-  unreachedAt({ host, port }: Place): Unreached {
+  /** Returns a function that fails the attempt with a text that names `endpoint`. */
+  onUnreachableAt({ host, port }: Endpoint): OnUnreachable {
     return (cause, kind = kindOf(cause)) => this.fail(dialFault(authority(host, port), cause), kind);
   }
 
@@ -185,20 +186,20 @@ export class DialAttempt {
  *  limit is exceeded, all of its names are forgotten. */
 const NAMES_MAX = 1_000;
 
-/** Yields the addresses of `place` in the order in which to try them, and records each in the remote's
+/** Yields the addresses of `endpoint` in the order in which to try them, and records each in the remote's
  *  `outage`. The first attempt keeps the system's order, and later attempts begin with the address that was
  *  used last. After a failed attempt they begin with the next address, so that an address that accepts
  *  connections and then closes them cannot keep us from trying the others. */
-function* rotated(addresses: readonly string[], place: string, outage: Outage): Generator<string> {
+function* rotated(addresses: readonly string[], endpoint: string, outage: Outage): Generator<string> {
   const { lastAddresses, attempts } = outage;
   if (lastAddresses.size > NAMES_MAX) lastAddresses.clear();
   // Sort for a stable order, because name servers shuffle their answers.
-  const all = lastAddresses.has(place) ? addresses.toSorted() : addresses;
-  const last = all.indexOf(lastAddresses.get(place) ?? "");
+  const all = lastAddresses.has(endpoint) ? addresses.toSorted() : addresses;
+  const last = all.indexOf(lastAddresses.get(endpoint) ?? "");
   const first = last < 0 ? 0 : last + Math.min(1, attempts);
   for (let i = 0; i < all.length; i++) {
     const address = all[(first + i) % all.length]!;
-    if (all.length > 1) lastAddresses.set(place, address);
+    if (all.length > 1) lastAddresses.set(endpoint, address);
     yield address;
   }
 }

@@ -22,9 +22,9 @@ import { DeferredLinks } from "./deferred-links.ts";
 import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
+import { handoverOf } from "./handover.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
 import { ListenerSet } from "./listener-set.ts";
-import { movesOf } from "./moves.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
@@ -56,7 +56,7 @@ export class Driver implements TickerHost {
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
   readonly ticker: Ticker;
-  readonly #moves = movesOf(this, this.#links);
+  readonly #handover = handoverOf(this, this.#links);
   #turnPlanned = false;
 
   /** It is set right after construction, because the core needs the driver's functions in order to be
@@ -202,13 +202,13 @@ export class Driver implements TickerHost {
     // Output that the flush itself produces (the next slice of an interest snapshot) waits for the next turn,
     // so that messages can come in between.
     const count = list.length;
-    const begun = this.clock.now();
+    const startedAt = this.clock.now();
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
-      const isSlow = this.outputBudget.isCrowded(i, count, begun);
+      const isSlow = this.outputBudget.isCrowded(i, count, startedAt);
       const link = this.#links.get(egress);
-      if (!link?.batchWindow?.gathers(begun)) link?.flush(isSlow);
+      if (!link?.batchWindow?.gathers(startedAt)) link?.flush(isSlow);
       if (link?.session) this.#dueSessions.add(link.session);
       // A reload can leave a session with unfinished work although no input has arrived. Queue that work like
       // deferred input, so that later turns continue it.
@@ -219,7 +219,7 @@ export class Driver implements TickerHost {
     this.outputBudget.turn();
     this.inputBudget.renew();
     // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
-    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - begun);
+    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - startedAt);
     this.inputBudget.renew();
     const isCleaning = this.core.cleanup?.step() ?? false;
     const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
@@ -291,7 +291,7 @@ export class Driver implements TickerHost {
   /** Connects a link with its session, whose output is flushed from now on. */
   bind(link: Link, session: Session): void {
     link.session = session;
-    link.moves = this.#moves;
+    link.handover = this.#handover;
     link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
     link.batchWindow = session.isLongDistance ? new BatchWindow(this.clock, session, this) : null;

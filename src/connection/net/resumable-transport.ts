@@ -25,7 +25,7 @@ import { MessageMarks } from "../../wan/resumption/message-marks.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../../wan/resumption/resumable-link.ts";
 import { SilenceWatch } from "../../wan/resumption/silence-watch.ts";
 import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
-import type { Carried, Link } from "../link/link.ts";
+import type { CarriedLink, Link } from "../link/link.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";
 
@@ -59,12 +59,12 @@ export interface ResumableEvents {
 const MINUS = 0x2d;
 
 /** A new connection on which we have asked the peer to resume the link. The peer has not answered yet. */
-interface Asked {
+interface ResumeAttempt {
   readonly link: Link;
   readonly since: Millis;
 }
 
-export class ResumableTransport implements Transport, Carried {
+export class ResumableTransport implements Transport, CarriedLink {
   readonly #resumable: ResumableLink;
   readonly #writer: ChunkWriter;
   readonly marks = new MessageMarks();
@@ -72,10 +72,10 @@ export class ResumableTransport implements Transport, Carried {
   readonly #reader: ChunkReader;
   readonly #receivesMessages: boolean;
   #connection: Link | null = null;
-  #asked: Asked | null = null;
+  #attempt: ResumeAttempt | null = null;
   /** Why the last connection was lost. It is set only while some of that connection's input is still
    *  unread. */
-  #lostFor: CloseReason | null = null;
+  #lossReason: CloseReason | null = null;
   #isEnding = false;
   #isOver = false;
   /** Whether we have ended the link and sent all output that preceded the end. */
@@ -167,8 +167,8 @@ export class ResumableTransport implements Transport, Carried {
   /** Asks the peer to continue the link on this connection, which we dialed. If we dialed only to log in
    *  again, the old connection still works, and is used until the peer answers. */
   ask(link: Link): void {
-    this.#forgetAsked();
-    this.#asked = { link, since: this.clock.now() };
+    this.#dropAttempt();
+    this.#attempt = { link, since: this.clock.now() };
     link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
     link.input = (input) => this.#answered(link, input);
     const opening = this.#resumable.ask();
@@ -179,7 +179,7 @@ export class ResumableTransport implements Transport, Carried {
   #answered(link: Link, input: Uint8Array): void {
     // Instead of a frame, the peer sent a line that says why it refuses the login.
     if (input[0] === MINUS) return this.#refused(textOf(input).trim());
-    this.#asked = null;
+    this.#attempt = null;
     this.#disconnectedAt = Math.min(this.#disconnectedAt, this.clock.now());
     this.#attach(link);
     this.#resumable.answered();
@@ -189,15 +189,15 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Handles the refusal or loss of the connection on which we asked to resume. */
   #refused(why: string): void {
-    this.#forgetAsked();
+    this.#dropAttempt();
     this.#resumable.refused();
     if (this.#connection !== null) this.events.refused(why);
-    else if (this.#lostFor === null) this.events.paused(why);
+    else if (this.#lossReason === null) this.events.paused(why);
   }
 
-  #forgetAsked(): void {
-    const link = this.#asked?.link;
-    this.#asked = null;
+  #dropAttempt(): void {
+    const link = this.#attempt?.link;
+    this.#attempt = null;
     if (link !== undefined) release(link);
   }
 
@@ -217,25 +217,25 @@ export class ResumableTransport implements Transport, Carried {
     this.#connection = link;
     link.carried = this;
     link.input = (input) => this.#feed(input);
-    this.#lostFor = null;
+    this.#lossReason = null;
     if (this.#resumable.isPaused) link.transport.pause?.();
   }
 
   #opened(): void {
     this.#silence.restart(this.clock.now());
     this.#pump();
-    this.#continued();
+    this.#noteProgress();
   }
 
   /** Notes progress on an open link, and tells the session once that the link has resumed. */
-  #continued(): void {
+  #noteProgress(): void {
     const { isOpen, unacknowledgedBytes, acknowledged } = this.#resumable;
     if (!isOpen) return;
     if (unacknowledgedBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
     if (this.#disconnectedAt === NEVER) return;
     this.#disconnectedAt = NEVER;
     this.events.resumed();
-    this.#hasRoom();
+    this.#notifyIfWritable();
   }
 
   disconnected(reason: CloseReason): void {
@@ -243,8 +243,8 @@ export class ResumableTransport implements Transport, Carried {
     this.#connection = null;
     // Unless we are ending, delay reporting the loss until all input is read: it may hold the peer's End.
     const hasUnread = this.#resumable.hasUnread || this.#reader.hasUnread;
-    this.#lostFor = hasUnread && !this.#isEnding ? reason : null;
-    if (this.#lostFor !== null) return;
+    this.#lossReason = hasUnread && !this.#isEnding ? reason : null;
+    if (this.#lossReason !== null) return;
     this.#resumable.disconnected();
     this.#silence.restart(NEVER);
     const { resumeMillisMax } = this.options();
@@ -253,7 +253,7 @@ export class ResumableTransport implements Transport, Carried {
       return this.giveUp(`resumed, but nothing was acknowledged within ${resumeMillisMax / 1_000} s`);
     if (this.#disconnectedAt === NEVER) this.#disconnectedAt = this.clock.now();
     this.#broken ??= { at: this.#disconnectedAt, acknowledged: this.#resumable.acknowledged };
-    if (this.#asked === null) this.events.paused(reason);
+    if (this.#attempt === null) this.events.paused(reason);
   }
 
   get isDisconnected(): boolean {
@@ -266,7 +266,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#isOver = true;
     this.#writer.compression.close();
     this.#reader.close();
-    this.#forgetAsked();
+    this.#dropAttempt();
     if (reason === "Protocol Violation") this.#connection?.write(endFrame(End.Violation), 0, 2);
     this.#connection?.endOutput();
     this.events.over(reason, why);
@@ -281,11 +281,11 @@ export class ResumableTransport implements Transport, Carried {
     this.#resumable.unacknowledgedBytesMax = unacknowledgedBytesMax;
     this.#resumable.trim();
     this.#chooseLevel(now, load);
-    if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
-      this.#asked.link.close("Stale Connection");
-    const isOwed = this.#resumable.unacknowledgedBytes > 0 || !this.#resumable.isOpen;
+    if (this.#attempt !== null && now - this.#attempt.since >= SILENCE_MILLIS)
+      this.#attempt.link.close("Stale Connection");
+    const expectsAck = this.#resumable.unacknowledgedBytes > 0 || !this.#resumable.isOpen;
     // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
-    if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
+    if (this.#silence.check(expectsAck && !this.#resumable.isPaused, this.isDisconnected, now))
       this.events.overdue(this.#silence.isOverdue);
     const mayClose = !this.keepsSilentSocket || this.#isEnding;
     if (mayClose && this.#silence.isBroken(now)) this.#connection?.close("Stale Connection");
@@ -300,7 +300,7 @@ export class ResumableTransport implements Transport, Carried {
    *  starts the wait for an acknowledgement, as the next tick would. */
   restsUntil(now: Millis): Millis {
     const { isIdle, unacknowledgedBytes, owesAcknowledgement } = this.#resumable;
-    if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
+    if (!isIdle || this.isDisconnected || this.#attempt !== null) return now;
     if (unacknowledgedBytes > 0) this.#silence.expect(now);
     const acknowledgesAt = owesAcknowledgement ? this.#acknowledgedAt + ACKNOWLEDGE_MILLIS : NEVER;
     return Math.min(acknowledgesAt, this.#silence.overdueAt);
@@ -318,7 +318,7 @@ export class ResumableTransport implements Transport, Carried {
     }
     this.#isUnanswered = false;
     if (this.#isAbandoned(link)) return link.close("Read Error");
-    this.#fed(link, this.#resumable.feed(input, this.#deliver));
+    this.#afterInput(link, this.#resumable.feed(input, this.#deliver));
   }
 
   /** Whether the peer has reset the connection while this process may have been paused. The input is then
@@ -331,7 +331,7 @@ export class ResumableTransport implements Transport, Carried {
     return now - before >= SUSPECT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;
   }
 
-  #fed(link: Link | null, ending: Ending | null): void {
+  #afterInput(link: Link | null, ending: Ending | null): void {
     // The session may have closed the connection meanwhile.
     if (link !== this.#connection) return;
     this.marks.acknowledge(this.#resumable.acknowledged);
@@ -342,9 +342,9 @@ export class ResumableTransport implements Transport, Carried {
     if (ending === "closed") return this.giveUp("");
     if (ending !== null)
       return this.giveUp(ENDINGS[ending], ending === "unknown" ? "Not Resumed" : "Protocol Violation");
-    this.#continued();
+    this.#noteProgress();
     this.#pump();
-    this.#hasRoom();
+    this.#notifyIfWritable();
   }
 
   /** Ignores input after the link has ended, because it would open decoders that are never closed. */
@@ -385,7 +385,7 @@ export class ResumableTransport implements Transport, Carried {
     return !this.#isOver && this.#resumable.isIdle && !this.#resumable.isFull;
   }
 
-  #hasRoom(): void {
+  #notifyIfWritable(): void {
     if (!this.#isFull || !this.#takesMore) return;
     this.events.writable();
   }
@@ -409,7 +409,7 @@ export class ResumableTransport implements Transport, Carried {
 
   drained(): void {
     this.#pump();
-    this.#hasRoom();
+    this.#notifyIfWritable();
   }
 
   /** Ends the link in an orderly way. Call it once the session has closed and all its output has been
@@ -438,10 +438,10 @@ export class ResumableTransport implements Transport, Carried {
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
-    if (this.#resumable.hasUnread) this.#fed(this.#connection, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.hasUnread) this.#afterInput(this.#connection, this.#resumable.readOn(this.#deliver));
     if (this.#resumable.isPaused) return;
     this.#connection?.transport.resume?.();
-    if (this.#lostFor !== null) this.disconnected(this.#lostFor);
+    if (this.#lossReason !== null) this.disconnected(this.#lossReason);
   }
 }
 

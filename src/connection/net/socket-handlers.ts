@@ -23,7 +23,7 @@ export function socketHandlers(
   driver: Driver,
   beforeSession: (reason: CloseReason, why?: string) => void = () => {},
 ) {
-  const gone = (link: Link, reason: CloseReason, why?: string): void => {
+  const closed = (link: Link, reason: CloseReason, why?: string): void => {
     driver.linkClosed(link, reason);
     if (link.session === null) beforeSession(reason, why);
   };
@@ -43,16 +43,17 @@ export function socketHandlers(
       driver.planTurn();
     },
     // With an error, the connection was reset or timed out.
-    close: (socket: Socket<Link>, error?: Error) => gone(socket.data, error ? "Read Error" : "Client Closed"),
+    close: (socket: Socket<Link>, error?: Error) =>
+      closed(socket.data, error ? "Read Error" : "Client Closed"),
     error: (socket: Socket<Link>, error: Error) => {
       // Bun also passes exceptions of our own handlers to this handler.
       if (error instanceof BrokenInvariant) throw error;
       const alert = CERTIFICATE_ALERT.exec(error.message)?.[1];
-      if (alert === undefined) return gone(socket.data, "Read Error");
+      if (alert === undefined) return closed(socket.data, "Read Error");
       const { session } = socket.data;
       const why = `TLS handshake error: the peer refuses our certificate (${alert.toLowerCase()})`;
       if (session?.closing === null) session.lastError = why;
-      gone(socket.data, "TLS Handshake Failure", why);
+      closed(socket.data, "TLS Handshake Failure", why);
     },
   };
 }

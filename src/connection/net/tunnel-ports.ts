@@ -34,7 +34,7 @@ class TunnelListener extends Listener {
 
 /** The TLS context of a loopback listener. It admits only a peer that holds the loopback hop's key, and
  *  ignores the validity dates of the peer's certificate; see appliance/server-certificate.ts. */
-class EntranceTls extends TlsContext {
+class LoopbackTls extends TlsContext {
   constructor(key: string, ca: string, hosts: readonly string[]) {
     const [cert, pinned] = [issue(key, "leaf", hosts), [keyDigestOf(new X509Certificate(ca))]];
     super({ ...SYSTEM_TLS, cert, key, ca, verify: true, insecure: true, pinned });
@@ -51,7 +51,7 @@ export class TunnelPorts {
   /** The listeners that are configured with `tunnel_port`, by port. */
   #configured = new Map<number, TunnelListener>();
   /** The listeners of the loopback hop, by region. */
-  readonly #onHop = new Map<string, TunnelListener>();
+  readonly #loopbackListeners = new Map<string, TunnelListener>();
 
   constructor(private readonly driver: Driver) {}
 
@@ -89,22 +89,22 @@ export class TunnelPorts {
     else listener?.stop();
   }
 
-  /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns null on
+  /** Opens the region's listener on the loopback hop, or closes it if `loopback` is null. Returns null on
    *  success, and otherwise the error message. */
-  setLoopbackListener(region: string, entrance: LoopbackListener | null): string | null {
-    const old = this.#onHop.get(region);
-    if (entrance === null) {
+  setLoopbackListener(region: string, loopback: LoopbackListener | null): string | null {
+    const old = this.#loopbackListeners.get(region);
+    if (loopback === null) {
       old?.stop();
-      this.#onHop.delete(region);
+      this.#loopbackListeners.delete(region);
       return null;
     }
-    const hosts = [entrance.host, ...entrance.names];
+    const hosts = [loopback.host, ...loopback.names];
     if (isDeepStrictEqual(hosts, old?.hosts)) return null;
-    const { files } = this.driver.gatewayTls(entrance.cluster).context!;
-    const tls = { context: new EntranceTls(files.key!, files.ca!, hosts), handshakeFirst: true };
+    const { files } = this.driver.gatewayTls(loopback.cluster).context!;
+    const tls = { context: new LoopbackTls(files.key!, files.ca!, hosts), handshakeFirst: true };
     try {
-      const listener = old ?? new TunnelListener(this.driver, "gateway", tls, entrance.host, entrance.port);
-      this.#onHop.set(region, Object.assign(listener, { region, hosts, tls }));
+      const listener = old ?? new TunnelListener(this.driver, "gateway", tls, loopback.host, loopback.port);
+      this.#loopbackListeners.set(region, Object.assign(listener, { region, hosts, tls }));
       return null;
     } catch (error) {
       return (error as Error).message;
@@ -116,7 +116,7 @@ export class TunnelPorts {
   }
 
   stop(): void {
-    for (const listeners of [this.#configured, this.#onHop]) {
+    for (const listeners of [this.#configured, this.#loopbackListeners]) {
       for (const listener of listeners.values()) listener.stop();
       listeners.clear();
     }

@@ -5,7 +5,7 @@ import type { LeafDialTarget, LeafProxy } from "../dialing/targets.ts";
 import { Link } from "../link/link.ts";
 import { CLOSED_IN_HANDSHAKE } from "../tls/context.ts";
 import { DialedWebSocket } from "../websocket/transport.ts";
-import { DialAttempt, type Unreached } from "./dial-attempt.ts";
+import { DialAttempt, type OnUnreachable } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { LeafDialTls } from "./leaf-dialer.ts";
 import { basicAuthorization, proxyAddress } from "./proxy.ts";
@@ -32,9 +32,9 @@ export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: Leaf
   const dial = { driver, request, tls, attempt };
   if (proxy === null) return attempt.tryAddresses(url, timeoutMillis, (at, failed) => open(dial, at, failed));
   // The proxy resolves the name of the hub.
-  const unreached = attempt.unreachedAt(proxy);
-  attempt.expireAfter(timeoutMillis, unreached);
-  open(dial, url.host, unreached);
+  const onUnreachable = attempt.onUnreachableAt(proxy);
+  attempt.expireAfter(timeoutMillis, onUnreachable);
+  open(dial, url.host, onUnreachable);
 }
 
 interface WebSocketDial {
@@ -44,7 +44,11 @@ interface WebSocketDial {
   readonly attempt: DialAttempt;
 }
 
-function open({ driver, request, tls, attempt }: WebSocketDial, host: string, unreached: Unreached): void {
+function open(
+  { driver, request, tls, attempt }: WebSocketDial,
+  host: string,
+  onUnreachable: OnUnreachable,
+): void {
   const { router, clock } = driver;
   const { options } = request.remote;
   const { url } = request;
@@ -79,10 +83,10 @@ function open({ driver, request, tls, attempt }: WebSocketDial, host: string, un
   };
   socket.onerror = (event) => {
     const { message, error } = event as ErrorEvent;
-    unreached({ message: message.replace(PREAMBLE, ""), code: error?.code });
+    onUnreachable({ message: message.replace(PREAMBLE, ""), code: error?.code });
   };
   socket.onclose = () => {
-    unreached(CLOSED_IN_HANDSHAKE);
+    onUnreachable(CLOSED_IN_HANDSHAKE);
     driver.linkClosed(link, "Client Closed");
   };
 }

@@ -175,11 +175,11 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.observer?.read(op, frame);
     if (!this.log.traces) return;
     const { buf, lineFrom, lineTo, subjectFrom, subjectTo, size } = frame;
-    let said = "";
-    if (op === Op.Message) said = `${textOf(buf, subjectFrom, subjectTo)} ${size}`;
-    else if (op === Op.Connect) said = "…";
-    else if (op !== Op.Broken) said = textOf(buf, lineFrom, lineTo);
-    this.log.trace(`${this.name} - <<- [${OP_VERBS[op]}${said === "" ? "" : ` ${said}`}]`);
+    let text = "";
+    if (op === Op.Message) text = `${textOf(buf, subjectFrom, subjectTo)} ${size}`;
+    else if (op === Op.Connect) text = "…";
+    else if (op !== Op.Broken) text = textOf(buf, lineFrom, lineTo);
+    this.log.trace(`${this.name} - <<- [${OP_VERBS[op]}${text === "" ? "" : ` ${text}`}]`);
   }
 
   /** Returns the JSON of the INFO or CONNECT in the frame. If `read` fails, closes the connection and returns

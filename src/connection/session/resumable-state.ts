@@ -19,7 +19,7 @@ export class ResumableState {
   constructor(public request: ResumableRequest | null = null) {}
 }
 
-/** A session that can replace its transport with another session's socket; see connection/net/moves.ts. */
+/** A session that can replace its transport with another session's socket; see connection/net/handover.ts. */
 export interface Successor extends Session {
   readonly takesSocket: boolean;
   tookSocket(donor: Session, now: Millis): void;

@@ -246,8 +246,8 @@ export abstract class Session {
     this.pendingAge.record(this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
-    const said = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
-    if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
+    const text = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
+    if (text !== null) this.log.warn(`${this.name} - ${text}`, { ...this.fields, reason: "Link Too Slow" });
   }
 
   /** Called when the transport has closed. If it returns true, the session continues without a transport, and

@@ -131,7 +131,8 @@ export class TlsContext {
     let refusal = pinned.length === 0 ? null : NOT_PINNED;
     const checkServerIdentity = (_host: string, { raw }: { readonly raw: Buffer }): Error | undefined => {
       const certificate = new X509Certificate(raw);
-      refusal = (insecure ? null : refusalOfLone(certificate, names, ca)) ?? this.#refusalByPins(certificate);
+      refusal =
+        (insecure ? null : refusalWithoutChain(certificate, names, ca)) ?? this.#refusalByPins(certificate);
       return refusal === null ? undefined : new Error(refusal);
     };
     return {
@@ -232,19 +233,23 @@ export const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
 
 /** Options for checkHost(). As in nats-server, only alternative names count. By default Bun would also accept
  *  the common name, in which certificate authorities allow any text. */
-const LITERALLY = { subject: "never", wildcards: false } as const;
+const EXACT_MATCH = { subject: "never", wildcards: false } as const;
 
 const TWO_LABELS = /^[^.]+\.[^.]+\.?$/;
 
 /** Implements fetch's `checkServerIdentity`, which replaces Bun's own check of the name. */
 export function checkServerName(host: string, { raw }: { readonly raw: Buffer }): Error | undefined {
-  const refusal = refusalOfLone(new X509Certificate(raw), [host], null);
+  const refusal = refusalWithoutChain(new X509Certificate(raw), [host], null);
   return refusal === null ? undefined : new Error(refusal);
 }
 
 /** Returns the reason to refuse a server that Bun has verified for a fetch or a WebSocket, or null. Bun does
  *  not expose the intermediate certificates of such connections, so their signatures cannot be checked. */
-function refusalOfLone(certificate: X509Certificate, names: ServerNames, ca: string | null): string | null {
+function refusalWithoutChain(
+  certificate: X509Certificate,
+  names: ServerNames,
+  ca: string | null,
+): string | null {
   return isFor(certificate, names) ? refusalOfChain([certificate], ca) : OTHER_NAME;
 }
 
@@ -256,7 +261,7 @@ export function isFor(certificate: X509Certificate | undefined, names: ServerNam
     if (isIP(name) !== 0) return certificate?.checkIP(name);
     const host = name.replace(/\.$/, "");
     const wildcard = host.replace(/^[^.]+\./, "*.");
-    return certificate?.checkHost(host, LITERALLY) ?? certificate?.checkHost(wildcard, LITERALLY);
+    return certificate?.checkHost(host, EXACT_MATCH) ?? certificate?.checkHost(wildcard, EXACT_MATCH);
   };
   return names.some((name) => find(name) !== undefined);
 }

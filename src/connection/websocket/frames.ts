@@ -131,7 +131,7 @@ export class FrameReader {
   #take(part: Uint8Array): string | null {
     if (this.#opcode >= Opcode.Close) {
       this.#control.set(part, this.#at);
-      if (this.#left === 0) this.#controlled(this.#control.subarray(0, this.#at + part.length));
+      if (this.#left === 0) this.#handleControl(this.#control.subarray(0, this.#at + part.length));
       return null;
     }
     const inflater = this.#inflater;
@@ -149,7 +149,7 @@ export class FrameReader {
     return null;
   }
 
-  #controlled(payload: Uint8Array): void {
+  #handleControl(payload: Uint8Array): void {
     if (this.#opcode === Opcode.Ping) this.events.ping(payload);
     if (this.#opcode === Opcode.Close) this.events.close();
   }
@@ -192,8 +192,8 @@ function unmask(part: Uint8Array, mask: Uint8Array, at: number): void {
   for (; i < length && (byteOffset + i) % 4 !== 0; i++) part[i]! ^= mask[(at + i) & 3]!;
   const count = (length - i) >> 2;
   if (count > 0) {
-    const turned = Uint8Array.from([0, 1, 2, 3], (k) => mask[(at + i + k) & 3]!);
-    const word = new Int32Array(turned.buffer)[0]!;
+    const rotated = Uint8Array.from([0, 1, 2, 3], (k) => mask[(at + i + k) & 3]!);
+    const word = new Int32Array(rotated.buffer)[0]!;
     const words = new Int32Array(buffer, byteOffset + i, count);
     for (let k = 0; k < count; k++) words[k]! ^= word;
     i += count * 4;

@@ -8,7 +8,7 @@ import type { RegionConnection } from "./region-connection.ts";
 
 /** A message is late after this time in the backlog. An ordinary burst is sent sooner. */
 const LATE_MILLIS: Millis = 1_000;
-const KEPT_MILLIS: Millis = 5_000;
+const RETAINED_MILLIS: Millis = 5_000;
 const CHECK_MILLIS: Millis = 250;
 
 export interface CongestedLink extends Pick<TopTalker, "account" | "flow"> {
@@ -55,6 +55,6 @@ export class CongestedLinks {
       });
     }
     for (const { gateway, lastAt } of this.all.values())
-      if (now - lastAt >= KEPT_MILLIS) this.all.delete(gateway);
+      if (now - lastAt >= RETAINED_MILLIS) this.all.delete(gateway);
   }
 }

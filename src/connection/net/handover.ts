@@ -8,10 +8,10 @@ import type { Session } from "../session/session.ts";
 import type { Driver } from "./driver.ts";
 import { ResumableTransport } from "./resumable-transport.ts";
 
-export function movesOf(driver: Driver, links: ReadonlyMap<Egress, Link>): Link["moves"] {
+export function handoverOf(driver: Driver, links: ReadonlyMap<Egress, Link>): Link["handover"] {
   return {
     park: (session) => park(driver, session),
-    passOn: (link) => passOn(driver, link, links.get(link.session!.successor!.egress)),
+    handOver: (link) => handOver(driver, link, links.get(link.session!.successor!.egress)),
   };
 }
 
@@ -29,7 +29,7 @@ function park(driver: Driver, session: Session): void {
 
 /** Hands the link over to its session's successor, and ends that session. `earlier` is the successor's
  *  current link, which is dropped. */
-function passOn(driver: Driver, link: Link, earlier: Link | undefined): void {
+function handOver(driver: Driver, link: Link, earlier: Link | undefined): void {
   const donor = link.session!;
   const successor = donor.successor!;
   const input = donor.release();
