@@ -14,7 +14,8 @@ const afterResumption = (code: string) => ({
   file: "src/connection/net/resumable-transport.ts",
   from: "limits, events.data,",
   to: `limits, (plain) => {
-    const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code} },`,
+    const isFirst = (this.seen ??= this.#connection) !== this.#connection;
+    this.seen = this.#connection; ${code} },`,
   options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],
 });
 
