@@ -1,5 +1,6 @@
-// Reads the interest snapshots of gateways in batches, with WebAssembly. Each account's snapshot consists of
-// a start command, interest lines and a complete command.
+// Reads a gateway's interest into the store in batches, using WebAssembly. This is the fast path for
+// snapshots. An account's snapshot consists of a start command, its interest lines and a complete command.
+// The commands are the INFO lines that begin and end the switch to interest-only mode (gateway.md §3.5).
 
 import { SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
@@ -16,13 +17,14 @@ import {
   TEMPLATES,
 } from "./wasm/interest-layout.ts";
 
-/** The first feed() copies only this many bytes, because little of the input may be interest lines. Later
- *  calls fill the whole buffer. */
+/** The first feed() copies only this many bytes, because the input may turn out not to be interest lines.
+ *  Later calls fill the whole buffer. */
 const FIRST_BYTES = 512;
-/** The upper limit of `room`: more than any batch costs, and small enough for a signed 32-bit integer. */
+/** The upper limit of `room`. It exceeds the cost of any batch, and fits in a signed 32-bit integer. */
 const ROOM_MAX = 1 << 30;
 
-/** The text around account names in commands; see src/interest/wasm/interest-layout.ts. */
+/** The text that surrounds the account name in a remote server's start and complete commands. TEMPLATES in
+ *  wasm/interest-layout.ts gives the format. */
 interface Templates {
   readonly bytes: Uint8Array;
   /** Changes whenever the text changes. */
@@ -32,7 +34,8 @@ interface Templates {
 /** The interest store has one reader, which all gateway connections share. A connection must finish reading
  *  the input that it copied with feed() before another connection uses the reader. */
 export class InterestBatchReader {
-  /** The id of the account whose name is in the WebAssembly memory; 0 if the id is not known yet. */
+  /** The id of the current account, whose name is stored at NAME. It is 0 until the caller has looked it
+   *  up. */
   account = 0;
   readonly #memory: InterestMemory;
   #at = BATCH_TEXT;
@@ -45,7 +48,7 @@ export class InterestBatchReader {
     this.#memory = memory;
   }
 
-  /** Copies as much of the front of buf[from, to) as fits into the WebAssembly memory. */
+  /** Copies buf[from, to) into the WebAssembly memory, or as much of its beginning as fits. */
   feed(buf: Uint8Array, from: number, to: number): void {
     const { bytes } = this.#memory;
     this.#at = BATCH_TEXT;
@@ -60,7 +63,8 @@ export class InterestBatchReader {
     return this.#at - BATCH_TEXT;
   }
 
-  /** Sets the remote's format of start and complete. Call it before the first feed(). */
+  /** Sets the templates by which the remote server's commands are recognized. Call it before the first
+   *  feed(). */
   expect(templates: Templates): void {
     this.#room = FIRST_BYTES;
     if (templates === this.#templates && templates.version === this.#version) return;
@@ -69,8 +73,9 @@ export class InterestBatchReader {
     this.#version = templates.version;
   }
 
-  /** Reads the next command: returns 2 for start and 3 for complete. Returns 1 if lines of another account
-   *  follow, which are not read yet, and 0 otherwise. Sets `account` to 0 if the account changes. */
+  /** Reads the next command, and returns 2 for start or 3 for complete. Returns 1, without consuming
+   *  anything, if an interest line for another account comes next, and 0 for any other input. Resets
+   *  `account` to 0 if the account changes. */
   command(): number {
     const { code, words } = this.#memory;
     const end = code.command(this.#at, this.#end);
@@ -80,21 +85,21 @@ export class InterestBatchReader {
     return words[COMMAND]!;
   }
 
-  /** Reads the complete command that belongs to the last start. Returns false if it does not follow
-   *  immediately. */
+  /** Reads the complete command that matches the last start command. Returns false if anything else comes
+   *  next. */
   isComplete(): boolean {
     const end = this.#memory.code.complete(this.#at, this.#end);
     if (end !== 0) this.#at = end;
     return end !== 0;
   }
 
-  /** Calls `idOf` with the account name of the last command, and returns the resulting id. */
+  /** Passes the current account's name to `idOf`, and returns the result. */
   lookUp(idOf: (buf: Uint8Array, from: number, to: number) => number): number {
     const { bytes, words } = this.#memory;
     return idOf(bytes, NAME, NAME + words[NAME_LENGTH]!);
   }
 
-  /** Sets the account of the next lines. Returns false if its name is too long. */
+  /** Sets the current account. Returns false if its name is longer than NAME_BYTES. */
   isOf(account: number, name: Uint8Array): boolean {
     if (name.length > NAME_BYTES) return false;
     const { bytes, words } = this.#memory;
@@ -104,22 +109,25 @@ export class InterestBatchReader {
     return true;
   }
 
-  /** @hot Reads the current account's lines `RS+ account subject` and `RS- account subject`, and adds or
-   *  removes their rows like the store's addOnce() and remove(). The rows have the class `cls`, this owner,
-   *  no queue group, and the tag 0. Stops before a line that is incomplete, has another form or a long
-   *  subject, or may raise `cost` above `room`. The owner is charged the match cost of each line; if that
-   *  charge is refused, the line is skipped. Returns the number of bytes read. */
+  /** @hot Applies the current account's `RS+ account subject` and `RS- account subject` lines, as the store's
+   *  addOnce() and remove() would, and returns the number of bytes read. The rows get the class `cls`, the
+   *  given owner, no queue group and the tag 0.
+   *
+   *  Reading stops before a line that is incomplete, has any other form, has a long subject, or could raise
+   *  `cost` above `room`. The owner is charged each line's match cost, and a line whose charge is refused is
+   *  skipped. */
   receiveInterest(cls: number, owner: number, room: number): number {
     const { code, words } = this.#memory;
     const from = this.#at;
     const head = words[NAME_LENGTH]! + 1;
-    // A call of WebAssembly is slower with a floating-point argument.
+    // Calls into WebAssembly are slower with a floating-point argument, so the limit is made an integer.
     const limit = Math.min(room, ROOM_MAX) | 0;
     this.#at = code.applyLines(this.account, head, from, this.#end, cls, owner, limit);
     return this.#at - from;
   }
 
-  /** What the last call of receiveInterest has added to the cost of the owner's rows; it may be negative. */
+  /** How much the last receiveInterest() changed the memory cost of the owner's rows, in bytes (see
+   *  COST_OF_ROW). It is negative if more was removed than added. */
   get cost(): number {
     return this.#memory.words[BATCH_COST]!;
   }

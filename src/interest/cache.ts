@@ -1,17 +1,23 @@
-// Caches the receivers of subjects in a table of fixed size. Entries are found by the hash that the scanner
-// computed, and every byte is compared on a hit. New entries replace old ones.
+// Caches the receivers of each subject, so that most messages need no match against the interest store. The
+// table has a fixed size and is two-way set-associative: a subject's hash selects a set of two slots, and a
+// new entry replaces an older entry in that set.
+//
+// Lookups reuse the hash that the protocol scanner computed, and compare the whole subject before reporting a
+// hit. Entries are not removed when interest changes; generation.ts explains how they become outdated.
 
 import { rangeEquals } from "../lib/bytes.ts";
 import { CACHED_GROUPS_MAX } from "../lib/limits.ts";
 import type { Generations } from "./generation.ts";
 
-/** Subjects up to this length are stored in the table itself; longer ones as a copy beside it. */
+/** Subjects up to this length are stored in the table itself. Longer subjects are copied to separate
+ *  arrays. */
 const INLINE_BYTES = 64;
 /** Subjects longer than this may use only the first LONG_SLOTS slots, which bounds the memory for their
  *  copies. */
 const LONG_BYTES = 512;
 const LONG_SLOTS = 256;
 const WAYS = 2;
+/** Each slot has FIELDS words in #meta, at the following offsets. */
 const FIELDS = 6;
 const HASH = 0;
 const KEY = 1;
@@ -19,12 +25,13 @@ const LENGTH = 2;
 const VERSION = 3;
 const COUNTER = 4;
 const WEIGHT = 5;
-/** Bits of the key for the kind of source. */
+/** An entry's key is the account id, followed by this many bits for the kind of connection that the message
+ *  came from. */
 const SOURCE_BITS = 2;
-/** Slots that releaseOutdated reads between two pauses. */
+/** How many slots releaseOutdated() examines before it yields. */
 const SLOTS_AT_ONCE = 4_096;
 
-/** Values of type T by (account, source, subject). */
+/** Maps an account, a source and a subject to a value of type T. The source is a number from 0 to 3. */
 export class InterestCache<T> {
   readonly #meta: Int32Array;
   readonly #subjects: Uint8Array;
@@ -32,13 +39,13 @@ export class InterestCache<T> {
   readonly #values: (T | undefined)[];
   readonly #mask: number;
   readonly #longMask: number;
-  /** Which way of a set is overwritten next. */
+  /** Which slot of a full set is overwritten next. */
   #nextWay = 0;
-  /** The sum of the weights of all values, and the slot that eviction examined last. */
+  /** The total weight of all values, and the slot that eviction examined last. */
   #weight = 0;
   #evicted = 0;
 
-  /** `slots` is a power of two. */
+  /** `slots` must be a power of two. */
   constructor(
     slots: number,
     private readonly generations: Generations,
@@ -51,7 +58,7 @@ export class InterestCache<T> {
     this.#longMask = Math.min(slots, LONG_SLOTS) / WAYS - 1;
   }
 
-  /** @hot Returns the value; undefined if there is none or it is outdated. */
+  /** @hot Returns the value for the subject buf[from, to), or undefined if it is missing or outdated. */
   find(
     account: number,
     source: number,
@@ -71,8 +78,8 @@ export class InterestCache<T> {
     return undefined;
   }
 
-  /** Stores a value. The subject's bytes are copied. While the sum of all weights exceeds CACHED_GROUPS_MAX,
-   *  values with a weight above 0 are evicted. Values with weight 0 are never evicted for that reason. */
+  /** Stores a value, and copies the subject's bytes. `weight` is the value's share of CACHED_GROUPS_MAX.
+   *  While the total weight exceeds that limit, values with a weight above 0 are evicted. */
   put(
     account: number,
     source: number,
@@ -101,7 +108,7 @@ export class InterestCache<T> {
     while (this.#weight > CACHED_GROUPS_MAX) this.#evictNext();
   }
 
-  /** Empties the next slot if its value has a weight. */
+  /** Advances to the next slot, and empties it if its value has a weight. */
   #evictNext(): void {
     this.#evicted = (this.#evicted + 1) % this.#values.length;
     if (this.#meta[this.#evicted * FIELDS + WEIGHT] !== 0) this.#evict(this.#evicted);
@@ -114,7 +121,8 @@ export class InterestCache<T> {
     this.#values[slot] = this.#long[slot] = undefined;
   }
 
-  /** Empties the slots of outdated values. Yields where other work may run. */
+  /** Empties the slots whose values are outdated, so that they can be garbage collected. It yields regularly
+   *  to let other work run. */
   *releaseOutdated(): Generator<void, void> {
     for (let first = 0; first < this.#values.length; first += SLOTS_AT_ONCE) {
       this.#releaseOutdated(first, Math.min(first + SLOTS_AT_ONCE, this.#values.length));
@@ -132,12 +140,13 @@ export class InterestCache<T> {
     return this.#values.reduce((count, value) => count + (value === undefined ? 0 : 1), 0);
   }
 
-  /** @hot Returns the first way of the set for a subject with this hash and length. */
+  /** @hot Returns the first slot of the set for a subject with this hash and length. */
   #first(hash: number, length: number): number {
     return (mix(hash) & (length > LONG_BYTES ? this.#longMask : this.#mask)) * WAYS;
   }
 
-  /** Returns the slot of the set to overwrite: an empty or outdated one, or else the two alternately. */
+  /** Chooses the slot to overwrite in a set. An empty or outdated slot is preferred; otherwise the two slots
+   *  take turns. */
   #victim(first: number): number {
     for (let slot = first; slot < first + WAYS; slot++) {
       if (this.#values[slot] === undefined || !this.#isCurrent(slot * FIELDS)) return slot;
@@ -164,7 +173,7 @@ export class InterestCache<T> {
   }
 }
 
-/** Mixes the high bits in, because the low bits of a running hash depend little on its last bytes. */
+/** Folds the high bits into the low bits, which on their own depend little on the subject's last bytes. */
 function mix(hash: number): number {
   return hash ^ (hash >>> 15);
 }

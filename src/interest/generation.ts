@@ -1,21 +1,22 @@
-// Decides whether cached receivers are outdated. Changes increment counters. A cached result stores the sum
-// of the counters that it depends on: they never decrease, so the sum differs after any change. A change
-// clears no cache. The fast path has the same rule for its entries, in isCurrent of
-// src/router/routing/fast-path/cache-table.as.
+// Decides whether a cached set of receivers is outdated. A change of interest never clears a cache; it only
+// increments a counter. Each cached result stores its version, which is the sum of the counters that it
+// depends on. Counters only increase, so the sum differs after any change.
+//
+// The fast path applies the same rule in isCurrent() in src/router/routing/fast-path/cache-table.as.
 
 import { DOT, UNDERSCORE } from "../lib/ascii.ts";
 import { grown } from "../lib/grown.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 
 const FIRST_CAPACITY = 1024;
-/** Number of counters that subjects share: enough that a change rarely affects another subject. A power of
- *  two. Half of the counters are reserved for inboxes, so that their frequent changes affect no other
- *  subjects. */
+/** The number of counters that all subjects share, which must be a power of two. It is large enough that a
+ *  change rarely invalidates an unrelated subject. Half of the counters are reserved for inboxes, so that
+ *  their frequent changes affect no other subjects. */
 const SUBJECT_COUNTERS = 32_768;
-/** The index of the topology's counter; no account has this number. */
+/** The index of the topology's counter in `accounts`. No account has this id. */
 const TOPOLOGY = 0;
 
-/** Counters for accounts, for subjects, and one for the topology, such as which gateways exist and their
+/** The counters for accounts, for subjects and for the topology, which includes the set of gateways and their
  *  order. A cached result depends on three counters: its account's, its subject's and the topology's. */
 export class Generations {
   /** Both arrays must be filled with zeros. `accounts` is replaced by a larger array when needed. */
@@ -61,7 +62,7 @@ export class Generations {
     this.subjects[counter]!++;
   }
 
-  /** @hot Returns the counter of the subject buf[from, to), which has this hash. */
+  /** @hot Returns the index of the counter for the subject buf[from, to), whose hash is `hash`. */
   counterOf(account: number, hash: number, buf: Uint8Array, from: number, to: number): number {
     const half = this.subjects.length >> 1;
     const end = inboxEnd(buf, from, to);
@@ -70,7 +71,7 @@ export class Generations {
   }
 }
 
-/** @hot Returns the end of an inbox's first two tokens; `from` if the subject is not an inbox. Any subject
+/** @hot Returns the end of an inbox's first two tokens, or `from` if the subject is not an inbox. Any subject
  *  that begins with `_` counts as an inbox. Inboxes with the same first two tokens share one counter, so that
  *  a subscription to `_INBOX.a.*` need not invalidate its whole account. */
 export function inboxEnd(buf: Uint8Array, from: number, to: number): number {

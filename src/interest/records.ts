@@ -1,4 +1,5 @@
-// The records of the interest store: reads nodes, groups and rows by their ids, and follows their links.
+// Accessors for the interest store's records. They read nodes, groups and rows by id, and follow the links
+// between them.
 
 import { copyBytes, textOf } from "../lib/bytes.ts";
 import type { InterestMemory } from "./wasm/interest.ts";
@@ -17,11 +18,16 @@ import {
   ROW_WEIGHT,
 } from "./wasm/interest-layout.ts";
 
-/** A *node* is a pattern of an account. It has *groups*, one for each queue and class of owners, and a group
- *  has *rows*, one for each owner with interest. All ids are integers above 0; 0 means none. An id is valid
- *  until its object is removed. Classes are 0 … 15 and defined by the caller. Patterns are valid subjects of
- *  at most TEXT_BYTES. Accounts are integers below 2^24, queues below 2^27 with 0 for no queue, owners above
- *  0. */
+/** The store has three levels of records:
+ *
+ *    - A *node* is one pattern (a subject that may contain wildcards) in one account.
+ *    - A node has one *group* for each combination of queue group and class. A *class* is a number from 0 to
+ *      15, which the caller uses for the kind of connection.
+ *    - A group has one *row* for each subscription. The row's *owner* identifies the subscriber.
+ *
+ *  Records and owners have integer ids above 0, and 0 means none. An id is valid until its record is removed.
+ *  Patterns must be valid subjects of at most TEXT_BYTES. Account ids are below 2^24. Queue ids are below
+ *  2^27, and 0 means a plain subscription. */
 export class InterestRecords {
   constructor(protected readonly memory: InterestMemory) {}
 
@@ -46,7 +52,7 @@ export class InterestRecords {
     return this.memory.code.firstRow(group);
   }
 
-  /** The next row of the same group; 0 if there is none. */
+  /** Returns the next row in the same group, or 0 if there is none. */
   nextRow(row: number): number {
     return this.memory.words[row + ROW_NEXT]!;
   }
@@ -84,7 +90,7 @@ export class InterestRecords {
     return this.memory.words[node + NODE_ACCOUNT]! > ACCOUNT_MAX;
   }
 
-  /** The group of a node for this queue and class; 0 if there is none. */
+  /** Returns the node's group for this queue and class, or 0 if there is none. */
   groupOf(node: number, queue: number, cls: number): number {
     return this.memory.code.findGroup(node, (queue << CLASS_BITS) | cls);
   }
@@ -93,17 +99,17 @@ export class InterestRecords {
     return this.memory.code.firstGroup(node);
   }
 
-  /** The next group of the same node; 0 if there is none. */
+  /** Returns the next group of the same node, or 0 if there is none. */
   nextGroup(group: number): number {
     return this.memory.words[group + GROUP_NEXT]!;
   }
 
-  /** Length of the node's pattern in bytes. */
+  /** The length of the node's pattern in bytes. */
   subjectLength(node: number): number {
     return this.memory.words[node + NODE_LENGTH]!;
   }
 
-  /** @hot Copies the node's pattern to target[at, …). Returns the new end. */
+  /** @hot Copies the node's pattern into `target` at `at`, and returns the end of the copy. */
   copySubject(node: number, target: Uint8Array, at: number): number {
     const from = (node + NODE_BYTES) * 4;
     return copyBytes(this.memory.bytes, from, from + this.subjectLength(node), target, at);

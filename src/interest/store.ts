@@ -1,6 +1,6 @@
-// The interest store: all subscription patterns of all accounts, with their owners. WebAssembly code changes
-// and searches the store in its own memory, and TypeScript reads that memory directly. Millions of entries
-// cost the garbage collector nothing, and no change or match allocates an object.
+// The interest store holds the subscription patterns of all accounts, and who subscribed to them. WebAssembly
+// code updates and searches the store in its own memory, which TypeScript reads directly. Millions of entries
+// therefore cost the garbage collector nothing, and neither a change nor a match allocates an object.
 
 import { SP } from "../lib/ascii.ts";
 import { assert } from "../lib/assert.ts";
@@ -40,39 +40,39 @@ import {
   USED_WORDS,
 } from "./wasm/interest-layout.ts";
 
-/** Identifies the interest of one owner in one pattern. Code that runs for each line of a peer reuses one
- *  object. */
+/** Identifies one owner's interest in one pattern. Code that runs for every protocol line reuses a single key
+ *  object, to avoid allocating. */
 export interface InterestKey {
   account: number;
   /** The pattern is buf[from, to). */
   buf: Uint8Array;
   from: number;
   to: number;
-  /** Id of the queue group; 0 for none. */
+  /** The queue group's id, or 0 for a plain subscription. */
   queue: number;
-  /** The class of the owner, from 0 to 15: its kind of connection, as in InterestKind. */
+  /** The owner's class, from 0 to 15, which is its kind of connection; see InterestKind. */
   holder: number;
   owner: number;
 }
 
 export interface InterestRow extends InterestKey {
-  /** A number that the owner chooses. */
+  /** A number for the owner's own use. The store does not interpret it. */
   tag: number;
-  /** Number of members of the queue group that the owner has; 1 without a queue. */
+  /** How many members the owner has in the queue group. It is 1 for a plain subscription. */
   weight: number;
 }
 
 /** Adds, removes, finds and counts records. InterestRecords explains nodes, groups and rows. */
 export class InterestStore extends InterestRecords {
-  /** After `remove`: true if the row was the last one of its group, which is removed too. */
+  /** Whether the last remove() emptied the row's group, and so removed the group too. */
   last = false;
   /** Reads the interest snapshots of gateways in batches. */
   readonly batchReader: InterestBatchReader;
 
   #into = new MatchList();
 
-  /** The seed decides only in which bucket a pattern is. Choose it at random and keep it secret. Only tests
-   *  pass their own `keys`: with zeros, all patterns have the same hash. */
+  /** The seed determines only which hash bucket a pattern falls into. It must be random and secret, so that a
+   *  peer cannot cause collisions. Tests pass `keys` of zeros to give all patterns the same hash. */
   constructor(
     seed: number,
     keys = keysOf(seed),
@@ -83,12 +83,12 @@ export class InterestStore extends InterestRecords {
     this.memory.found = (count) => this.#into.append(this.memory.words, FOUND, count);
   }
 
-  /** After `add`: true if the row is the first one of its group. */
+  /** Whether the last add() created a new group for its row. */
   get first(): boolean {
     return this.memory.words[IS_FIRST] === 1;
   }
 
-  /** Adds a row and returns it. An owner may have more than one row in a group. */
+  /** Adds a row and returns its id. An owner may have more than one row in a group. */
   add(row: InterestRow): number {
     return this.#add(row, 0);
   }
@@ -105,10 +105,10 @@ export class InterestStore extends InterestRecords {
     return this.memory.code.add(account, length, key, owner, tag, weight, once);
   }
 
-  /** Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name. It
-   *  includes only nodes with plain interest of a class whose bit is set in `classMask`. The result has about
-   *  `room` bytes; it is shorter if the cursor is done or had to skip very many nodes. It is valid until the
-   *  next call of the store. */
+  /** Returns `RS+ account subject` lines for the cursor's next nodes, with `name` as the account. Only nodes
+   *  with a plain subscription of a class in `classMask` are included. The result has about `room` bytes, or
+   *  fewer if the cursor reached its end or had to skip many nodes. It is valid until the next call to the
+   *  store. */
   writeSnapshot(cursor: Cursor, name: Uint8Array, classMask: number, room: number): Uint8Array {
     const { code, bytes } = this.memory;
     const size = code.writeLines(
@@ -120,8 +120,8 @@ export class InterestStore extends InterestRecords {
     return bytes.subarray(LINES, LINES + size);
   }
 
-  /** Like writeSnapshot(), for all nodes of an account. Returns null if the lines exceed `room`, or if the
-   *  account is too large to search in one call. */
+  /** Like writeSnapshot(), but for all nodes of an account. Returns null if one call cannot finish, because
+   *  the lines need more than `room` bytes or the account has too many nodes. */
   writeAccounts(account: number, name: Uint8Array, classMask: number, room: number): Uint8Array | null {
     const { code, bytes } = this.memory;
     const size = code.writeAllLines(
@@ -147,35 +147,38 @@ export class InterestStore extends InterestRecords {
     this.last = this.memory.code.remove(row) === 1;
   }
 
-  /** Sets the callback for changes of a payer's match cost. It returns false to refuse an increase. */
+  /** Sets the callback that is notified when a payer's match cost changes. It returns false to refuse an
+   *  increase. wasm/interest-cost.as explains match costs and payers. */
   set onCharge(charge: InterestMemory["charge"]) {
     this.memory.charge = charge;
   }
 
-  /** Charges a payer for the match cost of a node's pattern and of one queue group on it. `payer` is a 32-bit
-   *  integer. `queueBytes` is the length of the group's name; 0 for plain interest. Returns false if the
-   *  charge is refused. The batch reader charges the owners of its rows itself. */
+  /** Charges a payer for the match cost of one subscription to a node's pattern. `payer` is a 32-bit integer.
+   *  `queueBytes` is the length of the queue group's name, or 0 for a plain subscription. Returns false if
+   *  the charge is refused. The batch reader does its own charging. */
   charge(node: number, payer: number, queueBytes: number): boolean {
     return this.memory.code.charge(node, payer, queueCostOf(queueBytes)) === 1;
   }
 
-  /** Reverts one successful `charge`. Call it while the node exists. */
+  /** Reverts one successful charge(). Call it before the node is removed. */
   refund(node: number, payer: number, queueBytes: number): void {
     this.memory.code.refund(node, payer, queueCostOf(queueBytes));
   }
 
-  /** Returns a row of this owner in the group; 0 if there is none. Time is linear in the group's rows. */
+  /** Returns one of the owner's rows for this key, or 0 if there is none. The time is linear in the number of
+   *  rows in the group. */
   find(key: InterestKey): number {
     const length = this.#copyLookup(key.buf, key.from, key.to);
     return this.memory.code.find(key.account, length, keyOf(key), key.owner);
   }
 
-  /** Returns the node with exactly this pattern; 0 if there is none. */
+  /** Returns the node with exactly this pattern, or 0 if there is none. */
   node(account: number, buf: Uint8Array, from: number, to: number): number {
     return this.memory.code.node(account, this.#copyLookup(buf, from, to));
   }
 
-  /** Counts the rows with exactly this pattern and queue, in classes c with bit 1 << c in `classMask`. */
+  /** Counts the rows with exactly this pattern and queue. Class c is included if `classMask` has the bit 1 <<
+   *  c. */
   count(
     account: number,
     buf: Uint8Array,
@@ -209,17 +212,17 @@ export class InterestStore extends InterestRecords {
     return copyBytes(buf, from, to, this.memory.bytes, TEXT) - TEXT;
   }
 
-  /** The number of nodes of an account. */
+  /** The number of nodes, or distinct patterns, in an account. */
   entries(account: number): number {
     return this.#ofAccount(account, ACCOUNT_NODES);
   }
 
-  /** The number of groups with a queue in an account. */
+  /** The number of groups in an account that hold queue subscriptions. */
   queueGroups(account: number): number {
     return this.#ofAccount(account, ACCOUNT_QUEUE_GROUPS);
   }
 
-  /** The number of rows of an account, or of all accounts. */
+  /** The number of rows in one account, or in all accounts if none is given. */
   rows(account?: number): number {
     return account === undefined ? this.memory.words[ROWS]! : this.#ofAccount(account, ACCOUNT_ROWS);
   }
@@ -229,7 +232,7 @@ export class InterestStore extends InterestRecords {
     return this.memory.words[this.memory.code.findAccount(account) + count]!;
   }
 
-  /** True if a cursor is open. Each open cursor adds a small cost to every add and remove of its account. */
+  /** Whether any cursor is open. */
   get isWalked(): boolean {
     return this.memory.words[CURSORS]! > 0;
   }
@@ -239,18 +242,18 @@ export class InterestStore extends InterestRecords {
     return this.memory.words[NODES]!;
   }
 
-  /** Bytes used by the stored data. */
+  /** The number of bytes that the stored records use. */
   get bytes(): number {
     return this.memory.words[USED_WORDS]! * 4;
   }
 
-  /** Bytes of all pages in use. Empty pages are reused. */
+  /** The size in bytes of all pages in use, including their free slots. */
   get reservedBytes(): number {
     return this.memory.words[USED_PAGES]! * PAGE_BYTES;
   }
 
-  /** Reports whether the account may have another row. An account may grow until it uses as much memory as
-   *  remains free; its use is estimated from its share of all rows. An account that this server does not have
+  /** Reports whether the account may add another row. An account may grow until it uses as much memory as
+   *  remains free; its use is estimated from its share of all rows. An account that is unknown to this server
    *  (`isOwn` is false) gets no more rows once over half of the memory is in use. */
   hasRoom(account: number, isOwn = true): boolean {
     const used = this.reservedBytes;
@@ -259,13 +262,14 @@ export class InterestStore extends InterestRecords {
     return isOwn && free > 0 && (this.rows(account) / this.rows()) * used <= free;
   }
 
-  /** Iterates over the nodes of an account from the oldest to the newest, including those added meanwhile. */
+  /** Opens a cursor over an account's nodes, from the oldest to the newest. It also returns nodes that are
+   *  added while it is open. The caller must close it. */
   cursor(account: number): Cursor {
     return new Cursor(this.memory, account);
   }
 }
 
-/** A reusable list of matched groups: integers with a separate length; `ids[0 … length)` is valid until the
+/** A reusable list of the groups that a match found. The first `length` elements of `ids` are valid until the
  *  next match. */
 export class MatchList {
   ids = new Int32Array(64);
@@ -281,8 +285,8 @@ export class MatchList {
   }
 }
 
-/** Iterates over the patterns of one account in slices. Patterns may be added and removed between slices.
- *  Until it is closed, it adds a small cost to each change of its account. */
+/** Iterates over one account's nodes. The iteration may be spread over several turns, and patterns may be
+ *  added and removed in between. An open cursor slightly slows every change to its account. */
 export class Cursor {
   readonly #memory: InterestMemory;
   /** The cursor's address in the store. It is 0 after close(), and the memory at 0 reads as a finished
@@ -294,7 +298,7 @@ export class Cursor {
     this.address = memory.code.openCursor(account);
   }
 
-  /** Returns the next node; 0 if there is none. Nodes added later are returned by later calls. */
+  /** Returns the next node, or 0 if there is none yet. A later call returns any node that was added since. */
   next(): number {
     const { words } = this.#memory;
     const node = words[this.address + CURSOR_AT]!;
@@ -314,7 +318,7 @@ export class Cursor {
     return 0;
   }
 
-  /** The node that `next` would return. */
+  /** The node that next() would return. */
   get upcoming(): number {
     return this.#memory.words[this.address + CURSOR_AT]!;
   }
@@ -334,7 +338,7 @@ export class Cursor {
   }
 }
 
-/** Returns the queue and class as one number. */
+/** Validates the key, and packs its queue and class into one number; see GROUP_KEY. */
 function keyOf({ account, queue, holder, owner }: InterestKey): number {
   assert(account >= 0 && account <= ACCOUNT_MAX, "an account id is out of bounds");
   assert(
@@ -349,7 +353,7 @@ function queueCostOf(queueBytes: number): number {
   return queueBytes === 0 ? 0 : 1 + Math.floor(queueBytes / MATCH_UNIT_BYTES);
 }
 
-/** The keys are odd, so that multiplication loses no bits. */
+/** Derives the hash function's keys from a seed. They are odd, so that multiplying by them loses no bits. */
 function keysOf(seed: number): BigUint64Array {
   const random = new SeededRandom(seed);
   const half = (): bigint => BigInt(random.uint32());

@@ -1,17 +1,18 @@
-// Interest per account: the list of its nodes, their number, its wildcard shapes, and list cursors.
+// The record that the store keeps for each account: its list of nodes, its counts, its table of wildcard
+// shapes, and its open cursors.
 
 import { ACCOUNT_MAX, ACCOUNT_NODES, CURSOR_AT, CURSORS, NODE_ACCOUNT, NODE_NEXT } from "./interest-layout";
 import { ACCOUNTS, change, free, get, set, take } from "./interest-pages";
 
-/** Word offsets in an account's record. They follow its counts, whose offsets are in interest-layout.ts
- *  because TypeScript reads them too. */
+/** Word offsets in an account's record. The record begins with its counts, whose offsets are in
+ *  interest-layout.ts because TypeScript reads them too. */
 const FIRST_NODE: u32 = 3;
 const LAST_NODE: u32 = 4;
-/** The table of wildcard shapes; 0 without wildcards. */
+/** The address of the account's table of shapes, or 0 if it has no wildcard patterns. */
 export const ACCOUNT_SHAPES: u32 = 5;
 const FIRST_CURSOR: u32 = 6;
 const ACCOUNT_WORDS: u32 = 7;
-/** The previous node in the list of the account. */
+/** The word offset, in a node, of the link to the account's previous node. */
 const NODE_PREVIOUS: u32 = 3;
 
 /** Word offsets in a cursor. They follow CURSOR_AT, the node that the cursor returns next. */
@@ -19,13 +20,13 @@ const CURSOR_NEXT: u32 = 1;
 const CURSOR_ACCOUNT: u32 = 2;
 const CURSOR_WORDS: u32 = 3;
 
-/** Accounts are found through a two-level table of blocks. A block exists while any of its accounts does, and
- *  its last word is the number of its accounts. */
+/** Accounts are found through a two-level table. Each second-level block holds the addresses of
+ *  BLOCK_ACCOUNTS accounts, followed by the number in use. A block is freed with its last account. */
 const BLOCK_LOG: u32 = 10;
 const BLOCK_ACCOUNTS: u32 = 1 << BLOCK_LOG;
 const BLOCK_MASK: u32 = BLOCK_ACCOUNTS - 1;
 
-/** Returns the address of the account, or 0 when it has neither nodes nor cursors. */
+/** Returns the address of the account's record, or 0 if the account has neither nodes nor cursors. */
 // @ts-ignore: decorator
 @inline
 export function findAccount(account: u32): u32 {
@@ -39,7 +40,7 @@ export function firstNode(account: u32): u32 {
   return at == 0 ? 0 : get(at + FIRST_NODE);
 }
 
-/** Returns the address of the account and creates it if necessary. 0 ≤ account ≤ ACCOUNT_MAX. */
+/** Returns the address of the account's record, creating it if necessary. 0 ≤ account ≤ ACCOUNT_MAX. */
 export function openAccount(account: u32): u32 {
   const found = findAccount(account);
   if (found != 0) return found;
@@ -55,7 +56,7 @@ export function openAccount(account: u32): u32 {
   return opened;
 }
 
-/** Removes an account that has neither nodes nor cursors. */
+/** Frees the account's record if it has neither nodes nor cursors. */
 function closeIdle(account: u32, at: u32): void {
   if (get(at + ACCOUNT_NODES) != 0 || get(at + FIRST_CURSOR) != 0) return;
   free(at);
@@ -67,7 +68,7 @@ function closeIdle(account: u32, at: u32): void {
   store<u32>(place, 0);
 }
 
-/** Adds a node at the end of its account's list. */
+/** Appends a node to the list of the account at `at`. Cursors that had reached the end continue with it. */
 export function appendNode(at: u32, node: u32): void {
   const before = get(at + LAST_NODE);
   set(node + NODE_PREVIOUS, before);
@@ -80,7 +81,7 @@ export function appendNode(at: u32, node: u32): void {
   }
 }
 
-/** Removes a node from its account's list. */
+/** Removes a node from the list of the account at `at`, and advances the cursors that point to it. */
 export function unlinkNode(at: u32, node: u32): void {
   const previous = get(node + NODE_PREVIOUS);
   const next = get(node + NODE_NEXT);

@@ -1,38 +1,37 @@
-// Hash table from hashes to nodes, with linear hashing. An insert splits at most one bucket and a removal
-// joins at most two, so the table grows and shrinks with the number of nodes and is never rebuilt.
+// A hash table from 32-bit hashes to addresses, which uses linear hashing. An insert splits at most one
+// bucket and a removal merges at most two, so the table resizes gradually and never pauses to rehash. The
+// entries are called nodes here, but the same code also indexes groups and cost counters.
 //
-// A bucket is one cache line with the hashes and the addresses of its nodes. With millions of entries, most
-// memory accesses miss the cache. A lookup only reads the bucket and then the right node, and a split reads
-// the buckets in order and no nodes.
+// With millions of entries, most memory accesses miss the CPU cache. A bucket is therefore one cache line
+// that holds both the hashes and the addresses. A lookup reads only the bucket and the matching node, and a
+// split reads no nodes at all.
 
 import { free, get, set, take } from "./interest-pages";
 
-/**
- * A block contains ENTRIES hashes, as many node addresses, the address of its overflow block, and the number
- * of entries.
- */
+/** A bucket is a chain of blocks. Each block holds ENTRIES hashes, the same number of node addresses, the
+ *  address of the next (overflow) block, and the number of entries in use. */
 const ENTRIES: u32 = 7;
 const OVERFLOW: u32 = 14;
 const COUNT: u32 = 15;
 const BLOCK_LOG: u32 = 4;
 const BLOCK_WORDS: u32 = 1 << BLOCK_LOG;
 
-/** Buckets are allocated from the pool in sections, one slot for each. */
+/** Buckets are allocated in sections of SECTION_BUCKETS. Each section is one slot from the allocator. */
 const SECTION_LOG: u32 = 10;
 const SECTION_BUCKETS: u32 = 1 << SECTION_LOG;
 const SECTION_MASK: u32 = SECTION_BUCKETS - 1;
 
-/** Fields of a table: number of buckets, number of nodes, the mask for the buckets at the start of the
+/** Byte offsets in a table: the number of buckets, the number of nodes, the hash mask at the start of the
  *  current round of splits (a power of two minus one), and the addresses of the sections. */
 const BUCKETS: u32 = 0;
 const NODES: u32 = 4;
 const MASK: u32 = 8;
 const SECTIONS: u32 = 16;
 
-/** A power of two, not larger than a section. */
+/** It must be a power of two, and at most SECTION_BUCKETS. */
 const BUCKETS_MIN: u32 = 16;
-/** A bucket is split when the average number of nodes per bucket exceeds LOAD_TWICE / 2. Measured with the
- *  benchmark of the store: a higher value costs time in overflow blocks, a lower one costs memory. */
+/** A bucket is split when the average number of nodes per bucket exceeds LOAD_TWICE / 2. The value comes from
+ *  the store's benchmark: a higher one costs time in overflow blocks, and a lower one costs memory. */
 const LOAD_TWICE: u32 = 9;
 
 export function openTable(table: u32): void {
@@ -41,7 +40,7 @@ export function openTable(table: u32): void {
   for (let bucket: u32 = 0; bucket < BUCKETS_MIN; bucket++) openBucket(table, bucket);
 }
 
-/** Reads from the bucket of a hash to bring it into the cache. The result has no meaning. */
+/** Prefetches a hash's bucket into the CPU cache by reading from it. The result has no meaning. */
 // @ts-ignore: decorator
 @inline
 export function touch(table: u32, hash: u32): u32 {
@@ -150,8 +149,8 @@ function put(first: u32, hash: u32, node: u32): void {
   set(at + COUNT, count + 1);
 }
 
-/** Splits the oldest unsplit bucket. Entries whose hash has the next higher bit set move to a new bucket, and
- *  the remaining entries are compacted. */
+/** Splits the next bucket of this round. Entries whose hash has the next higher bit set move to a new bucket,
+ *  and the remaining entries are compacted. */
 function split(table: u32): void {
   const added = load<u32>(table, BUCKETS);
   const bit = load<u32>(table, MASK) + 1;
@@ -199,7 +198,7 @@ function join(table: u32): void {
   if ((last & SECTION_MASK) == 0) free(gone);
 }
 
-/** Adds an empty bucket. */
+/** Adds an empty bucket, allocating its section if necessary, and returns its address. */
 function openBucket(table: u32, bucket: u32): u32 {
   if ((bucket & SECTION_MASK) == 0) {
     store<u32>(table + ((bucket >> SECTION_LOG) << 2), take(SECTION_BUCKETS * BLOCK_WORDS), SECTIONS);

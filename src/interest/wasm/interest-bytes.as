@@ -1,5 +1,5 @@
-// Functions on texts in the interest memory, eight bytes at a time. They may read slightly past the end of a
-// text, and copies may write past it.
+// Compares, scans and copies byte strings in the interest memory, eight bytes at a time. These functions may
+// read up to seven bytes past the end of a string, and a copy may write as far past its end.
 
 const ONES: u64 = 0x0101010101010101;
 const HIGHS: u64 = 0x8080808080808080;
@@ -18,7 +18,7 @@ export function isSame(one: u32, other: u32, length: u32): bool {
   return length == 0 || (load<u64>(one) ^ load<u64>(other)) << (64 - (length << 3)) == 0;
 }
 
-/** Returns the number of bytes in `word` before its first dot, or 8 without a dot. */
+/** Returns the number of bytes in `word` before its first dot, or 8 if it has no dot. */
 // @ts-ignore: decorator
 @inline
 export function beforeDot(word: u64): u32 {
@@ -26,7 +26,7 @@ export function beforeDot(word: u64): u32 {
   return <u32>ctz((other - ONES) & ~other & HIGHS) >> 3;
 }
 
-/** Returns the position of the first space or control character. There must be one. */
+/** Returns the position of the first space or control character at or after `from`. There must be one. */
 // @ts-ignore: decorator
 @inline
 export function endOfWord(from: u32): u32 {
@@ -40,7 +40,7 @@ export function endOfWord(from: u32): u32 {
   return at - 8 + (<u32>ctz(ends) >> 3);
 }
 
-/** Copies `length` bytes and up to seven more. Returns the end of the copy. */
+/** Copies `length` bytes, and may overwrite up to seven more. Returns `to + length`. */
 // @ts-ignore: decorator
 @inline
 export function copied(from: u32, length: u32, to: u32): u32 {

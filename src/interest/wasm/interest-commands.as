@@ -1,6 +1,7 @@
-// Fast recognition of gateway start and complete commands. A thousand accounts send two thousand INFO lines
-// that differ in one value. After one of them was parsed as JSON, the others are recognized by comparing
-// bytes. Source: gateway.md §1.3, §3.5.
+// Recognizes a gateway's start and complete commands without parsing JSON. A thousand accounts cause two
+// thousand INFO lines, which differ only in the account name. The first command of each kind is parsed as
+// JSON and becomes a template, and later commands are compared with it byte by byte.
+// Source: gateway.md §1.3, §3.5.
 
 import { copied, endOfWord, isSame } from "./interest-bytes";
 import {
@@ -26,7 +27,7 @@ const EQUALS: u32 = 0x3d;
 const TEXTS: u32 = 8;
 const NO_SEXTET: u32 = 64;
 
-/** Position and length of the last command's account name, as received in base64. */
+/** The position and length of the last command's account name, which is still encoded in base64. */
 let payloadAt: u32 = 0;
 let payloadLength: u32 = 0;
 
@@ -60,8 +61,8 @@ export function complete(from: u32, end: u32): u32 {
   return isSame(rest, template + TEXTS + before, after) ? rest + after : 0;
 }
 
-/** Reports whether the token at `from` names an account other than the one at NAME. If so, stores it at
- *  NAME. */
+/** Reports whether the token at `from` differs from the account name at NAME. If it does, it replaces that
+ *  name. */
 function names(from: u32, end: u32): bool {
   const to = endOfWord(from);
   const length = to - from;
@@ -112,7 +113,7 @@ function decode(from: u32, to: u32): void {
   set(NAME_LENGTH, length);
 }
 
-/** Returns the value of a base64 character. */
+/** Returns the value of a base64 character, or NO_SEXTET for any other byte. */
 function sextetOf(letter: u32): u32 {
   if (letter - 0x41 < 26) return letter - 0x41;
   if (letter - 0x61 < 26) return letter - 0x61 + 26;

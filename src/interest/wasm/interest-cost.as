@@ -1,24 +1,26 @@
-// Counts the match cost of interest: an upper bound of the work that the interest causes for one message. The
-// cost is counted for each account and *payer*, such as a region (src/access/budgets/match-budget.ts). See
+// Tracks the *match cost* of interest, which is an upper bound on the work that the interest causes for one
+// message. The cost is counted per account and *payer*. A payer is whoever is held to a budget for the
+// interest, such as a region (src/access/budgets/match-budget.ts). See
 // docs/develop/decisions/0051-match-cost.md.
 //
-// A subject matches at most one pattern of each shape. So the cost of a shape is the sum of two maxima over
-// its patterns: the highest cost for a pattern's length, and the highest cost for a pattern's queue groups.
-// These maxima must also fall when a pattern is removed. To track them, a pattern that costs n holds the
-// units 1 to n of its shape. Each unit has a reference count, and the payer is charged for every unit whose
-// count is above 0.
+// A subject matches at most one pattern of each shape (see interest-shapes.as). A shape's cost is therefore
+// the sum of two maxima over its patterns: the highest cost for a pattern's length, and the highest cost for
+// a pattern's queue groups. These maxima must also fall when a pattern is removed. To track them, a pattern
+// that costs n holds a reference to the first n *units* of its shape, and the payer is charged for every unit
+// that has at least one reference.
 
 import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
 import { hashOfShape, pairHash, starred, tail } from "./interest-hash";
 import { MATCH_UNIT_BYTES } from "./interest-layout";
 import { change, COUNTERS, free, get, set, take } from "./interest-pages";
 
-/** Charges the payer for more units, and returns false if the host refuses. A negative number gives units
- *  back. */
+/** Asks the host (the TypeScript side) to charge the payer, and returns false if it refuses. A negative
+ *  number of units is a refund. */
 @external("host", "charge")
 declare function charge(account: u32, payer: u32, units: i32): bool;
 
-/** A counter is a key of four words, and a count above 0. */
+/** Word offsets in a counter, which consists of a four-word key and a count. It is freed when the count
+ *  reaches 0. */
 const KEY_SCOPE: u32 = 0;
 const KEY_PAYER: u32 = 1;
 const KEY_SHAPE: u32 = 2;
@@ -26,18 +28,16 @@ const KEY_UNIT: u32 = 3;
 const COUNT: u32 = 4;
 const COUNTER_WORDS: u32 = 5;
 
-/** Units for the length of patterns are numbered from 0, and units for queue groups from this value. In the
- *  counter of a unit, KEY_SCOPE is the account. */
+/** Units for a pattern's length are numbered from 0, and units for its queue groups from this value. In a
+ *  unit's counter, KEY_SCOPE is the account. */
 const QUEUE_UNITS: u32 = 1 << 30;
 /** The unit number of a special counter, which sums the cost of one pattern's queue groups. In that counter,
  *  KEY_SCOPE is the pattern's node. */
 const OF_NODE: u32 = -1;
 
-/**
- * Adds the cost of the last parsed pattern, which has `length` bytes. `queueCost` is the cost of its queue
- * group, and `node` its node; both are 0 for plain interest. Returns false, and changes nothing, if the host
- * refuses.
- */
+/** Adds the cost of one subscription to the last parsed pattern, which has `length` bytes. `queueCost` is the
+ *  cost of its queue group, or 0 for a plain subscription, in which case `node` is not used. Returns false,
+ *  and changes nothing, if the host refuses. */
 export function addCost(account: u32, payer: u32, length: u32, node: u32, queueCost: u32): bool {
   const units = changeUnits(account, payer, length, node, queueCost, 1);
   if (units == 0 || charge(account, payer, units)) return true;

@@ -1,4 +1,5 @@
-// Access to rows by account, pattern, key (queue group and class) and owner.
+// Adds, finds and removes rows by account, pattern, group key and owner. It creates and frees their nodes and
+// groups as needed, and keeps the counts up to date.
 
 import { findAccount } from "./interest-accounts";
 import {
@@ -50,8 +51,8 @@ export function addEntry(
   return addRow(group, owner, tag, weight);
 }
 
-/** Returns the owner's row in the group `key` of the pattern [from, from + length); 0 if there is none. The
- *  pattern must be the one parsed last. */
+/** Returns the owner's row in the group `key` of the pattern [from, from + length), or 0 if there is none.
+ *  The pattern must be the one parsed last. */
 export function findEntry(account: u32, from: u32, length: u32, key: u32, owner: u32): u32 {
   const node = findNode(account, from, length);
   if (node == 0) return 0;

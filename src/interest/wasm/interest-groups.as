@@ -1,9 +1,9 @@
-// Groups of a node and rows of a group. The first group is stored in its node and the first row in its group;
-// further ones have slots of their own. When a first group or row is removed, its place stays empty until
-// another one is added.
+// Stores each node's groups and each group's rows. The first group is embedded in its node, and the first row
+// in its group; further groups and rows get slots of their own. When an embedded group or row is removed, its
+// place stays empty until another is added.
 //
-// A pattern may have thousands of queue groups. So the groups with slots of their own are also in a hash
-// table by node and key, and no lookup has to walk the node's list of groups.
+// A pattern may have thousands of queue groups. Groups with their own slots are therefore also in a hash
+// table, keyed by node and group key, so that no lookup has to walk the node's list.
 
 import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
 import { pairHash } from "./interest-hash";
@@ -18,7 +18,7 @@ import {
 } from "./interest-layout";
 import { change, free, get, GROUPS, set, slotWords, take } from "./interest-pages";
 
-/** Offset of the first group in a node. */
+/** The word offset of the embedded group in a node. */
 export const NODE_GROUP: u32 = NODE_BYTES - 6;
 
 /**
@@ -28,7 +28,7 @@ export const NODE_GROUP: u32 = NODE_BYTES - 6;
  */
 const GROUP_NODE: u32 = -1;
 const GROUP_PREVIOUS: u32 = -2;
-/** The word that points to the first of the group's rows that have slots of their own. */
+/** The head of the list of the group's rows that have slots of their own. */
 const GROUP_ROWS: u32 = 2;
 const GROUP_ROW: u32 = 3;
 /** The size in words of a group's own slot, and the offset of the group's address in that slot. nodeOf()
@@ -44,10 +44,8 @@ const NO_GROUP: u32 = -1;
  * ROW_NEXT also works for the row in a group, because the word at that offset is the group's GROUP_ROWS.
  */
 const ROW_GROUP: u32 = -3;
-/**
- * The previous row. The first of a group's rows with their own slots has no previous row, so it uses this
- * word for the number of those rows, negated.
- */
+/** The link to the previous row. The head of the list has no previous row, so it uses this word for the
+ *  length of the list, negated. */
 const ROW_PREVIOUS: u32 = -2;
 /** The size in words of a row's own slot, and the offset of the row's address in that slot. groupOf()
  *  recognizes such a slot by its size. */

@@ -1,10 +1,11 @@
-// Subject hash that supports wildcard lookups: a subject is read once, and the hash of any pattern that
-// replaces some of its tokens with wildcards can then be derived.
+// Parses and hashes subjects. A subject is read only once, and the hash of any wildcard pattern that could
+// match it is then derived without reading it again. The results stay in this module's variables, and other
+// files refer to them as the "last parsed" subject or pattern.
 //
-// The hash of a subject is the sum of one part per token. The part of a literal token depends on its bytes
-// and its position, the part of a wildcard only on its position. Of all patterns with the same shape (length
-// and wildcard positions), only one can match a given subject. Its hash is computed by swapping parts in the
-// subject's hash, without reading the subject again.
+// A subject's hash is the sum of one *part* per token. A literal token's part depends on its bytes and its
+// position, and a wildcard's part only on its position. Among all patterns with the same shape (token count
+// and wildcard positions), only one can match a given subject. Its hash is computed by replacing the parts at
+// the wildcard positions.
 //
 // All keys are random, so that an attacker cannot choose subjects that fall into one bucket. Each word is
 // multiplied by two keys, and its upper half is XORed into its lower half in between. A single multiplication
@@ -17,6 +18,7 @@ import { PART_BYTES, PARTS, STARS, STARTS } from "./interest-pages";
 const STAR: u64 = 0x2a;
 const GREATER: u64 = 0x3e;
 
+/** The positions of the random keys. */
 const START: u32 = KEYS;
 const PLACE: u32 = KEYS + 8;
 const WORD: u32 = KEYS + 16;
@@ -27,16 +29,16 @@ const WILDCARD: u32 = KEYS + 48;
 const ACCOUNT: u32 = KEYS + 56;
 const END: u32 = KEYS + 64;
 
-/** Number of tokens of the last parsed subject. In a pattern, a final `>` does not count. */
+/** The number of tokens in the last parsed subject. In a pattern, a final `>` does not count. */
 export let tokens: u32 = 0;
 /** Whether the last token is `>`, and whether any token is `*`. */
 export let tail: bool = false;
 export let starred: bool = false;
-/** Whether a token is empty. Parsing stopped there. */
+/** Whether the subject has an empty token. Parsing stops at that token. */
 export let broken: bool = false;
 /** Whether a token other than the last is `>`. */
 export let misplaced: bool = false;
-/** Hash of the last parsed pattern. */
+/** The hash of the last parsed pattern. */
 export let hash: u32 = 0;
 
 /** Returns the hash of two numbers. It uses the same random keys as the subject hash. */
@@ -44,7 +46,8 @@ export function pairHash(one: u32, other: u32): u32 {
   return <u32>((<u64>one * load<u64>(WORD) + <u64>other * load<u64>(FOLDED)) >> 32);
 }
 
-/** Parses a literal subject. `literalHash` and `shapeHash` treat tokens `*` and `>` like any other bytes. */
+/** Parses the subject [from, to), and fills PARTS, STARTS and STARS. Wildcards are recorded, but their parts
+ *  are computed as if they were literal tokens. */
 export function read(from: u32, to: u32): void {
   tail = starred = broken = misplaced = false;
   const key = load<u64>(WORD);
@@ -65,8 +68,8 @@ export function read(from: u32, to: u32): void {
       length = min(beforeDot(word), to - at);
     }
     word = length == 0 ? 0 : word & ((<u64>-1) >> (64 - (length << 3)));
-    // The token's last word is padded with zeros. Its top byte holds the number of bytes that it has, so that
-    // different tokens never give the same words.
+    // The token's last word is padded with zeros. Its top byte holds the number of bytes in use, so that
+    // different tokens never produce the same words.
     state = mixed(state ^ word ^ (<u64>length << 56), key, folded);
     at += length;
     length = at - first;
@@ -118,7 +121,8 @@ export function readPattern(account: u32, from: u32, to: u32): void {
   hash = patternHash(account);
 }
 
-/** Restores the state for a literal pattern that was parsed before and had this hash. */
+/** Makes a literal pattern with a known hash the last parsed pattern, without reading it again. This is
+ *  enough to find, add or remove its node, but it does not restore `tokens` or PARTS. */
 // @ts-ignore: decorator
 @inline
 export function recallLiteral(known: u32): void {

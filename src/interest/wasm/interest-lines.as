@@ -32,7 +32,8 @@ const ADDED: u32 = 0x202b5352;
 const REMOVED: u32 = 0x202d5352;
 const VERB_BYTES: u32 = 4;
 const CRLF: u32 = 0x0a0d;
-/** Fields of a parsed line: end of its subject, hash, whether it has wildcards, and its cost. */
+/** Byte offsets in a parsed line's record at BATCH. It holds the end of the subject (at offset 0), the hash,
+ *  a flag for wildcards, and the memory cost. */
 const LINE_HASH: u32 = 4;
 const LINE_WILD: u32 = 8;
 const LINE_COST: u32 = 12;
@@ -42,11 +43,12 @@ const BATCH_LINES: u32 = 16;
 const ROUTING_PREFIX: u32 = 0x5f52475f;
 const OLD_ROUTING_PREFIX: u32 = 0x2e524724;
 const DOT: u32 = 0x2e;
-/** Maximum number of groups that one call examines. That takes less than a millisecond, even when the groups
- *  are far apart in memory. */
+/** The maximum number of groups that one call examines. Examining them takes less than a millisecond, even
+ *  when they are far apart in memory. */
 const GROUPS_AT_A_TIME: i32 = 8192;
 const TOO_MANY: u32 = -1;
-/** Maximum length of account name and subject: servers reject lines of more than 64 KiB. */
+/** The maximum combined length of the account name and the subject. Servers reject lines longer than 64
+ *  KiB. */
 const NAMES_BYTES_MAX: u32 = 65536 - 16;
 
 let rest: u32 = 0;
@@ -104,11 +106,9 @@ export function applyLines(
   return at;
 }
 
-/**
- * Parses up to BATCH_LINES lines of an account and returns their number. It then prefetches the hash buckets
- * of all these lines together, so that their cache misses overlap. One by one, the misses would cost more
- * than all the other work.
- */
+/** Parses up to BATCH_LINES lines of one account, and returns how many it parsed. It then prefetches the hash
+ *  buckets of all these lines together, so that their cache misses overlap. Taken one at a time, the misses
+ *  would cost more than all the other work. */
 function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
   let at = from;
   let line: u32 = BATCH;
@@ -135,20 +135,19 @@ function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
   return (line - BATCH) / LINE_BYTES;
 }
 
-/**
- * Writes interest lines at LINES, starting with the cursor's next node, until there are at least `room`
- * bytes. Returns their length. HEAD has the account name and a space, `head` bytes in all. Omits subjects
- * without a plain subscription of one of the `classes`, and routed replies, which servers exchange in another
- * way. To limit the time of a call, it also stops once it has examined GROUPS_AT_A_TIME groups. So a result
- * of 0 does not mean that the cursor is done.
- */
+/** Writes interest lines at LINES, starting with the cursor's next node, until there are at least `room`
+ *  bytes, and returns their length. HEAD holds the account name and a space, `head` bytes in all.
+ *
+ *  A pattern is written only if it has a plain subscription of one of the `classes`. Routed replies are
+ *  omitted, because gateways route them without interest. To limit its time, a call also stops after
+ *  GROUPS_AT_A_TIME groups, so a result of 0 does not mean that the cursor is done. */
 export function writeLines(cursor: u32, head: u32, classes: u32, room: u32): u32 {
   const size = write(get(cursor + CURSOR_AT), head, classes, room);
   set(cursor + CURSOR_AT, rest);
   return size;
 }
 
-/** Like writeLines, for a whole account. Returns TOO_MANY when that takes more than one call. */
+/** Like writeLines(), but for a whole account. Returns TOO_MANY if one call is not enough. */
 export function writeAllLines(account: u32, head: u32, classes: u32, room: u32): u32 {
   const size = write(firstNode(account), head, classes, room);
   return rest == 0 ? size : TOO_MANY;
@@ -183,7 +182,8 @@ function isWanted(group: u32, classes: u32): bool {
   return key <= <u32>CLASS_MASK && (classes & (1 << key)) != 0;
 }
 
-/** Must give the same result as isPrefixedSpace of src/protocol/subject/reserved.ts. */
+/** Reports whether the subject is a routed reply. It must agree with isPrefixedSpace() in
+ *  src/protocol/subject/reserved.ts. */
 // @ts-ignore: decorator
 @inline
 function isMapped(subject: u32, length: u32): bool {

@@ -1,4 +1,5 @@
-// Patterns of all accounts, found by their own bytes or by a matching subject.
+// Stores the nodes, which are the patterns of all accounts. It finds a node by its exact pattern, and finds
+// all the nodes that match a subject.
 
 import { ACCOUNT_SHAPES, appendNode, findAccount, openAccount, unlinkNode } from "./interest-accounts";
 import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
@@ -45,12 +46,12 @@ import {
 declare function overflowed(count: u32): void;
 
 const FOUND_COUNT: u32 = 256;
-/** Added to the account of a node whose pattern has wildcards. */
+/** This bit is set in a node's NODE_ACCOUNT word if its pattern has wildcards. */
 const WILD: u32 = ACCOUNT_MAX + 1;
 
 let found: u32 = 0;
 
-/** Returns the node of the pattern [from, from + length); 0 if there is none. The pattern must be the one
+/** Returns the node of the pattern [from, from + length), or 0 if there is none. The pattern must be the one
  *  parsed last. */
 export function findNode(account: u32, from: u32, length: u32): u32 {
   return lookup(account, tail || starred, hash, from, length);
@@ -83,10 +84,9 @@ export function closeNode(node: u32): void {
   change(NODES, -1);
 }
 
-/**
- * Finds all groups whose pattern matches the literal subject [from, from + length), each once and in no
- * particular order. Returns how many are at FOUND. A subject with an empty token matches nothing.
- */
+/** Finds all groups whose pattern matches the literal subject [from, from + length), each once and in no
+ *  particular order. Returns how many are left at FOUND after any calls to overflowed(). A subject with an
+ *  empty token matches nothing. */
 export function matchNodes(account: u32, from: u32, length: u32): u32 {
   found = 0;
   const at = findAccount(account);
@@ -134,7 +134,7 @@ function isNode(node: u32, head: u64, from: u32, length: u32): bool {
   return load<u64>(node << 2) == head && isSame((node + NODE_BYTES) << 2, from, length);
 }
 
-/** Finds the patterns of one shape that match the last subject. */
+/** Looks up the pattern of this shape that would match the last parsed subject, and collects its groups. */
 function probe(account: u32, shape: u32, tailed: bool): void {
   const sum = shapeHash(account, get(shape + SHAPE_TOKENS), tailed, (shape + SHAPE_STARS) << 2);
   for (let node = firstNode(WILDS, sum); node != 0; node = nextNode(sum)) {

@@ -1,10 +1,11 @@
-// Allocator for the interest memory: slots of many sizes in pages of one size. The memory grows as needed and
-// never moves its contents, so millions of entries can be added and removed without a pause. An empty page
-// can be reused for any slot size.
+// The allocator for the interest memory. It divides the memory into pages of 128 KiB, and each page into
+// *slots* of one size. The memory grows as needed and never moves its contents, so millions of entries can be
+// added and removed without a pause. An empty page can be reused for any slot size.
 
 import { PAGE_BYTES, TEMPLATE_BYTES, TEMPLATES, TEXT_BYTES, USED_PAGES, USED_WORDS } from "./interest-layout";
 
-/** Reports that the memory grew by this many pages of 64 KiB. A negative number means that it cannot grow. */
+/** Notifies the host that the memory grew by this many WebAssembly pages of 64 KiB. A negative number means
+ *  that it cannot grow. */
 @external("host", "grew")
 declare function grew(pages: i32): void;
 
@@ -12,47 +13,50 @@ const PAGE_LOG: u32 = 15;
 const PAGE_WORDS: u32 = 1 << PAGE_LOG;
 const PAGE_MASK: u32 = PAGE_WORDS - 1;
 const MEMORY_PAGE_LOG: u32 = 16;
-/** The memory doubles when it grows, but by at most this many pages: 64 MiB. */
+/** The memory doubles when it grows, but by at most this many WebAssembly pages (64 MiB). */
 const GROWTH_MAX: u32 = 1024;
 
-/** Maximum number of bytes that may be read past the end of a text. */
+/** The number of bytes past the end of a string that may safely be read. */
 export const SLACK_BYTES: u32 = 64;
 
-/** Positions in the memory, in bytes. OPEN: for each slot size, the first page that has a free slot. */
+/** The following constants are byte positions of fixed areas. OPEN holds, for each size class, the first page
+ *  that has a free slot. */
 const OPEN: u32 = 512;
-/** Lines that were parsed but not stored yet. */
+/** The records of received lines that are parsed but not yet applied. */
 export const BATCH: u32 = 2048;
-/** One bit for each token of a pattern that is `*`. */
+/** A bitmap of the tokens that are `*` in the last parsed subject. */
 export const STARS: u32 = 4096;
-/** For each token of a subject: its part of the hash, and the sum of the parts before it. */
+/** For each token of the last parsed subject: its part of the hash, and the sum of the parts before it. */
 export const PARTS: u32 = TEMPLATES + 2 * TEMPLATE_BYTES + SLACK_BYTES;
 export const PART_BYTES: u32 = 16;
 const TOKENS_MAX: u32 = TEXT_BYTES / 2 + 2;
-/** For each token of a subject: the position of its first byte. */
+/** For each token of the last parsed subject: the position of its first byte. */
 export const STARTS: u32 = PARTS + TOKENS_MAX * PART_BYTES;
-/** The blocks of accounts, then the hash tables of literal patterns, of wildcard patterns, of groups, and of
- *  the counters of match cost. */
+/** The first level of the account table, followed by four hash tables: for literal patterns, wildcard
+ *  patterns, groups, and match cost counters. */
 export const ACCOUNTS: u32 = STARTS + TOKENS_MAX * 4;
 export const LITERALS: u32 = ACCOUNTS + 65536;
 export const WILDS: u32 = LITERALS + 65600;
 export const GROUPS: u32 = WILDS + 65600;
 export const COUNTERS: u32 = GROUPS + 65600;
-/** Information about each page. */
+/** The descriptors of all pages, 16 bytes each. */
 const INFOS: u32 = COUNTERS + 65600;
 const INFO_LOG: u32 = 4;
 const PAGE_COUNT_MAX: u32 = 32767;
 const FIRST_PAGE: u32 = (INFOS + (PAGE_COUNT_MAX << INFO_LOG)) / PAGE_BYTES + 1;
 
-/** Fields of a page: size of its slots in words, number of slots in use, first freed slot plus one, and start
- *  of the part never used. Each freed slot holds the offset of the next freed slot, also plus one. */
+/** Byte offsets in a page's descriptor: the slot size in words, the number of slots in use, the head of the
+ *  free list, and the start of the area that has never been used. Links in the free list are word offsets
+ *  plus one, so that 0 ends the list. */
 const SLOT_WORDS: u32 = 0;
 const LIVE: u32 = 2;
 const FREED: u32 = 4;
 const FRESH: u32 = 6;
-/** Pages of one size with free slots form a list. Slots are taken from the first page. */
+/** The pages of one size class that have free slots form a doubly linked list. Slots are taken from its first
+ *  page. */
 const NEXT: u32 = 8;
 const PREVIOUS: u32 = 10;
-/** Value of PREVIOUS in pages without a free slot. */
+/** The value of PREVIOUS in a page that has no free slot. */
 const FULL: u32 = 0xffff;
 
 /** Up to this number of words, each slot size has pages of its own. Larger sizes are rounded up to size
@@ -61,6 +65,7 @@ const EXACT_WORDS: u32 = 32;
 const EXACT_LOG: u32 = 5;
 const STEPS_LOG: u32 = 3;
 
+/** The head of the list of empty pages, and the first page that has never been used. */
 let unused: u32 = 0;
 let end: u32 = FIRST_PAGE;
 
@@ -89,7 +94,8 @@ export function slotWords(address: u32): u32 {
   return load<u16>(infoOf(address >> PAGE_LOG), SLOT_WORDS);
 }
 
-/** Allocates a slot with undefined contents. 1 ≤ words ≤ 32,768. */
+/** Allocates a slot of at least `words` words, and returns its address. Its contents are undefined. 1 ≤ words
+ *  ≤ 32,768. */
 export function take(words: u32): u32 {
   const size = classOf(words);
   let page = load<u32>(OPEN + (size << 2));
@@ -117,7 +123,6 @@ export function take(words: u32): u32 {
   return (page << PAGE_LOG) | at;
 }
 
-/** Frees a slot. */
 export function free(address: u32): void {
   const page = address >> PAGE_LOG;
   const info = infoOf(page);
@@ -161,7 +166,8 @@ function addPage(size: u32): u32 {
   return page;
 }
 
-/** Makes room for this many pages, and for reads slightly past their end. */
+/** Grows the memory to hold this many of the allocator's pages, and to allow reads slightly past their
+ *  end. */
 function makeRoom(pages: u32): void {
   const needed = (pages << (PAGE_LOG + 2 - MEMORY_PAGE_LOG)) + 1;
   const size: u32 = memory.size();

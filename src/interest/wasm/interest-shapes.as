@@ -1,16 +1,18 @@
-// Index of the shapes of an account's wildcard patterns. A shape is the number of tokens, the positions of
-// `*`, and whether `>` is at the end. A match does not walk tokens: it looks up one hash per shape. It skips
-// shapes of the wrong length. Each shape also has a bit filter of the first literal tokens of its patterns.
-// The shape is skipped if the subject's token at that position is not in the filter.
+// Indexes the *shapes* of an account's wildcard patterns. A shape consists of the number of tokens, the
+// positions of `*`, and whether the pattern ends in `>`. For example, `a.*.c` and `x.*.z` have the same
+// shape.
+//
+// A match does not walk a tree of tokens. Instead it does one hash lookup per shape, and skips the shapes
+// that cannot match. Those are the shapes of the wrong length, and the shapes whose filter rejects the
+// subject. The filter is a 32-bit Bloom filter of the first literal token of each of the shape's patterns.
 
 import { isSame } from "./interest-bytes";
 import { starred, startOf, tail, tokens } from "./interest-hash";
 import { change, free, get, PART_BYTES, PARTS, set, STARS, take } from "./interest-pages";
 
-/**
- * A table contains its width, the number of its shapes, and its lists of shapes: `width` lists for patterns
- * of 0, 1, … tokens, then as many for patterns that end in `>`, which does not count as a token.
- */
+/** A table contains its width, the number of its shapes, and the heads of its lists. There are `width` lists
+ *  for patterns of 0, 1, … tokens, and then `width` more for patterns that end in `>`, which does not count
+ *  as a token. */
 const TABLE_WIDTH: u32 = 0;
 const TABLE_SHAPES: u32 = 1;
 const TABLE_LISTS: u32 = 2;
@@ -18,20 +20,18 @@ const WIDTH_MIN: u32 = 4;
 /** Shapes with this many tokens or more share a list. */
 const LIST_MAX: u32 = 63;
 
-/**
- * A family: the shapes of a list with their first literal token at the same position. Its fields are the next
- * family, the position of that token's part of the hash (0 for shapes without literal tokens), a 32-bit
- * filter of these tokens, and the first shape. An account may have thousands of shapes, and a match skips
- * most of them a family at a time.
- */
+/** A *family* consists of the shapes in a list whose first literal token is at the same index. An account may
+ *  have thousands of shapes, and families let a match skip most of them in bulk. A family's fields are the
+ *  next family, the position of that token's entry in PARTS (0 for shapes without literal tokens), the
+ *  combined filter of its shapes, and its first shape. */
 export const FAMILY_NEXT: u32 = 0;
 const FAMILY_LITERAL: u32 = 1;
 const FAMILY_SIEVE: u32 = 2;
 export const FAMILY_SHAPES: u32 = 3;
 const FAMILY_WORDS: u32 = 4;
 
-/** Fields of a shape: the next shape of its family, its number of tokens without `>`, the number of its
- *  patterns, the filter of their first literal tokens, and the positions of `*` as bits. */
+/** Word offsets in a shape: the next shape in its family, its number of tokens without `>`, the number of its
+ *  patterns, its filter, and the bitmap of its `*` tokens. */
 export const SHAPE_NEXT: u32 = 0;
 export const SHAPE_TOKENS: u32 = 1;
 const SHAPE_PATTERNS: u32 = 2;
@@ -42,8 +42,8 @@ const DOT: u32 = 0x2e;
 const STAR: u32 = 0x2a;
 const GREATER: u32 = 0x3e;
 
-/** Adds the shape of the last parsed pattern. Returns the table, which may have moved. `table` is 0 when
- *  there is none yet. */
+/** Adds a reference to the last parsed pattern's shape, and returns the table, which may have moved. `table`
+ *  is 0 if the account has no table yet. */
 export function addShape(table: u32): u32 {
   const list = min(tokens, LIST_MAX);
   let at = table == 0 ? makeTable(widthFor(list)) : table;
@@ -71,7 +71,8 @@ export function addShape(table: u32): u32 {
   return at;
 }
 
-/** Reverts one `addShape` of the last pattern. Returns the table, or 0 when it is empty. */
+/** Reverts one addShape() of the last parsed pattern. Returns the table, or 0 if it became empty and was
+ *  freed. */
 export function removeShape(table: u32): u32 {
   const ofFamily = familyPointer(headOf(table, min(tokens, LIST_MAX), tail));
   const family = get(ofFamily);
@@ -96,8 +97,8 @@ export function firstFamily(table: u32, count: u32, tailed: bool): u32 {
   return list < get(table + TABLE_WIDTH) ? get(headOf(table, list, tailed)) : 0;
 }
 
-/** Returns the filter bit that patterns of this family must have to match the last subject; 0 if no pattern
- *  of the family has that bit. Bits of removed patterns stay until their shape or family is removed. */
+/** Returns the filter bit that a shape in this family needs in order to match the last parsed subject, or 0
+ *  if no shape has that bit. A removed pattern's bit stays set until its shape or family is removed. */
 // @ts-ignore: decorator
 @inline
 export function wantedBit(family: u32): u32 {
@@ -110,7 +111,7 @@ export function hasBit(shape: u32, bit: u32): bool {
   return (get(shape + SHAPE_SIEVE) & bit) != 0;
 }
 
-/** Returns the filter bit of the token at the position of the family's first literal token. */
+/** Returns the filter bit of the last parsed subject's token at the family's first literal index. */
 // @ts-ignore: decorator
 @inline
 function literalBit(family: u32): u32 {
@@ -118,8 +119,8 @@ function literalBit(family: u32): u32 {
   return part == 0 ? 1 : 1 << (load<u32>(part) & 31);
 }
 
-/** Finds the first literal token of the last parsed pattern, and returns the address of that token's entry in
- *  PARTS; 0 if the pattern has no literal token. */
+/** Returns the position in PARTS of the last parsed pattern's first literal token, or 0 if it has no literal
+ *  token. */
 function firstLiteral(): u32 {
   for (let place: u32 = 0; place < tokens; place++) {
     if ((starsAt(place >> 5) & (1 << (place & 31))) == 0) return PARTS + place * PART_BYTES;
@@ -127,7 +128,8 @@ function firstLiteral(): u32 {
   return 0;
 }
 
-/** Returns the pointer to the family of the last pattern, or the pointer where it would be added. */
+/** Returns the address of the link that points to the last parsed pattern's family. If there is no such
+ *  family, it is the link that ends the list. */
 function familyPointer(head: u32): u32 {
   const literal = firstLiteral();
   let pointer = head;
@@ -147,7 +149,7 @@ function addFamily(head: u32): u32 {
   return family;
 }
 
-/** Returns the pointer to the shape of the last pattern in its family, or the pointer where it would be added. */
+/** Like familyPointer(), but for the last parsed pattern's shape within its family. */
 function shapePointer(family: u32): u32 {
   let pointer = family + FAMILY_SHAPES;
   for (let at = get(pointer); at != 0 && !isShapeOf(at); at = get(pointer)) pointer = at + SHAPE_NEXT;
@@ -159,11 +161,10 @@ export function tailLists(table: u32, count: u32): u32 {
   return min(count, get(table + TABLE_WIDTH));
 }
 
-/**
- * Reports whether the pattern of `length` bytes at `pattern` has exactly this shape and matches the last
- * subject, which has enough tokens. The literal tokens between two wildcards are compared as one range, and
- * the subject's tokens under a wildcard are not read. So the time depends only on the length of the pattern.
- */
+/** Reports whether the pattern of `length` bytes at `pattern` has exactly this shape and matches the last
+ *  parsed subject, which must have enough tokens. The literal tokens between two wildcards are compared as
+ *  one range, and the tokens that a wildcard matches are not read. The time therefore depends only on the
+ *  pattern's length. */
 export function matches(shape: u32, tailed: bool, pattern: u32, length: u32): bool {
   const count = get(shape + SHAPE_TOKENS);
   const end = pattern + length;

@@ -1,5 +1,5 @@
-// Interest of the whole server: the patterns of all accounts and the rows of their owners. Compiled by
-// `bun run compile`. src/interest/store.ts describes each function and writes subjects to TEXT.
+// The entry point of the interest store's WebAssembly module, which `bun run compile` builds. The caller,
+// src/interest/store.ts, documents each function, and writes the subject to TEXT before calling it.
 
 import { closeCursor, findAccount, openCursor } from "./interest-accounts";
 import { openTable } from "./interest-buckets";
@@ -17,7 +17,7 @@ export { applyLines, writeAllLines, writeLines } from "./interest-lines";
 /** Exported for tests only. */
 export { free, slotWords, take };
 
-/** Must be called once, after the keys of the hash were written. */
+/** Initializes the store. Call it once, after writing the hash function's keys to KEYS. */
 export function begin(): void {
   openTable(LITERALS);
   openTable(WILDS);
@@ -45,7 +45,7 @@ export function remove(row: u32): u32 {
   return removeEntry(row) ? 1 : 0;
 }
 
-/** Charges a payer for a node's pattern and one queue group. Returns 0 when the host refuses. */
+/** Charges a payer for one subscription to a node's pattern. Returns 0 if the host refuses. */
 export function charge(node: u32, payer: u32, queueCost: u32): u32 {
   return addCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost) ? 1 : 0;
 }
@@ -55,13 +55,13 @@ export function refund(node: u32, payer: u32, queueCost: u32): void {
   removeCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost);
 }
 
-/** Returns the owner's row in the group `key` of the pattern at TEXT; 0 if there is none. */
+/** Returns the owner's row in the group `key` of the pattern at TEXT, or 0 if there is none. */
 export function find(account: u32, length: u32, key: u32, owner: u32): u32 {
   readPattern(account, TEXT, TEXT + length);
   return findEntry(account, TEXT, length, key, owner);
 }
 
-/** Returns the node of the pattern at TEXT; 0 if there is none. */
+/** Returns the node of the pattern at TEXT, or 0 if there is none. */
 export function node(account: u32, length: u32): u32 {
   readPattern(account, TEXT, TEXT + length);
   return findNode(account, TEXT, length);

@@ -1,11 +1,11 @@
-// The interest memory and the WebAssembly code that maintains it. The code needs no optional processor
-// features, so it runs everywhere and has no fallback in TypeScript.
+// Instantiates the interest store's WebAssembly module, and owns its memory. The module needs no optional
+// processor features, so it runs everywhere and has no fallback in TypeScript.
 
 import { assert } from "../../lib/assert.ts";
 import { INTEREST_CODE } from "./interest-code.ts";
 import { KEY_COUNT, KEYS } from "./interest-layout.ts";
 
-/** See interest.as. Addresses are above 0; 0 means none. */
+/** The functions that interest.as exports. The address 0 means none. */
 interface Code {
   begin(): void;
   add(
@@ -52,25 +52,27 @@ interface Code {
   hashOf(account: number, length: number): number;
 }
 
-/** Initial size of the memory, and its maximum with 32-bit addresses, in pages of 64 KiB. The system only
- *  provides memory for pages that were written. */
+/** The memory's initial size, and its maximum with 32-bit addresses, in pages of 64 KiB. The operating system
+ *  commits a page only once it is written. */
 const PAGES = 44;
 const PAGES_MAX = 65_536;
 
 export class InterestMemory {
-  /** Compiled for the first store, so that a command without one starts sooner. */
+  /** It is compiled when the first store is created, so that commands without a store start sooner. */
   static #module: WebAssembly.Module | null = null;
-  /** Two views of the whole memory, replaced when it grows. */
+  /** Two views of the whole memory. They are replaced when it grows, so do not keep them across an
+   *  allocation. */
   words: Int32Array<ArrayBuffer>;
   bytes: Uint8Array<ArrayBuffer>;
   readonly code: Code;
-  /** Reads `count` groups from FOUND. Called when a match finds more groups than there is room for. */
+  /** Called when a match has filled FOUND. It must read `count` groups from there before they are
+   *  overwritten. */
   found: (count: number) => void = () => {};
   /** Called when the match cost of a payer changes. Returns false to refuse an increase. */
   charge: (account: number, payer: number, units: number) => boolean = () => true;
   readonly #memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES_MAX });
 
-  /** `keys` are the keys of the hash: random odd numbers. */
+  /** `keys` are the hash function's KEY_COUNT keys, which must be random odd numbers. */
   constructor(keys: BigUint64Array) {
     assert(keys.length === KEY_COUNT, "the hash of interest has other keys");
     InterestMemory.#module ??= new WebAssembly.Module(Uint8Array.fromBase64(INTEREST_CODE));
