@@ -1,5 +1,5 @@
-// Parser for .creds files, which contain a user JWT and the seed that proves its ownership. Source:
-// client-and-auth.md §4.3.
+// Parses .creds files, which contain a user JWT and the seed that proves its ownership.
+// Source: client-and-auth.md §4.3.
 
 import { isSeed } from "../jwt/nkey.ts";
 
@@ -12,11 +12,9 @@ const CONTENT = /^[\w\-.=]+$/;
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 const SEED = /^S[OAU]/;
 
-/**
- * Returns the JWT and the seed, the first and second block between lines of dashes. Without a second block,
- * the seed is any line that looks like one. Titles, line endings and surrounding spaces are ignored, as in
- * NATS clients. Returns null if either part is missing or invalid.
- */
+/** Returns the JWT and the seed, which are the first and second blocks between lines of dashes. Without a
+ *  second block, the seed is the first line that looks like a seed. Titles, line endings and surrounding
+ *  spaces are ignored, as in NATS clients. Returns null if the JWT or the seed is missing or invalid. */
 export function parseCredentials(text: string): CredentialsFile | null {
   const lines = text.replace(/^\uFEFF/, "").split(/\r?\n/);
   const trimmed = lines.map((line) => line.trim());

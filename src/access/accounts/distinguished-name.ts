@@ -1,7 +1,7 @@
-// Compares distinguished names of certificates, independent of their order and escapes. Source: RFC 4514;
-// nats-server does the same for verify_and_map (internal/ldap/dn.go, server/auth.go).
+// Compares the distinguished names in certificates, regardless of attribute order and escaping.
+// Source: RFC 4514; nats-server does the same for verify_and_map (internal/ldap/dn.go, server/auth.go).
 
-/** One or several attributes, such as `OU=Ops+CN=bob`. */
+/** A relative distinguished name, which has one or more attributes, such as `OU=Ops+CN=bob`. */
 type RelativeName = readonly Attribute[];
 
 interface Attribute {
@@ -12,32 +12,31 @@ interface Attribute {
 /** The attributes that Go's crypto/x509 supports, in the order in which it formats them. */
 const GO_ORDER = ["SERIALNUMBER", "CN", "OU", "O", "POSTALCODE", "STREET", "L", "ST", "C"];
 
-/** Of these, Go keeps only the last value. */
+/** The attributes for which Go keeps only the last value. */
 const SINGLE = ["SERIALNUMBER", "CN"];
 
 /** OpenSSL's names for some of these attributes. */
 const SHORT: Readonly<Record<string, string>> = { STREETADDRESS: "STREET", "2.5.4.17": "POSTALCODE" };
 
-/**
- * Returns a key that is equal for all spellings of a name: the case of types and the order of relative names
- * do not matter. Null if the text is not a distinguished name. Use the key only for comparison.
- */
+/** Returns a comparison key that is equal for all spellings of a name. The case of attribute types and the
+ *  order of relative names do not matter. Returns null if the text is not a distinguished name. */
 export function nameKey(text: string): string | null {
   // A reload calls this for every user, and few user names are distinguished names, so check cheaply first.
   const names = text.includes("=") ? read(text) : null;
   return names === null ? null : keyOf(names);
 }
 
-/** Like nameKey, for the subject of a certificate. Null if it has an attribute that nats-server cannot
- *  compare, such as an e-mail address. */
+/** Like nameKey(), but for a certificate's subject. Returns null if the subject has an attribute that
+ *  nats-server cannot compare, such as an email address. */
 export function subjectKey(subject: string): string | null {
   const names = read(subject);
   const isKnown = names?.flat().every(({ type }) => type === "DC" || GO_ORDER.includes(type));
   return isKnown ? keyOf(names!) : null;
 }
 
-/** Returns the texts of a certificate's subject that nats-server compares literally with a user name: the
- *  attributes of GO_ORDER, first with the domain components appended. Source: checkClientTLSCertSubject. */
+/** Returns the spellings of a certificate's subject that nats-server compares literally with a user name.
+ *  They list the attributes in GO_ORDER, once with the domain components appended and once without. Source:
+ *  checkClientTLSCertSubject. */
 export function subjectTexts(subject: string): string[] {
   const attributes = (read(subject) ?? []).reverse().flat();
   const valuesOf = (wanted: string): string[] =>
@@ -93,7 +92,8 @@ function read(text: string): RelativeName[] | null {
   return names;
 }
 
-/** Collects the bytes of a type or value; removes surrounding spaces unless they are escaped. */
+/** Collects the bytes of an attribute's type or value, and trims surrounding spaces unless they are
+ *  escaped. */
 class Part {
   readonly #bytes: number[] = [];
   /** Length of `#bytes` without its trailing unescaped spaces. */
@@ -105,7 +105,8 @@ class Part {
     if (char !== " ") this.#kept = this.#bytes.length;
   }
 
-  /** Reads an escape. Returns the number of characters after the backslash that belong to it; 0: invalid. */
+  /** Reads an escape sequence. Returns how many characters after the backslash belong to it, or 0 if it is
+   *  invalid. */
   escaped(chars: readonly string[], at: number): number {
     const char = chars[at];
     if (char !== undefined && ' "#+,;<=>\\'.includes(char)) {

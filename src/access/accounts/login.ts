@@ -1,4 +1,5 @@
-// The result of a login: account, permissions and limits, and the JWT's identity in operator mode.
+// The types that describe a login: the credentials that a client presents, and the account, permissions and
+// limits that it is given.
 
 import { type Clock, type Millis, timeOfDate } from "../../lib/clock.ts";
 import type { UserLogin } from "../jwt/user-login.ts";
@@ -17,21 +18,21 @@ export interface Credentials {
   readonly sig: string;
 }
 
-/** A successful login. `publish` and `subscribe` null: everything is allowed. */
+/** A successful login. If `publish` or `subscribe` is null, that operation is unrestricted. */
 export interface Login {
   readonly account: number;
   readonly user: string;
   readonly publish: Permission | null;
   readonly subscribe: Permission | null;
-  /** Permission to publish responses; absent or null: none. */
+  /** The permission to publish responses, if the user has allow_responses. */
   readonly responses?: AllowedResponses | null;
-  /** Limits of this connection; absent: only the general limits apply. */
+  /** This connection's own limits. If they are absent, only the general limits apply. */
   readonly limits?: ConnectionLimits;
-  /** The account has reached its maximum number of connections of this kind. */
+  /** Whether the account has reached its maximum number of connections of this kind. */
   readonly isFull?: boolean;
-  /** Absent: the user is defined in the configuration. */
+  /** It is absent for a user who is defined in the configuration. */
   readonly identity?: Identity;
-  /** The public key whose signature was verified; absent: none was required. */
+  /** The public key whose signature was verified. It is absent if no signature was required. */
   readonly signedBy?: string;
 }
 
@@ -42,13 +43,14 @@ export interface Identity {
   readonly jwt: string;
 }
 
-/** Limits of one connection: subscriptions, and bytes per message; -1: no limit. */
+/** One connection's limits on subscriptions and on bytes per message. -1 means unlimited. */
 export interface ConnectionLimits {
   readonly subs: number;
   readonly payload: number;
 }
 
-/** Limits of an account: connections, leaf nodes, and the limits of each connection; -1: no limit. */
+/** An account's limits on client and leaf node connections, and the limits of each connection. -1 means
+ *  unlimited. */
 export interface AccountBounds extends ConnectionLimits {
   readonly connections: number;
   readonly leafs: number;
@@ -56,17 +58,18 @@ export interface AccountBounds extends ConnectionLimits {
 
 export const NO_BOUNDS: AccountBounds = { connections: -1, leafs: -1, subs: -1, payload: -1 };
 
-/** Null: rejected. "waits": the account is being fetched; the caller is notified when to try again. */
+/** The result of a login attempt, which is null if it was rejected. "waits" means that the account is being
+ *  fetched, and that the caller will be notified when to try again. */
 export type LoginAnswer = Login | null | "waits";
 
-/** Returns the time at which the login expires, in milliseconds since 1970; Infinity: never. */
+/** Returns the time at which the login expires, in milliseconds since 1970, or Infinity if it never does. */
 export function expiryOf(identity: Identity | null): number {
   const seconds = identity?.user.expiresAt ?? 0;
   return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * MILLIS;
 }
 
-/** Returns the time at which the login expires, on the scale of `clock.now()`; Infinity: never. Do not store
- *  the result, because the wall clock may be adjusted. */
+/** Like expiryOf(), but on the scale of `clock.now()`. Do not store the result, because the wall clock may be
+ *  adjusted. */
 export function endOf(identity: Identity | null, clock: Clock): Millis {
   const expiry = expiryOf(identity);
   // Each tick calls this for every client, so avoid reading the clocks for logins that never expire.

@@ -1,7 +1,7 @@
-// Two passwords that are valid at the same time, so that a password can be rotated on one end of a connection
-// at a time.
+// Supports password rotation. Two passwords can be valid at the same time, so that the two ends of a
+// connection can be updated one after the other.
 
-/** Separates passwords; none can contain it. */
+/** The separator between joined passwords. No password can contain it. */
 const LINE_END = "\n";
 
 /** Joins the password and an optional second accepted password into one string. Both may be hashes. */
@@ -19,7 +19,7 @@ export function allOf(passwords: string): string[] {
   return passwords.split(LINE_END);
 }
 
-/** A user and a password; null: none is given. */
+/** A user name and a password. Each is null if it is not given. */
 interface Login {
   readonly user: string | null;
   readonly password: string | null;

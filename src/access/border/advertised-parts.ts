@@ -1,7 +1,9 @@
-// A region under an allow list does not learn a pattern that is wider than the list, such as
-// `*.patients.bob`. It gets the *parts*: the intersections of the pattern with the list, such as
-// `public.patients.bob`. Several patterns can have the same part, and the part can be a subscription too, so
-// this class records which patterns still need each part to be advertised.
+// Tracks the interest that is advertised to a region under an allow list. Such a region must not learn a
+// pattern that is wider than the list, such as `*.patients.bob`. Instead it is sent the pattern's *parts*,
+// which are its intersections with the list's entries, such as `public.patients.bob`.
+//
+// Several patterns can have the same part, and the part can also be a subscription itself. This class
+// therefore records which patterns still need each part.
 
 export class AdvertisedParts {
   /** For each advertised part, the patterns that need it. Only parts of a wider pattern have an entry. */

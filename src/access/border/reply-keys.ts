@@ -1,6 +1,6 @@
-// The keys of the MACs in reply tags (src/access/border/reply-tag.ts). A response may arrive at a
-// different server from the one that tagged its reply, so the servers of a region or cluster learn each
-// other's keys.
+// The keys for the message authentication codes (MACs) in reply tags; see reply-tag.ts. A response may arrive
+// at a server other than the one that tagged its reply subject, so the servers of a region or cluster learn
+// each other's keys.
 
 import { digest } from "../../lib/digest.ts";
 
@@ -9,15 +9,15 @@ const ID_CHARACTERS = 6;
 const DIGEST_CHARACTERS = 16;
 export const MAC_CHARACTERS = ID_CHARACTERS + DIGEST_CHARACTERS;
 
-/** Maximum number of keys of other servers, including keys from before their restarts. Beyond it, the oldest
- *  key is forgotten, and responses with tags of that key are denied. */
+/** The maximum number of other servers' keys, including keys from before their restarts. Beyond it, the
+ *  oldest key is forgotten, and responses tagged with that key are denied. */
 const KEYS_MAX = 256;
 
 export class ReplyKeys {
   readonly #others = new Map<string, string>();
   #own: string | null = null;
 
-  /** `secret` returns the random secret of this process. */
+  /** `secret` returns this process's random secret. */
   constructor(private readonly secret: () => string) {}
 
   get own(): string {
@@ -49,7 +49,7 @@ export class ReplyKeys {
   }
 }
 
-/** Returns the key of the server with this secret. It does not reveal the secret. */
+/** Derives a server's key from its secret. The key does not reveal the secret. */
 export function replyKeyOf(secret: string): string {
   return digest("reply key", secret);
 }

@@ -1,7 +1,8 @@
-// The tag with which a response passes an allow list. When a request with the reply `_INBOX.a.1` crosses, its
-// reply is rewritten to `_INBOX.<word>.<MAC>.a.1`. A message to that subject may cross the same border the
-// other way, and its subject is then changed back to `_INBOX.a.1`. No state is kept. See
-// docs/develop/decisions/0035-allow-is-a-boundary.md.
+// Reply tags let a response pass an allow list that does not include its inbox. When a request with the reply
+// subject `_INBOX.a.1` crosses the border, the reply is rewritten to `_INBOX.<word>.<MAC>.a.1`. A message to
+// that subject may cross the same border in the opposite direction, and its subject is then changed back to
+// `_INBOX.a.1`. No state is stored per request.
+// See docs/develop/decisions/0035-allow-is-a-boundary.md.
 
 import { DOT } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals } from "../../lib/bytes.ts";
@@ -9,7 +10,8 @@ import { hash6 } from "../../lib/digest.ts";
 import { behindPrefixes, INBOX_PREFIXES, inboxPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { MAC_CHARACTERS, type ReplyKeys } from "./reply-keys.ts";
 
-/** A longer reply gets no tag, so that a tag never makes a line too long. Unit: bytes. */
+/** A reply subject with more bytes than this gets no tag, so that a tag never makes a protocol line too
+ *  long. */
 const REPLY_BYTES_MAX = 1_024;
 
 /** The scope of a tag: the account, regions and direction of the responses that it lets pass. */
@@ -23,8 +25,8 @@ export interface Crossing {
 
 export class ReplyTag {
   readonly way: Crossing["way"];
-  /** Subject token, with trailing dot, that names the receiving region, so that its subscription matches only
-   *  its own responses. */
+  /** The subject token, with its trailing dot, that identifies the region to which responses go. It ensures
+   *  that a region's subscription matches only its own responses. */
   readonly #word: string;
   readonly #wordBytes: Uint8Array;
   readonly #scope: readonly string[];
@@ -47,8 +49,8 @@ export class ReplyTag {
     return INBOX_PREFIXES.map((prefix) => bytesOf(`${prefix}${this.#word}>`));
   }
 
-  /** Returns the reply with the tag inserted, and its routing prefixes kept; null if the reply is not an
-   *  inbox, or is too long. */
+  /** Returns the reply subject with the tag inserted and its routing prefixes preserved. Returns null if the
+   *  reply is not an inbox, or is too long. */
   add(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const start = behindPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
@@ -66,8 +68,8 @@ export class ReplyTag {
       : joined(buf, from, at, `${this.#word}*.`, at, to);
   }
 
-  /** @hot Returns the subject with the tag removed, and its routing prefixes kept; null unless the subject
-   *  has this tag with a valid MAC. */
+  /** @hot Returns the subject with the tag removed and its routing prefixes preserved. Returns null unless
+   *  the subject has this tag with a valid MAC. */
   remove(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const start = behindPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
@@ -93,7 +95,7 @@ export class ReplyTag {
   }
 }
 
-/** Returns buf[from, at), the text, and buf[rest, to). */
+/** Concatenates buf[from, at), the text, and buf[rest, to). */
 function joined(
   buf: Uint8Array,
   from: number,

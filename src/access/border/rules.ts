@@ -1,8 +1,8 @@
-// Rules for which subjects may cross to and from a remote cluster, for each account. nats-server has no such
-// rules. Denied messages are counted under the rule's name; denied interest is never sent.
+// Evaluates the rules for which subjects may cross to and from a remote region, per account. nats-server has
+// no such rules. Denied messages are counted under the rule's name, and denied interest is never sent.
 //
-// `allow` is a boundary. It passes only the listed subjects, and responses with a valid tag (reply-tag.ts).
-// `deny` only filters out the listed subjects.
+// `allow` is a security boundary. It passes only the listed subjects, and responses with a valid tag (see
+// reply-tag.ts). `deny` only filters out the listed subjects.
 
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
@@ -26,23 +26,24 @@ export interface RuleOptions {
 
 /** The rules of both directions. A message must pass all rules of its direction. */
 export interface DirectionRules {
-  /** For messages to the remote. */
+  /** The rules for messages to the remote. */
   readonly out: readonly RuleOptions[];
-  /** For messages from the remote. */
+  /** The rules for messages from the remote. */
   readonly in: readonly RuleOptions[];
 }
 
-/** The rules of one remote, or of all remotes without their own. */
+/** The rules for one remote, or for all remotes that have no rules of their own. */
 export interface RemoteRuleOptions extends DirectionRules {
-  /** Additional rules for single accounts. If the map exists, accounts that it does not contain do not cross.
-   *  null: the same rules for all accounts. */
+  /** Additional rules for individual accounts. Accounts that are missing from the map do not cross at all. If
+   *  it is null, all accounts have the same rules. */
   readonly accounts: ReadonlyMap<string, DirectionRules> | null;
   /** The path of the map in the configuration. */
   readonly accountsName: string;
 }
 
 export interface GatewayRuleOptions {
-  /** For remotes without their own rules, including discovered ones; null: everything crosses. */
+  /** The rules for remotes that have none of their own, including discovered remotes. If it is null,
+   *  everything crosses. */
   readonly others: RemoteRuleOptions | null;
   readonly remotes: ReadonlyMap<string, RemoteRuleOptions>;
 }
@@ -53,18 +54,18 @@ interface Rule {
 }
 
 export class RuleHits {
-  /** Messages by the index of the rule; null if none was denied. */
+  /** The number of denied messages by rule index, or null if none was denied. */
   #counts: number[] | null = null;
-  /** Messages that were denied before the last reload, by the name of the rule. */
+  /** The number of messages denied before the last reload, by rule name. */
   #earlier: ReadonlyMap<string, number> | null = null;
-  /** The name of the rule that denied the last message; "" if there is none. */
+  /** The name of the rule that most recently denied a message, or "" if none has. */
   last = "";
 
   constructor(private readonly rules: SubjectRules) {}
 
-  /** Adds to a rule's count, and returns the object that the caller must use from now on. It is a new object
-   *  at the first hit, because accounts without denied messages share the `noHits` of their rules. `rule` is
-   *  a result of `denyingRule`. */
+  /** Adds to a rule's count, and returns the object that the caller must use from now on. The first hit
+   *  returns a new object, because all accounts without denied messages share their rules' `noHits`. `rule`
+   *  is a result of denyingRule(). */
   with(rule: number, messages: number): RuleHits {
     const own = this.#counts === null ? new RuleHits(this.rules) : this;
     own.#counts ??= this.rules.names.map(() => 0);
@@ -101,23 +102,24 @@ export class RuleHits {
 
 /** The compiled rules for one account in one direction. */
 export class SubjectRules {
-  /** True if nothing is denied or tagged: callers can skip the check. */
+  /** Whether nothing is denied or tagged, so that callers can skip the check. */
   readonly isOpen: boolean;
   readonly hasAllowList: boolean;
   /** The rules of the other direction. */
   opposite: SubjectRules = this;
-  /** Names of the rules, by index. */
+  /** The rules' names, by index. */
   readonly names: readonly string[];
   /** Shared by accounts without denied messages. */
   readonly noHits = new RuleHits(this);
 
-  /** True if nothing of the account crosses. */
+  /** Whether the whole account is denied. */
   get isClosed(): boolean {
     return this.closed !== null;
   }
 
-  /** `closed` is the name of the rule that denies the whole account; null if there is none. `tag` is the
-   *  reply tag for responses in this direction; null unless either direction has an allow list. */
+  /** `closed` is the name of the rule that denies the whole account, or null if there is none. `tag` is the
+   *  reply tag for responses in this direction. It is null unless at least one direction has an allow
+   *  list. */
   constructor(
     private readonly rules: readonly Rule[],
     private readonly closed: string | null,
@@ -148,7 +150,8 @@ export class SubjectRules {
     return this.tag !== null && this.tag.remove(buf, from, to) !== null;
   }
 
-  /** Reports whether interest in this pattern may be sent: yes if any message that it matches might cross. */
+  /** Reports whether interest in this pattern may be sent, which it may if any matching message could
+   *  cross. */
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;
     if (this.closed !== null) return false;
@@ -156,9 +159,9 @@ export class SubjectRules {
     return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
   }
 
-  /** Returns the intersections of a pattern with the allow lists; null if the lists allow the whole pattern.
-   *  If the intersections would exceed PARTS_BYTES_MAX, it returns the list entries that overlap the pattern
-   *  instead. */
+  /** Returns the intersections of a pattern with the allow lists, or null if the lists allow the whole
+   *  pattern. If the intersections would exceed PARTS_BYTES_MAX, it returns the list entries that overlap the
+   *  pattern instead. */
   allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
     if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
     const lists = this.rules.map(({ filter }) =>
@@ -174,15 +177,16 @@ export class SubjectRules {
     return [...new Set(parts)];
   }
 
-  /** Returns the patterns to advertise to the remote in place of this one; null to advertise it unchanged. */
+  /** Returns the patterns to advertise to the remote in place of this pattern, or null to advertise it
+   *  unchanged. */
   advertisedParts(buf: Uint8Array, from: number, to: number): Uint8Array[] | null {
     const parts = this.hasAllowList ? this.allowedParts(buf, from, to) : null;
     if (parts === null || this.responsePatterns.some((own) => rangeEquals(buf, from, to, own))) return null;
     return parts.map(bytesOf).filter((part) => this.allowsInterest(part, 0, part.length));
   }
 
-  /** @hot Returns the index of the rule that denies a subject in the message's reply or headers; -1 if none
-   *  does. */
+  /** @hot Returns the index of the rule that denies a subject in the message's reply or headers, or -1 if
+   *  none does. */
   ruleAgainstNamed(frame: Frame): number {
     if (this.isOpen || this.closed !== null) return -1;
     const isEntering = this.tag?.way === "in";
@@ -199,8 +203,8 @@ export class SubjectRules {
     return -1;
   }
 
-  /** @hot Returns the index of the rule that denies the subject; -1 if none does. A response with its tag
-   *  needs no entry in allow, but deny applies to it. */
+  /** @hot Returns the index of the rule that denies the subject, or -1 if none does. A response with a valid
+   *  tag needs no entry in the allow list, but the deny list still applies to it. */
   denyingRule(buf: Uint8Array, from: number, to: number): number {
     if (this.closed !== null) return 0;
     const start = behindPrefixes(buf, from, to);
@@ -212,22 +216,22 @@ export class SubjectRules {
     return -1;
   }
 
-  /** Like denyingRule, for a response whose tag was checked and removed. */
+  /** Like denyingRule(), but for a response whose tag has already been verified and removed. */
   ruleAgainstResponse(buf: Uint8Array, from: number, to: number): number {
     const start = behindPrefixes(buf, from, to);
     return this.isClosed ? 0 : this.rules.findIndex(({ filter }) => filter.denies(buf, start, to));
   }
 
-  /** Returns the reply of an outgoing request with the tag that its response needs; null if it needs no tag,
-   *  or is not an inbox. Call it on the rules for messages to the remote. */
+  /** Returns an outgoing request's reply subject with the tag that its response will need. Returns null if
+   *  the reply needs no tag or is not an inbox. Call it on the rules for messages to the remote. */
   tagLeaving(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const back = this.opposite;
     return !back.hasAllowList || back.passes(buf, from, to) ? null : (back.tag?.add(buf, from, to) ?? null);
   }
 
-  /** Like tagLeaving, for an incoming request; call it on the rules for messages from the remote. The reply
-   *  is also tagged if the remote may not publish to it. Otherwise the remote could name the inbox of one of
-   *  our clients as its reply, and have the response delivered there. */
+  /** Like tagLeaving(), but for an incoming request. Call it on the rules for messages from the remote. The
+   *  reply is also tagged if the remote may not publish to it. Otherwise the remote could name one of our
+   *  clients' inboxes as its reply, and have the response delivered there. */
   tagEntering(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const back = this.opposite;
     if (back.tag === null || (this.passes(buf, from, to) && back.passes(buf, from, to))) return null;
@@ -274,8 +278,7 @@ export class RemoteRules {
     return compiled;
   }
 
-  /** Whether the rules deny the whole account with the name buf[from, to). Unlike out(), it stores
-   *  nothing. */
+  /** Whether the rules deny the whole account named buf[from, to). Unlike out(), it caches nothing. */
   closes(buf: Uint8Array, from: number, to: number): boolean {
     return this.options?.accounts?.has(textOf(buf, from, to)) === false;
   }
@@ -312,7 +315,7 @@ interface RulesCore {
   readonly filters: SharedFilters;
 }
 
-/** Returns the rules for a gateway of another region; null if everything crosses. */
+/** Returns the configured rules for another region's gateway, or null if everything crosses. */
 export function configuredRules({ others, remotes }: GatewayRuleOptions, gateway: string) {
   return configuredFor(remotes, gateway) ?? others;
 }
@@ -323,8 +326,8 @@ export function hasAnyAllowList(options: RemoteRuleOptions | null): boolean {
   return all.some((each) => [...each.in, ...each.out].some(({ permission }) => permission.allow !== null));
 }
 
-/** Rule 10 of src/router/sidecar/failover/failover.ts: no account crosses between the servers of one region,
- *  because both are connected to the same cluster. */
+/** No account crosses between the servers of one region, because both are connected to the same cluster. This
+ *  is rule 10 in src/router/sidecar/failover/failover.ts. */
 const OWN_REGION: RemoteRuleOptions = { in: [], out: [], accounts: new Map(), accountsName: "gateway.name" };
 
 /** Returns the rules of the remote with this name. */

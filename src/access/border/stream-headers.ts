@@ -15,8 +15,8 @@ import type { SubjectFilter } from "../permissions/permission.ts";
 const CRLF = bytesOf("\r\n");
 const BLOCK_END = bytesOf("\r\n\r\n");
 
-/** @hot Reports whether a stream that takes the message would act on a subject outside the allow list.
- *  Headers that are too large to inspect count as doing so. */
+/** @hot Reports whether a stream that stores the message would act on a subject outside the allow list.
+ *  Headers that are too large to inspect are assumed to do so. */
 export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   if (frame.headerBytes <= 0) return false;
   if (frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return true;
@@ -29,7 +29,7 @@ export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   return false;
 }
 
-/** Returns the rewritten headers for a message that enters under an allow list; null if they need no
+/** Returns the rewritten headers for a message that enters under an allow list, or null if they need no
  *  change. */
 export function enteringHeaders(frame: Frame): Uint8Array | null {
   if (frame.headerBytes <= 0 || frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return null;
@@ -46,13 +46,11 @@ function completedHeaders({ buf, payloadFrom, headerBytes }: Frame): Uint8Array 
   return Buffer.concat([buf.subarray(payloadFrom, to), hasLineEnd ? CRLF : BLOCK_END]);
 }
 
-/**
- * Handles a copy of a stored message, such as a delivery to a mirror. A copy keeps the headers with which the
- * original was published, including those that act on stored messages. We cannot drop the copy because of
- * these headers: a mirror would wait for that message for ever. So this returns the header block with their
- * values emptied; nats-server treats an empty header as absent. Returns null if the message is not a copy, or
- * has no such headers.
- */
+/** Handles a copy of a stored message, such as a delivery to a mirror. A copy keeps the headers with which
+ *  the original was published, including those that act on stored messages. We cannot drop the copy because
+ *  of these headers, since a mirror would wait for it forever. This function therefore returns the header
+ *  block with their values emptied, which nats-server treats as absent. Returns null if the message is not a
+ *  copy, or has no such headers. */
 function headersOfCopy(frame: Frame): Uint8Array | null {
   const { buf, payloadFrom, replyTo } = frame;
   const { count, uses, isCopy } = frame.subjectHeaders();

@@ -5,30 +5,30 @@
 export enum Crossing {
   /** The message was written for the region. It may still be dropped while it waits for the link. */
   Written,
-  /** The message was counted as Written, and has been dropped since. */
+  /** The message was counted as Written, but was later dropped. */
   Dropped,
   /** A rule denies sending the message to the region. */
   DeniedOutbound,
   /** The message was not written, because the region has no interest in it. */
   Unwanted,
   Received,
-  /** In a tunnel: received from a nats-server without a tunnel, so no other tunnel has counted it. */
+  /** A tunnel received the message from a nats-server that has no tunnel, so it was not counted before. */
   ReceivedDirect,
   DeniedInbound,
 }
 
-/** The parts of a message that the meter reads; a Frame has them. Positions are in `buf`. */
+/** The fields of a message that the meter reads. A Frame provides them. Positions are offsets in `buf`. */
 export interface MeteredMessage {
   readonly buf: Uint8Array;
   readonly subjectFrom: number;
   readonly subjectTo: number;
   readonly replyFrom: number;
   readonly replyTo: number;
-  /** Bytes of the headers and the payload. */
+  /** The combined size of the headers and the payload in bytes. */
   readonly size: number;
 }
 
-/** A MeteredMessage that its owner fills again for each message. */
+/** A MeteredMessage that is reused for every message, to avoid allocating. */
 export class MessageRanges implements MeteredMessage {
   buf: Uint8Array = new Uint8Array(0);
   subjectFrom = 0;
@@ -47,6 +47,6 @@ export interface TrafficMeter {
   sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void;
   /** Returns the current sampling rate for the account: samples per byte of subjects and payloads. */
   samplesPerByte(account: number): number;
-  /** The caller has counted a sample that stands for this many bytes. */
+  /** Records that the caller has counted a sample that represents this many bytes. */
   sampled(account: number, bytes: number): void;
 }

@@ -1,14 +1,15 @@
-// One part of a region's budget, and what a single connection uses of it. All amounts are bytes.
+// An Allowance is one share of a region's budget, and a Charge is what a single connection uses of an
+// allowance. All amounts are in bytes.
 
 export class Allowance {
   max = 0;
   used = 0;
-  /** Bytes of closed connections whose data is still being removed. */
+  /** The bytes charged to closed connections whose data is still being removed. */
   leaving = 0;
 
-  /** Free bytes. A region that reconnects sends its interest again before the old interest is removed, so
-   *  there must be room for both. The bytes in `leaving` therefore reduce the room only as far as they exceed
-   *  `max`. */
+  /** The number of free bytes. A region that reconnects sends its interest again before the old interest is
+   *  removed, so there must be room for both. The bytes in `leaving` therefore count only to the extent that
+   *  they exceed `max`. */
   get room(): number {
     return Math.max(0, this.max - this.used - Math.max(0, this.leaving - this.max));
   }
@@ -26,7 +27,7 @@ export class Charge {
     return true;
   }
 
-  /** Adds without a check. A negative amount gives bytes back. */
+  /** Adds to the charge without checking for room. A negative amount releases bytes. */
   add(bytes: number): void {
     this.bytes += bytes;
     this.allowance.used += bytes;

@@ -1,6 +1,6 @@
-// The messages of one region that wait here for our own cluster. While there are too many, the region's
-// connections are not read, just as a busy nats-server does not read its gateways. The backlog then waits in
-// the sender's queue.
+// Tracks one region's messages that are waiting to be written to the local cluster. While there are too many,
+// the region's connections are not read, just as a busy nats-server does not read its gateways. Further
+// messages then wait in the sender's queue.
 
 /** The output buffer of a connection. Sizes are in bytes. */
 export interface Output {
@@ -11,17 +11,18 @@ export interface Output {
 
 /** An output with fewer pending bytes is not tracked, which keeps the set small with a thousand accounts. */
 const COUNTED_BYTES_MIN = 64 * 1024;
-/** The backlog is also full when one output holds this many times its `max_pending`, or its part of
- *  `max_backlog`, whatever the budget. */
+/** Regardless of the budget, the backlog is also full when one output holds more than this multiple of its
+ *  `max_pending`, or when its queue exceeds its share of `max_backlog`. */
 const OUTPUT_LIMIT = 2;
 
 export class ClusterBacklog {
-  /** Maximum bytes in all outputs together. */
+  /** The maximum number of pending bytes in all outputs together. */
   max = 0;
-  /** The outputs that hold messages of the region. All their pending bytes count, even other regions'. */
+  /** The outputs that hold the region's messages. All their pending bytes count, even those from other
+   *  regions. */
   readonly #outputs = new Set<Output>();
 
-  /** @hot A message of the region was written to this output. */
+  /** @hot Records that one of the region's messages was written to this output. */
   note(output: Output): void {
     if (output.pendingBytes >= COUNTED_BYTES_MIN) this.#outputs.add(output);
   }

@@ -23,8 +23,8 @@ export class InterestCharge {
     this.long = new Charge(budget.longInterest);
   }
 
-  /** @hot Charges the subject buf[from, to) with a queue group whose name has `queueBytes`. Returns false if
-   *  there is no room for it. */
+  /** @hot Charges for the subject buf[from, to) and a queue group name of `queueBytes` bytes. Returns false
+   *  if there is no room. */
   take(buf: Uint8Array, from: number, to: number, queueBytes: number): boolean {
     return this.#chargeOf(buf, from, to, queueBytes).take(this.#cost);
   }

@@ -1,17 +1,17 @@
-// Limits the match cost of each account: the work that its interest can cause for one message. The interest
-// store counts the cost, and this file decides who may add to it. See
-// docs/develop/decisions/0051-match-cost.md.
+// Limits each account's match cost, which is the work that its interest can cause for one message. The
+// interest store counts the cost, and this file decides who may add to it.
+// See docs/develop/decisions/0051-match-cost.md.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Shares } from "../../lib/shares.ts";
 import type { Refusals } from "./refusals.ts";
 
-/** The match cost of interest is charged to a payer. A payer is the id of a connection to a
- *  region, or one of these two constants. */
+/** Match cost is charged to a payer, which is either the id of a connection to a region or one of these two
+ *  constants. */
 export const Payer = {
   /** The cluster, and all clients, leaf nodes and routes of this server. */
   OwnRegion: 0,
-  /** Subscriptions of other accounts, which a stream import repeats in this one. */
+  /** The subscriptions of other accounts, which stream imports copy into the exporting account. */
   Importers: -1,
 } as const;
 
@@ -28,7 +28,7 @@ export interface MatchBudgetHost {
 /** What one payer uses in one account. After a connection closes, the record remains until its last row of
  *  interest is removed. */
 interface Charges {
-  /** The payer's region; null if the payer is not a region. */
+  /** The payer's region, or null if the payer is not a region. */
   readonly region: string | null;
   /** The payer's owner id in `Shares`. */
   readonly owner: number;
@@ -48,8 +48,8 @@ export class MatchBudget {
     return this.#accounts.get(account)?.shares.used ?? 0;
   }
 
-  /** Adds units to what a payer uses, or gives them back if negative. Returns false, and records the refusal,
-   *  if the payer's region would use more than remains free. */
+  /** Charges a payer for more units, or refunds them if the number is negative. Returns false, and records
+   *  the refusal, if the payer's region would then use more than remains free. */
   charge(account: number, payer: number, units: number): boolean {
     const books = this.#accounts.get(account) ?? {
       shares: new Shares(0),

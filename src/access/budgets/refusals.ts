@@ -7,17 +7,17 @@ import type { Millis } from "../../lib/clock.ts";
 /** A refusal is listed for this long after its last repetition. */
 export const REFUSAL_MILLIS: Millis = 60_000;
 
-/** Maximum number of different refusals that are remembered. Beyond it the oldest is forgotten. */
+/** The maximum number of distinct refusals to remember. Beyond it, the oldest is forgotten. */
 const REFUSALS_MAX = 1_000;
 
 /** Refusals with equal fields are counted as one. No field contains text that a peer has chosen. */
 export interface BudgetRefusal {
-  /** The region, as `gateway.gateways` names it; "*" for those that it does not list; "" if the limit is
-   *  that of an account. */
+  /** The region's name in `gateway.gateways`. It is "*" for unlisted regions, and "" if the limit applies to
+   *  an account. */
   readonly region: string;
-  /** An account of this server; "" if the limit is that of a whole region. */
+  /** One of this server's accounts, or "" if the limit applies to a whole region. */
   readonly account: string;
-  /** What was refused, in the plural: "subscriptions". */
+  /** What was refused, as a plural noun such as "subscriptions". */
   readonly what: string;
   /** The configuration key that sets the limit. */
   readonly key: string;
@@ -43,7 +43,7 @@ export class Refusals {
     recent.dropWhile(() => recent.size > REFUSALS_MAX);
   }
 
-  /** Returns the refusals that were repeated within REFUSAL_MILLIS, the latest one last. */
+  /** Returns the refusals that occurred within the last REFUSAL_MILLIS, oldest first. */
   recent(now: Millis): RecentRefusal[] {
     return [...this.#recent.values()].filter(({ at }) => now - at < REFUSAL_MILLIS);
   }

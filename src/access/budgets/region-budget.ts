@@ -1,5 +1,5 @@
-// The budget of one region: the memory that all its connections together may use here, and the interest
-// that they may send. The reasons are in docs/develop/decisions/0050-one-budget-for-each-region.md.
+// A region's budget limits the memory that all its connections together may use in this process, and the
+// interest that they may send. See docs/develop/decisions/0050-one-budget-for-each-region.md.
 
 import type { Millis } from "../../lib/clock.ts";
 import {
@@ -18,7 +18,7 @@ export interface BudgetOptions {
   readonly memoryBytes: number;
   /** The budget for interest, in bytes as InterestCharge counts them. */
   readonly interestBytes: number;
-  /** The region is under an allow list, for any account and in either direction. */
+  /** Whether the region is under an allow list, for any account and in either direction. */
   readonly isUntrusted: boolean;
 }
 
@@ -31,7 +31,7 @@ export const DEFAULT_BUDGET: BudgetOptions = {
   isUntrusted: false,
 };
 
-/** The default of a region under an allow list, which is not trusted with our memory or that of the cluster.
+/** The default for a region under an allow list, which is trusted with neither our memory nor the cluster's.
  *  It allows messages of 2 MiB, twice nats-server's default max_payload. */
 export const UNTRUSTED_BUDGET: BudgetOptions = {
   memoryBytes: 128 * 1024 ** 2,
@@ -47,7 +47,7 @@ export const INTEREST_KEY = "gateway.budget.interest";
 const CONNECTIONS_PART = 1 / 2;
 const TABLES_PART = 1 / 16;
 const WITHHELD_PART = 1 / 16;
-/** A tunnel, which routes nothing, has this further fraction for its copy of the region's interest. */
+/** The additional fraction for a tunnel's cache of the region's interest. */
 const CACHED_PART = 1 / 4;
 /** The fraction for our messages that wait on one connection to the region. With the default budget under an
  *  allow list, that is 32 MiB: as much as a JetStream consumer may send before it waits for flow control. */
@@ -57,41 +57,42 @@ const CLUSTER_BACKLOG_PART = 1 / 8;
 /** The fraction that limits the size of a payload. It is small because a message is copied up to four times
  *  on its way, and because each copy is made in one step, during which other connections wait. */
 const PAYLOAD_PART = 1 / 16;
-/** The lower payload limit under an allow list. The allocator is slow to return the memory of freed copies,
- *  so a flood of the largest messages uses 30 times the size of one message. */
+/** The lower payload limit that applies under an allow list. The allocator is slow to return the memory of
+ *  freed copies, so a flood of maximum-size messages uses 30 times the size of one message. */
 const UNTRUSTED_PAYLOAD_PART = 1 / 64;
-/** The fraction for all messages that are arriving at one time: two of the largest, or more smaller ones. */
+/** The fraction for all messages that are being received at one time. It fits two of the maximum size. */
 const ARRIVING_PART = 2 * PAYLOAD_PART;
 /** The fraction of the interest budget for long subjects, which could otherwise quickly use all of it. */
 const LONG_PART = 1 / 128;
 
-/** What a resumable link may hold: its first zstd contexts, its buffers, and the input of one read. */
+/** The memory that a resumable link may use for its initial zstd contexts, its buffers, and the input of one
+ *  read. */
 const LINK_BYTES = 4 * 1024 ** 2;
-/** The fractions that resumable links may promise their peers: for messages that arrive in fragments, and for
- *  further compression contexts. They leave a quarter of CONNECTIONS_PART, so a region that uses all that it
- *  was promised stays within its budget. */
+/** The fractions that resumable links may promise to their peers, for reassembling fragmented messages and
+ *  for additional compression contexts. Together they leave a quarter of the connections' fraction free, so a
+ *  region that uses everything it was promised stays within its budget. */
 const UNFINISHED_PART = 1 / 4;
 const CONTEXTS_PART = 1 / 8;
-/** A new link gets at most this fraction of what is not promised yet, so that later links get some too. */
+/** A new link gets at most this fraction of the unpromised memory, which leaves some for later links. */
 const LINK_SHARE = 1 / 4;
 
 export class RegionBudget {
-  /** The allowance for messages that have begun to arrive. Each is charged at its full size. */
+  /** The allowance for partly received messages. Each is charged at its full size. */
   readonly messages = new Allowance();
-  /** Table entries for accounts that this server does not have, and for subjects without interest. */
+  /** The allowance for table entries about unknown accounts, and about subjects without interest. */
   readonly tables = new Allowance();
-  /** Denied interest, which is kept only in case the rules change. It has its own allowance, so that it takes
-   *  no room from allowed interest. */
+  /** The allowance for denied interest, which is retained in case the rules change. It is separate so that
+   *  denied interest takes no room from allowed interest. */
   readonly withheld = new Allowance();
-  /** The plain interest that a tunnel has passed to its nats-servers. */
+  /** The allowance for a tunnel's cache of the plain interest that it has passed to its nats-servers. */
   readonly cached = new Allowance();
   readonly usualInterest = new Allowance();
   readonly longInterest = new Allowance();
-  /** Messages that wait for room, the oldest first. */
+  /** The messages that are waiting for room, oldest first. */
   readonly waiting = new Set<UnfinishedMessage>();
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
-  /** What resumable links have promised. */
+  /** The memory that resumable links have promised to their peers. */
   readonly #unfinished = new Allowance();
   readonly #contexts = new Allowance();
   #memoryBytes = 0;
@@ -100,9 +101,9 @@ export class RegionBudget {
   #periodEndsAt: Millis = 0;
 
   constructor(
-    /** The entry of `gateway.gateways`; "*" for all regions that are not listed. */
+    /** The region's name in `gateway.gateways`, or "*" for all unlisted regions. */
     readonly region: string,
-    /** The owner of the names that the region adds to a NameTable. */
+    /** The owner id for the names that the region adds to a NameTable. */
     readonly id: number,
     private readonly refusals: Refusals,
   ) {}
@@ -123,20 +124,21 @@ export class RegionBudget {
     this.admitWaiting();
   }
 
-  /** Maximum size of one message, with its line. */
+  /** The maximum size of one message in bytes, including its protocol line. */
   get messageBytesMax(): number {
     return this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_PART : PAYLOAD_PART) + SERVER_LINE_BYTES;
   }
 
-  /** Maximum bytes that the connections may hold besides messages, tables and withheld interest. */
+  /** The maximum number of bytes that the connections may use, apart from messages, tables and withheld
+   *  interest. */
   get connectionBytesMax(): number {
     const { tables, withheld } = this;
     const stored = Math.min(tables.used, tables.max) + Math.min(withheld.used, withheld.max);
     return this.#memoryBytes * CONNECTIONS_PART - stored;
   }
 
-  /** Returns false, and reports it, if the region cannot have this many resumable links. Measuring their
-   *  memory at the next tick would be too late, because a few kilobytes of input can fill a link's zstd
+  /** Returns false, and records a refusal, if the region cannot afford this many resumable links. Measuring
+   *  their memory at the next tick would be too late, because a few kilobytes of input can fill a link's zstd
    *  window. */
   admitsLinks(count: number, now: Millis): boolean {
     if (count * LINK_BYTES <= this.connectionBytesMax) return true;
@@ -144,7 +146,8 @@ export class RegionBudget {
     return false;
   }
 
-  /** Reserves what a new resumable link holds for the region's messages, until `release` is called. */
+  /** Reserves memory for a new resumable link, until `release` is called. Returns the link's limits on the
+   *  bytes of fragmented messages and on the number of compression contexts. */
   reserveLink(): { unfinishedBytesMax: number; contextsMax: number; release(): void } {
     const [unfinished, contexts] = [new Charge(this.#unfinished), new Charge(this.#contexts)];
     unfinished.add(Math.floor(Math.min(this.messageBytesMax, this.#unfinished.room * LINK_SHARE)));
@@ -164,14 +167,14 @@ export class RegionBudget {
   }
 
   /** @hot Charges the interest budget for a request's reply subject, because we may advertise it to the
-   *  cluster as a temporary subscription. Returns false, and reports it, if there is no room. */
+   *  cluster as a temporary subscription. Returns false, and records a refusal, if there is no room. */
   takeReply(buf: Uint8Array, from: number, to: number, now: Millis): boolean {
     if (this.#replies[0]!.take(buf, from, to, 0)) return true;
     this.refuse("subscriptions for replies", INTEREST_KEY, now);
     return false;
   }
 
-  /** Call it several times a second. */
+  /** Expires waiting messages and the charges for reply subjects. Call it several times a second. */
   tick(now: Millis): void {
     for (const message of this.waiting) message.tick(now);
     if (now < this.#periodEndsAt) return;

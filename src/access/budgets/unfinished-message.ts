@@ -8,8 +8,8 @@ import { Charge } from "./allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "./region-budget.ts";
 
 export class UnfinishedMessage {
-  /** none: no large message is arriving. timedOut: it has waited too long for room, and is refused when its
-   *  next bytes arrive. */
+  /** The state is "none" while no large message is arriving. "timedOut" means that the message has waited too
+   *  long for room, and will be refused when its next bytes arrive. */
   #state: "none" | "awaitingRoom" | "reserved" | "timedOut" = "none";
   #bytes = 0;
   #waitsUntil: Millis = 0;
@@ -27,8 +27,8 @@ export class UnfinishedMessage {
     return this.#charge.bytes;
   }
 
-  /** Call it after each received part of a message. `bytes` is its full size, including the protocol line.
-   *  Returns false, and reports it, if the message must be skipped. */
+  /** Call it after each read that leaves a message incomplete. `bytes` is the message's full size, including
+   *  the protocol line. Returns false, and records a refusal, if the message must be skipped. */
   keeps(bytes: number, now: Millis): boolean {
     const { budget } = this;
     if (bytes <= UNRESERVED_MESSAGE_BYTES) return true;
@@ -56,7 +56,8 @@ export class UnfinishedMessage {
     if (now >= this.#waitsUntil) this.#stopWaiting("timedOut");
   }
 
-  /** @hot The message is complete or skipped, or its connection is closed. */
+  /** @hot Releases the reservation. Call it when the message is complete or skipped, or its connection
+   *  closes. */
   end(): void {
     if (this.#state === "none") return;
     this.#stopWaiting("none");

@@ -1,5 +1,5 @@
-// Claims of an account JWT: imports, exports, limits, signing keys and revocations. Source:
-// client-and-auth.md §4.
+// Reads the claims of an account JWT: its imports, exports, limits, signing keys and revocations.
+// Source: client-and-auth.md §4.
 
 import type { ClaimReader } from "./claim-reader.ts";
 import type { ClaimHead } from "./claims.ts";
@@ -30,9 +30,10 @@ export function readAccount(head: ClaimHead, reader: ClaimReader) {
     imports: nats.objects("imports").map(readImport),
     exports: nats.objects("exports").map(readExport),
     limits: readLimits(nats.object("limits"), head.version),
-    /** The signing keys with their scopes; null for a key without a scope. */
+    /** Maps each signing key to its scope, or to null if it has none. */
     signingKeys: readSigningKeys(nats),
-    /** By public user key or "*": JWTs issued at or before this time, in seconds since 1970, are revoked. */
+    /** Maps a public user key, or "*" for all users, to a time in seconds since 1970. JWTs issued at or
+     *  before that time are revoked. */
     revocations: nats.integers("revocations"),
     defaultPermissions: readPermissions(rest.object("default_permissions")),
     mappings: readMappings(rest),
@@ -55,18 +56,17 @@ function readImport(reader: ClaimReader) {
     name: reader.text("name"),
     /** The exporting account. */
     account: reader.text("account"),
-    /** Null only in invalid claims. */
+    /** It is null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
     /** The subject in the exporting account. Exception: if a service import sets `to`, this is the subject in
      *  the importing account. */
     subject: reader.text("subject"),
-    /** The subject in the importing account, with $1 for the first wildcard of `subject`; "": the same. */
+    /** The subject in the importing account, where $1 stands for the first wildcard of `subject`. It is "" if
+     *  the subject is not renamed. */
     localSubject: reader.text("local_subject"),
-    /**
-     * The older way to rename an import, now replaced by `localSubject`. For a stream, it is a prefix for the
-     * subjects in the importing account. For a service, it is the subject in the exporting account. "":
-     * absent.
-     */
+    /** The older way to rename an import, which `localSubject` replaces. For a stream, it is a prefix for the
+     *  subjects in the importing account. For a service, it is the subject in the exporting account. It is ""
+     *  if absent. */
     to: reader.text("to"),
     /** A JWT that activates a private export, or "". */
     token: reader.text("token"),
@@ -81,18 +81,18 @@ function readExport(reader: ClaimReader) {
   if (position < 0) reader.addFault("an account token position is negative");
   return {
     name: reader.text("name"),
-    /** Null only in invalid claims. */
+    /** It is null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
     subject: reader.text("subject"),
-    /** Private: an importer needs an activation token. */
+    /** Whether the export is private, so that an importer needs an activation token. */
     tokenRequired: reader.flag("token_req"),
     revocations: reader.integers("revocations"),
     /** How many responses a service sends; "" means Singleton. */
     responseType: reader.text("response_type"),
     responseThresholdNanos: reader.integer("response_threshold"),
-    /** `sampling` is a percentage; 0: decided by message headers. */
+    /** `sampling` is a percentage, or 0 if message headers decide. */
     latency: latency === null ? null : { sampling: sampling(latency), results: latency.text("results") },
-    /** The position of the subject token that names the importing account; 0: none. */
+    /** The position of the subject token that names the importing account, or 0 if there is none. */
     accountTokenPosition: position,
     allowTrace: reader.flag("allow_trace"),
     description: reader.text("description"),
@@ -105,7 +105,7 @@ function sampling(latency: ClaimReader): number {
   return typeof value === "string" && value.toLowerCase() === "headers" ? 0 : latency.integer("sampling");
 }
 
-/** Reads the limits of an account; -1: no limit. */
+/** Reads an account's limits. -1 means unlimited. */
 function readLimits(reader: ClaimReader, version: 1 | 2) {
   const tiers = version === 1 ? [] : reader.entries("tiered_limits");
   return {
@@ -137,7 +137,7 @@ function readJetStream(reader: ClaimReader) {
   } as const;
 }
 
-/** An entry is a key, or an object with the key and the rights of its users. */
+/** Each entry is either a key, or an object with a key and the rights of its users. */
 function readSigningKeys(nats: ClaimReader): ReadonlyMap<string, Scope | null> {
   const keys = new Map<string, Scope | null>();
   for (const item of nats.list("signing_keys")) {
@@ -164,15 +164,15 @@ function readMappings(nats: ClaimReader): ReadonlyMap<string, readonly WeightedM
   );
 }
 
-/** A mapping without a weight has 100 percent. */
+/** Reads one destination of a mapping. Its weight defaults to 100 percent. */
 function readMapping(reader: ClaimReader) {
   const weight = reader.integer("weight");
   if (weight < 0 || weight > WEIGHT_MAX) reader.addFault("a weight is not between 0 and 255");
   return {
     subject: reader.text("subject"),
-    /** Unit: percent. */
+    /** The weight in percent. */
     weight: weight === 0 ? 100 : weight,
-    /** The cluster in which the mapping applies; "": all clusters. */
+    /** The cluster in which the mapping applies, or "" for all clusters. */
     cluster: reader.text("cluster"),
   } as const;
 }

@@ -1,5 +1,5 @@
-// Activation tokens: JWTs with which an account allows another one to import a private export. Source:
-// client-and-auth.md §4.
+// Validates activation tokens, the JWTs with which one account allows another to import a private export.
+// Source: client-and-auth.md §4.
 
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account-claims.ts";
 import { type ActivationClaims, readClaims, timeRefusal } from "./claims.ts";
@@ -8,10 +8,8 @@ import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { isContained, subjectFaults } from "./subject-rules.ts";
 
-/**
- * Returns the claims of a token whose signature matches its stated issuer; does not check whether the issuer
- * is trusted.
- */
+/** Returns the claims of a token whose signature matches its stated issuer. It does not check whether that
+ *  issuer is trusted. */
 function activationOf(token: string): ActivationClaims | JwtRefusal {
   const read = readClaims(token, "activation");
   if (isRefusal(read)) return read;
@@ -51,10 +49,8 @@ export function activationFaults(claim: ImportClaim, importer: string): string[]
   return faults;
 }
 
-/**
- * Checks whether the importer may use an export that requires a token. If so, returns the token's claims; the
- * import ends at `expires` (seconds since 1970, 0: never).
- */
+/** Checks whether the importer may use an export that requires a token, and returns the token's claims if so.
+ *  The import ends at their `expires`, which is in seconds since 1970, or 0 for never. */
 export function activation(
   claim: ImportClaim,
   importer: string,

@@ -1,15 +1,17 @@
-// CIDR blocks that limit the addresses from which a user may connect. Source: client-and-auth.md §4.2.
+// Parses and matches the CIDR blocks that limit the addresses from which a user may connect.
+// Source: client-and-auth.md §4.2.
 
 import { BlockList, isIP } from "node:net";
 
-/** Reports whether an address is in a block; false for a text that is no address. */
+/** Reports whether an address is in a block. Returns false if the text is not an address. */
 export type AddressBlock = (ip: string) => boolean;
 
 /** The length of the prefix of IPv4-mapped IPv6 addresses, `::ffff:0:0`. */
 const MAPPED_BITS = 96;
 
-/** Parses "10.0.0.0/8" or "2001:db8::/32"; null if the text is not a block. As in nats-server, IPv4 and IPv6
- *  never match each other, IPv4-mapped addresses count as IPv4, and a block has no zone. */
+/** Parses a block such as "10.0.0.0/8" or "2001:db8::/32", and returns null if it is invalid. As in
+ *  nats-server, IPv4 and IPv6 never match each other, IPv4-mapped addresses count as IPv4, and a block has no
+ *  zone. */
 export function parseBlock(text: string): AddressBlock | null {
   const [, network = "", digits = ""] = /^([^/%]+)\/(\d{1,3})$/.exec(text) ?? [];
   const [version, bits] = [isIP(network), Number(digits)];

@@ -3,7 +3,7 @@
 
 import { quoted } from "./refusal.ts";
 
-/** Fields of a JSON object by lower-case name, because nats-server matches names case-insensitively. */
+/** The fields of a JSON object by lowercase name, because nats-server matches names case-insensitively. */
 export type ClaimFields = ReadonlyMap<string, unknown>;
 
 /** Returns null if the value is not an object. */
@@ -26,7 +26,7 @@ export class ClaimReader {
     private readonly faults: string[] = [],
   ) {}
 
-  /** The first error in this object or an object inside it; null: none. */
+  /** The first error in the claims read so far, or null if there is none. */
   get fault(): string | null {
     return this.faults[0] ?? null;
   }
@@ -82,7 +82,7 @@ export class ClaimReader {
     return this.list(name).map((item) => this.inner(item, name));
   }
 
-  /** Returns a value inside field `name` as an object. */
+  /** Returns a reader for a nested object. `name` is the enclosing field, which is used in the error. */
   inner(value: unknown, name: string): ClaimReader {
     return new ClaimReader(fieldsOf(value) ?? this.#wrong(name, "an object", new Map()), this.faults);
   }
@@ -95,7 +95,7 @@ export class ClaimReader {
     return isObject(value) ? Object.entries(value) : this.#wrong(name, "an object", []);
   }
 
-  /** Returns an object of integers by name. */
+  /** Reads an object whose values are all integers. */
   integers(name: string): ReadonlyMap<string, number> {
     return new Map(
       this.entries(name).map(([key, value]) => [

@@ -20,7 +20,7 @@ import {
 } from "./subject-rules.ts";
 import { isTimeZone, parseTimeOfDay } from "./time-of-day.ts";
 
-/** Returns the first errors in the claims; none depends on the current time. */
+/** Returns up to FAULTS_SHOWN_MAX errors in the claims. None of the checks depends on the current time. */
 export function accountFaults(claims: AccountClaims): string[] {
   // Validate the subjects first, and stop if any is invalid: an invalid subject may have too many tokens for
   // the overlap checks below.
@@ -231,7 +231,7 @@ export function exportFor(exporter: AccountClaims, claim: ImportClaim): ExportCl
   return exact ?? ofKind.find((each) => isContained(subject, each.subject));
 }
 
-/** Returns all errors in the claims; none depends on the current time. */
+/** Returns all errors in the claims. None of the checks depends on the current time. */
 export function userFaults(claims: UserClaims): string[] {
   const faults = [...permissionFaults(claims.rights.permissions), ...rightFaults(claims.rights)];
   if (claims.issuerAccount !== "" && !isPublicKey(claims.issuerAccount, "account")) {
@@ -252,7 +252,8 @@ function permissionFaults({ publish, subscribe }: PermissionClaims): string[] {
   ];
 }
 
-/** An entry is a subject; in subscribe permissions a queue group may follow. */
+/** Validates a permission entry, which is a subject. In subscribe permissions, a queue group may follow
+ *  it. */
 function entryFaults(entry: string, mayHaveQueue: boolean): string[] {
   const words = entry.split(" ");
   if (words.length > 2) return [`Permission Subject ${quoted(entry)} contains too many spaces`];

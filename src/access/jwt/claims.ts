@@ -7,7 +7,7 @@ import { decodeJwt, type Jwt } from "./jwt.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { readRights } from "./rights.ts";
 
-/** Fields of every JWT. Times are in seconds since 1970; 0: none. */
+/** The fields that every JWT has. Times are in seconds since 1970, or 0 if unset. */
 export type ClaimHead = ReturnType<typeof readHead>;
 export type OperatorClaims = ReturnType<typeof readOperator>;
 export type UserClaims = ReturnType<typeof readUser>;
@@ -27,7 +27,7 @@ const READERS = {
 type ClaimKind = keyof typeof READERS;
 type ClaimsOf<K extends ClaimKind> = Extract<Claims, { kind: K }>;
 
-/** Reads a JWT and its claims; rejects other kinds. Does not verify the signature. */
+/** Reads a JWT and its claims, and refuses a JWT of any other kind. It does not verify the signature. */
 export function readClaims<K extends ClaimKind>(
   text: string,
   kind: K,
@@ -52,7 +52,7 @@ export function readGeneric(text: string): { readonly jwt: Jwt; readonly head: C
 function readHead(reader: ClaimReader, { version }: Jwt) {
   return {
     version,
-    /** Public keys of the signer and of the subject. */
+    /** The public keys of the signer and of the entity that the JWT describes. */
     issuer: reader.text("iss"),
     subject: reader.text("sub"),
     name: reader.text("name"),
@@ -73,10 +73,10 @@ function readOperator(head: ClaimHead, reader: ClaimReader) {
     signingKeys: nats.texts("signing_keys"),
     accountServerUrl: nats.text("account_server_url"),
     operatorServiceUrls: nats.texts("operator_service_urls"),
-    /** Public key of the system account, or "". */
+    /** The system account's public key, or "". */
     systemAccount: nats.text("system_account"),
     assertServerVersion: isOld ? "" : nats.text("assert_server_version"),
-    /** The main keys of the operator and its accounts must not sign; only signing keys may. */
+    /** Whether only signing keys may sign, and not the main keys of the operator and its accounts. */
     strictSigningKeyUsage: !isOld && nats.flag("strict_signing_key_usage"),
   } as const;
 }
@@ -89,8 +89,8 @@ function readUser(head: ClaimHead, reader: ClaimReader) {
     kind: "user",
     ...head,
     rights: isOld ? { ...rights, proxyRequired: false, connectionTypes: [] } : rights,
-    /** The public key of the user's account, if a signing key of that account signed the JWT; ""
-     *  otherwise. */
+    /** The public key of the user's account if one of the account's signing keys signed the JWT, or else
+     *  "". */
     issuerAccount: (isOld ? reader : nats).text("issuer_account"),
   } as const;
 }

@@ -13,7 +13,7 @@ export interface Jwt {
   readonly kind: string;
   /** The claims by lower-case name. */
   readonly fields: ClaimFields;
-  /** The signer that the JWT claims. It may be any text until isSigned() has verified the signature. */
+  /** The public key of the claimed signer. It may be any text until isSigned() has verified the signature. */
   readonly issuer: string;
   readonly signed: string;
   readonly signature: Uint8Array;
@@ -22,7 +22,7 @@ export interface Jwt {
 const BASE64URL = /^[\w-]+$/;
 const SIGNATURE_BYTES = 64;
 
-/** Decodes the header, claims and signature; does not verify the signature. */
+/** Decodes the header, claims and signature. It does not verify the signature. */
 export function decodeJwt(text: string): Jwt | JwtRefusal {
   if (text.length > JWT_CHARACTERS_MAX) {
     return refuse("too-large", `token size ${text.length} exceeds maximum of ${JWT_CHARACTERS_MAX} bytes`);
@@ -98,8 +98,8 @@ function objectOf(text: string): ClaimFields | null {
   }
 }
 
-/** Decodes base64url; null if the text is invalid. Characters come in groups of four, and a last group of
- *  only one character encodes no byte. */
+/** Decodes base64url, and returns null if the text is invalid. Characters come in groups of four, and a last
+ *  group of only one character encodes no byte. */
 function decoded(text: string): Buffer | null {
   return BASE64URL.test(text) && text.length % 4 !== 1 ? Buffer.from(text, "base64url") : null;
 }

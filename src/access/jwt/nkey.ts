@@ -1,5 +1,5 @@
-// NATS's encoding of Ed25519 keys (nkeys): base32 of a prefix, the key and a checksum. Source:
-// client-and-auth.md §3.
+// Signs and verifies with nkeys, NATS's encoding of Ed25519 keys. An nkey is the base32 encoding of a prefix,
+// the key and a checksum. Source: client-and-auth.md §3.
 
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
 import { IsthmusError } from "../../lib/errors.ts";
@@ -11,12 +11,13 @@ export class NkeyError extends IsthmusError {
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
-/** First bytes of public keys that can sign: operator, account, user, server, cluster. Curve keys cannot. */
+/** The first byte of a public key gives its kind. Operator, account, user, server and cluster keys can sign,
+ *  but curve keys cannot. */
 const USER = 20 << 3;
 const SIGNING_KINDS: readonly number[] = [14 << 3, 0, USER, 13 << 3, 2 << 3];
 const SEED = 18 << 3;
 
-/** First bytes of the public keys that JWTs contain. */
+/** The first byte of each kind of public key that JWTs contain. */
 const OWNERS = { operator: 14 << 3, account: 0, user: USER, curve: 23 << 3 } as const;
 export type KeyOwner = keyof typeof OWNERS;
 
@@ -33,9 +34,7 @@ export function isPublicUserKey(text: string): boolean {
   return isPublicKey(text, "user");
 }
 
-/**
- * Reports whether the text is a public key of this owner (`O…`, `A…`, `U…` or `X…`) with a valid checksum.
- */
+/** Reports whether the text is a public key of this kind (`O…`, `A…`, `U…` or `X…`) with a valid checksum. */
 export function isPublicKey(text: string, owner: KeyOwner): boolean {
   if (text.length !== PUBLIC_LENGTH) return false;
   const raw = checked(text);
@@ -120,7 +119,8 @@ function privateKey(key: Buffer): KeyObject {
   return createPrivateKey({ key: Buffer.concat([PKCS8, key]), format: "der", type: "pkcs8" });
 }
 
-/** Returns the bytes before the checksum, or what is wrong. */
+/** Decodes base32 and verifies the checksum. Returns the bytes before the checksum, or a description of the
+ *  error. */
 function checked(text: string): Buffer | string {
   const raw = Buffer.alloc(Math.floor((text.length * 5) / 8));
   let bits = 0;

@@ -1,5 +1,5 @@
-// Reasons for rejecting a login. On the wire each is `Authorization Violation`, so that a client cannot learn
-// which check failed. Source: client-and-auth.md §4.2.
+// The reasons for rejecting a JWT or a login. A client always sees `Authorization Violation`, so that it
+// cannot learn which check failed. Source: client-and-auth.md §4.2.
 
 import { QUOTED_CHARACTERS_MAX } from "./limits.ts";
 
@@ -30,7 +30,7 @@ export type RefusalCode =
 
 export interface JwtRefusal {
   readonly code: RefusalCode;
-  /** Text for the log. Contains public keys and names, but never a JWT or a signature. */
+  /** The text for the log. It may contain public keys and names, but never a JWT or a signature. */
   readonly text: string;
 }
 

@@ -1,5 +1,5 @@
-// Requests to a full NATS resolver over the system account, and their responses. Source: client-and-auth.md
-// §4.1, nats-server 2.15.
+// Answers the requests that a NATS resolver receives over the system account, such as updates and lookups of
+// account JWTs. Source: client-and-auth.md §4.1, nats-server 2.15.
 
 import { fieldsOf } from "./claim-reader.ts";
 import { accountFaults } from "./claim-rules.ts";
@@ -31,7 +31,7 @@ export type ResolverRequest =
   | { readonly ask: "pack" }
   | { readonly ask: "lookup"; readonly account: string };
 
-/** Parses the subject of a request; null if it is not for the resolver. */
+/** Parses a request's subject. Returns null if the request is not for the resolver. */
 export function resolverRequest(subject: string): ResolverRequest | null {
   switch (subject) {
     case "$SYS.REQ.CLAIMS.UPDATE":
@@ -53,7 +53,8 @@ export function resolverRequest(subject: string): ResolverRequest | null {
 export interface ResolverHost {
   readonly trust: Trust;
   readonly store: ResolverStore;
-  /** The resolver only updates accounts that it already has, and does not answer lookups. */
+  /** Whether the resolver is a cache, which updates only the accounts that it already has and does not answer
+   *  lookups. */
   readonly isCache?: boolean;
   /** Whether accounts may be deleted on request. */
   readonly allowDelete: boolean;
@@ -62,13 +63,13 @@ export interface ResolverHost {
 }
 
 export interface ResolverAnswer {
-  /** Messages for the reply subject, if there is one, in order. "" is an empty message. */
+  /** The messages to send to the reply subject, in order. "" is an empty message. */
   readonly replies: readonly string[];
   /** Accounts whose claims were added or changed in the store. */
   readonly changed: readonly string[];
   /** Accounts that were removed from the store. */
   readonly deleted: readonly string[];
-  /** For the log; null unless the request was rejected. */
+  /** The reason to log if the request was rejected, or else null. */
   readonly refusal: JwtRefusal | null;
 }
 
@@ -152,10 +153,8 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
   return { replies: [success(host, account, updated)], changed, deleted: [], refusal: null };
 }
 
-/**
- * Adds the accounts that another resolver sent in response to a pack request; each line has an account and
- * its JWT. Skips invalid and older JWTs. Returns the accounts whose claims changed.
- */
+/** Adds the accounts that another resolver sent in response to a pack request. Each line has the form
+ *  `account|jwt`. Invalid and older JWTs are skipped. Returns the accounts whose claims changed. */
 export function merge(payload: string, { trust, store }: Pick<ResolverHost, "trust" | "store">): string[] {
   const changed: string[] = [];
   for (const line of payload.split("\n")) {
@@ -181,7 +180,8 @@ function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverA
   return { replies: [success(host, "", message)], changed: [], deleted, refusal: null };
 }
 
-/** Returns the accounts that an operator asks to delete, or the reason for a refusal and the requester. */
+/** Returns the accounts that an operator asks to delete. If the request is refused, returns the reason and
+ *  the requester instead. */
 function deletion(
   text: string,
   { trust, allowDelete }: ResolverHost,

@@ -5,8 +5,8 @@ import { createHash } from "node:crypto";
 import type { AccountClaims } from "./claims.ts";
 import { STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "./limits.ts";
 
-/** The result of storing a JWT. "added" and "changed" affect the users of the account; the other results
- *  change nothing. "unkept": the JwtStorage could not persist the JWT. */
+/** The result of storing a JWT. Only "added" and "changed" affect the account's users. "unkept" means that
+ *  the JwtStorage could not persist the JWT. */
 export type Stored = "added" | "changed" | "same" | "older" | "full" | "unkept";
 
 /** Persists JWTs. */
@@ -18,9 +18,9 @@ export interface JwtStorage {
 
 export interface StoreBounds {
   readonly accountsMax: number;
-  /** Maximum total length of all JWTs in characters. */
+  /** The maximum total length of all JWTs in characters. */
   readonly bytesMax: number;
-  /** Evict the least recently used account instead of rejecting a new one. */
+  /** Whether to evict the least recently used account instead of rejecting a new account. */
   readonly evicts?: boolean;
 }
 
@@ -47,7 +47,7 @@ export class ResolverStore {
     return this.#entries.size;
   }
 
-  /** The exclusive or of the SHA-256 of all JWTs; independent of their order. */
+  /** The XOR of the SHA-256 hashes of all JWTs, which does not depend on their order. */
   get digest(): Uint8Array {
     return this.#digest.slice();
   }

@@ -1,18 +1,20 @@
-// Rights of users in JWTs: in user claims, scoped signing keys and default permissions of accounts. Source:
-// client-and-auth.md §4.
+// Reads a user's *rights* from a JWT: the permissions, limits and login restrictions. They appear in user
+// claims and in the templates of scoped signing keys, and an account may set default permissions.
+// Source: client-and-auth.md §4.
 
 import type { Permission } from "../permissions/permission.ts";
 import type { AllowedResponses } from "../permissions/response-permissions.ts";
 import type { ClaimReader } from "./claim-reader.ts";
 
-/** Permissions as written in a JWT; an empty one has no effect. */
+/** Permissions as written in a JWT. An empty permission has no effect. */
 export type PermissionClaims = ReturnType<typeof readPermissions>;
 
 /** Times of day as "HH:MM:SS". */
 export type TimeOfDayRange = UserRights["times"][number];
 export type UserRights = ReturnType<typeof readRights>;
 
-/** Effective permissions; null: everything is allowed. */
+/** The permissions that apply to a connection. If `publish` or `subscribe` is null, that operation is
+ *  unrestricted. */
 export interface EffectivePermissions {
   readonly publish: Permission | null;
   readonly subscribe: Permission | null;
@@ -23,19 +25,19 @@ export interface EffectivePermissions {
 export function readRights(reader: ClaimReader, absent: 0 | -1) {
   return {
     permissions: readPermissions(reader),
-    /** CIDR blocks; empty: any address. */
+    /** The CIDR blocks from which the user may connect. An empty list allows any address. */
     sources: readSources(reader),
-    /** The times of day at which the user may be connected; empty: any time. */
+    /** The times of day at which the user may be connected. An empty list allows any time. */
     times: reader.objects("times").map((time) => ({ start: time.text("start"), end: time.text("end") })),
-    /** IANA name of the time zone of `times`; "": the zone of the server. */
+    /** The IANA name of the time zone for `times`, or "" for the server's zone. */
     timeZone: reader.text("times_location"),
-    /** -1: no limit. */
+    /** For these three limits, -1 means unlimited. */
     subs: reader.integer("subs", absent),
     data: reader.integer("data", absent),
     payload: reader.integer("payload", absent),
     bearer: reader.flag("bearer_token"),
     proxyRequired: reader.flag("proxy_required"),
-    /** The allowed connection types; empty: all. */
+    /** The allowed connection types. An empty list allows all types. */
     connectionTypes: reader.texts("allowed_connection_types"),
   } as const;
 }
@@ -45,7 +47,7 @@ export function readPermissions(reader: ClaimReader) {
   return {
     publish: readPermission(reader.object("pub")),
     subscribe: readPermission(reader.object("sub")),
-    /** allow_responses; null if only the publish permission applies to responses. */
+    /** The allow_responses setting, or null if only the publish permission applies to responses. */
     responses:
       responses === null ? null : { max: responses.integer("max"), ttlNanos: responses.integer("ttl") },
   } as const;
@@ -55,7 +57,7 @@ function readPermission(reader: ClaimReader): Permission {
   return { allow: reader.textsOrNull("allow"), deny: reader.texts("deny") };
 }
 
-/** The field is a list, or a text separated by commas. */
+/** Reads the field `src`, which is either a list or a comma-separated string. */
 function readSources(reader: ClaimReader): readonly string[] {
   const value = reader.raw("src");
   if (typeof value !== "string") return reader.texts("src");
@@ -116,8 +118,8 @@ export function allowedResponses(max: number, expiresMillis: number): AllowedRes
   };
 }
 
-/** Removes an empty allow list. Only for subscribe permissions: in a publish permission, an empty allow list
- *  allows nothing. */
+/** Removes an empty allow list. Use it only for subscribe permissions, because in a publish permission an
+ *  empty allow list allows nothing. */
 function withoutEmptyAllow({ allow, deny }: Permission): Permission {
   return { allow: allow?.length === 0 ? null : allow, deny };
 }

@@ -1,5 +1,5 @@
-// Rights of users with a scoped signing key: expands the account's template with their names and tags.
-// Source: client-and-auth.md §4.2.
+// Computes the rights of a user who was signed by a scoped signing key. It expands the placeholders in the
+// key's template with the names and tags of the user and the account. Source: client-and-auth.md §4.2.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -23,7 +23,7 @@ export function expandTemplate(
   return { ...template, permissions: { ...template.permissions, publish, subscribe } };
 }
 
-/** If no entry of an allow list remains, everything is denied. */
+/** Expands one permission. If all entries of its allow list are dropped, everything is denied. */
 function permission(
   { allow, deny }: Permission,
   user: UserClaims,
@@ -81,7 +81,8 @@ interface Placeholder {
   readonly values: readonly string[];
 }
 
-/** Returns combination `number` of the placeholder values; the last placeholder changes fastest. */
+/** Returns the entry with its placeholders replaced by the combination of values that has this index. The
+ *  last placeholder varies fastest. */
 function combination(entry: string, places: readonly Placeholder[], number: number): string {
   let rest = number;
   const chosen = places.map(() => "");

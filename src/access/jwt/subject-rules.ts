@@ -33,10 +33,8 @@ export function isPattern(subject: string): boolean {
 const REFERENCE = /^\$(\d+)$/;
 const endsWide = (subject: string): boolean => subject === ">" || subject.endsWith(".>");
 
-/**
- * Returns the errors in the local subject of an import. It must use each `*` of the exporter's subject once,
- * as `*` or by number.
- */
+/** Returns the errors in an import's local subject. That subject must use each `*` in the exporter's subject
+ *  once, either as `*` or as a reference such as `$1`. */
 export function localSubjectFaults(local: string, subject: string): string[] {
   const faults = subjectFaults(local);
   if (subject === "") faults.push("subject cannot be empty");
@@ -78,14 +76,12 @@ export function isContained(inner: string, outer: string): boolean {
 
 interface Node {
   readonly next: Map<string, Node>;
-  /** Number of subjects that end here. */
+  /** The number of subjects that end at this node. */
   count: number;
 }
 
-/**
- * Returns a subject and another one that covers it, or null if none overlap. Uses a tree, because comparing
- * thousands of exports in pairs would take seconds.
- */
+/** Returns a pair of subjects of which `outer` covers `inner`, or null if there is no such pair. It uses a
+ *  tree, because comparing thousands of exports pairwise would take seconds. */
 export function overlap(subjects: readonly string[]): { inner: string; outer: string } | null {
   const root: Node = { next: new Map(), count: 0 };
   for (const subject of subjects) {

@@ -1,12 +1,12 @@
-// Time ranges in which a user may be connected, with time zones and daylight saving time. Source:
-// client-and-auth.md §4.2.
+// Evaluates the times of day at which a user may be connected, allowing for time zones and daylight saving
+// time. Source: client-and-auth.md §4.2.
 
 import type { TimeOfDayRange } from "./rights.ts";
 
 const DAY_SECONDS = 86_400;
 const TIME = /^(\d{1,2}):(\d{2}):(\d{2})(?:\.\d+)?$/;
 
-/** Returns the seconds since midnight; null if the text is not "HH:MM:SS". */
+/** Returns the seconds since midnight, or null if the text is not "HH:MM:SS". */
 export function parseTimeOfDay(text: string): number | null {
   const [hours = 24, minutes = 60, seconds = 60] = (TIME.exec(text) ?? []).slice(1).map(Number);
   if (hours > 23 || minutes > 59 || seconds > 59) return null;
@@ -18,10 +18,8 @@ export function isTimeZone(name: string): boolean {
   return clockOf(name) !== null;
 }
 
-/**
- * Returns the latest end of the ranges that include the current time, in seconds since 1970; null if there is
- * none. `zone` is an IANA name; "": the zone of this machine.
- */
+/** Returns the latest end among the ranges that include the current time, in seconds since 1970, or null if
+ *  no range includes it. `zone` is an IANA name, or "" for this machine's zone. */
 export function openUntil(times: readonly TimeOfDayRange[], zone: string, nowSeconds: number): number | null {
   const clock = clockOf(zone);
   if (clock === null) return null;
@@ -44,23 +42,19 @@ export function openUntil(times: readonly TimeOfDayRange[], zone: string, nowSec
   );
 }
 
-/**
- * Returns the seconds until a range ends; 0 if the time is outside. A range that ends before it starts spans
- * midnight.
- */
+/** Returns the seconds until a range ends, or 0 if `now` is outside it. A range that ends before it starts
+ *  spans midnight. */
 function secondsLeft(from: number, to: number, now: number): number {
   if (from <= to) return from <= now && now < to ? to - now : 0;
   if (now < to) return to - now;
   return from <= now ? to + DAY_SECONDS - now : 0;
 }
 
-/** Names start with a letter; a number would be parsed as an offset. */
+/** A zone name must start with a letter, because Intl would parse a number as an offset. */
 const ZONE = /^[A-Za-z][\w+\-/]*$/;
 
-/**
- * Returns a function that converts a time to the seconds since midnight in the zone; null for an unknown
- * zone.
- */
+/** Returns a function that converts seconds since 1970 to seconds since midnight in the zone, or null if the
+ *  zone is unknown. */
 function clockOf(zone: string): ((seconds: number) => number) | null {
   const isHere = zone === "" || zone === "Local";
   if (!isHere && !ZONE.test(zone)) return null;

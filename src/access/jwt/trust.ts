@@ -20,11 +20,12 @@ import { openUntil } from "./time-of-day.ts";
 import { type LoginAttempt, scopeMark, type UserLogin } from "./user-login.ts";
 
 export interface TrustOptions {
-  /** Operators from the configuration, read by operatorOf. */
+  /** The operators in the configuration, as read by operatorOf(). */
   readonly operators: readonly OperatorClaims[];
-  /** Public key. */
+  /** The system account's public key. */
   readonly systemAccount: string | null;
-  /** The only accounts allowed besides the system account; null or absent: all. */
+  /** The only accounts that are allowed besides the system account. If it is null or absent, all accounts are
+   *  allowed. */
   readonly pinnedAccounts?: readonly string[] | null;
 }
 
@@ -94,10 +95,8 @@ export class Trust {
     return this.#keys.has(key);
   }
 
-  /**
-   * Validates an account JWT from a resolver: it must be signed by an operator, well formed and currently
-   * valid. `wanted` is the requested account; null: any.
-   */
+  /** Validates an account JWT from a resolver. It must be signed by an operator, well formed and currently
+   *  valid. `wanted` is the requested account, or null to accept any account. */
   account(jwt: string, nowSeconds: number, wanted: string | null = null): AccountClaims | JwtRefusal {
     const claims = this.signedAccount(jwt);
     if (isRefusal(claims)) return claims;
@@ -134,9 +133,9 @@ export class Trust {
     return refuse("untrusted", isStrict ? why : `account ${subject} is not signed by a trusted operator`);
   }
 
-  /** Returns the public key of the account to resolve before calling user(); null if the JWT names no valid,
-   *  allowed account. Nothing is verified, and a client can name any account, so limit the rate of
-   *  lookups. */
+  /** Returns the public key of the account to resolve before calling user(), or null if the JWT names no
+   *  valid, allowed account. Nothing is verified, and a client can name any account, so the caller must limit
+   *  the rate of lookups. */
   issuerAccountOf(userJwt: string): string | null {
     const read = readClaims(userJwt, "user");
     if (isRefusal(read)) return null;
@@ -157,7 +156,7 @@ export class Trust {
     return mustSign && !verifyNonce(subject, nonce, signature) ? unsignedNonce(`user ${subject}`) : null;
   }
 
-  /** Validates the login of a user; `account` is a result of account(). */
+  /** Validates a user's login. `account` is a result of account(). */
   user(text: string, account: AccountClaims, login: LoginAttempt): UserLogin | JwtRefusal {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;
@@ -186,11 +185,9 @@ export class Trust {
     return loginOf(claims, rights, account, until);
   }
 
-  /**
-   * Checks a connected user against the latest claims of its account; null: it may stay connected. Of the
-   * refusals, "revoked" is sent as `User Authentication Revoked`, "account-expired" as `Account
-   * Authentication Expired`, and the others as `Authorization Violation`.
-   */
+  /** Checks a connected user against the account's latest claims, and returns null if the user may stay
+   *  connected. The refusal "revoked" is sent as `User Authentication Revoked`, "account-expired" as `Account
+   *  Authentication Expired`, and all others as `Authorization Violation`. */
   review(login: UserLogin, account: AccountClaims, nowSeconds: number): JwtRefusal | null {
     const expired = accountTime(account, nowSeconds);
     if (expired !== null) return expired;
@@ -304,7 +301,7 @@ function isAllowedSource(sources: readonly string[], sourceIp: string): boolean 
   return false;
 }
 
-/** `until`: the end of the permitted time range in seconds since 1970; 0: none. */
+/** `until` is the end of the permitted time range in seconds since 1970, or 0 if there is none. */
 function loginOf(claims: UserClaims, rights: UserRights, account: AccountClaims, until: number): UserLogin {
   const own = effectivePermissions(rights.permissions);
   const permissions = own ?? effectivePermissions(account.defaultPermissions);

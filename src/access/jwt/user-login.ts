@@ -19,7 +19,7 @@ export const CONNECTION_TYPES = [
 export type ConnectionType = (typeof CONNECTION_TYPES)[number];
 
 export interface LoginAttempt {
-  /** The nonce and its signature by the client; "" if there is no signature. */
+  /** The nonce, and the client's signature of it. The signature is "" if the client sent none. */
   readonly nonce: string;
   readonly signature: string;
   readonly connectionType: ConnectionType;
@@ -30,23 +30,23 @@ export interface LoginAttempt {
 export interface UserLogin {
   readonly userKey: string;
   readonly name: string;
-  /** Null: everything is allowed. */
+  /** If `publish` or `subscribe` is null, that operation is unrestricted. */
   readonly publish: Permission | null;
   readonly subscribe: Permission | null;
-  /** allow_responses; null if only the publish permission applies to responses. */
+  /** The allow_responses setting, or null if only the publish permission applies to responses. */
   readonly allowResponses: AllowedResponses | null;
-  /** Time at which the connection ends, in seconds since 1970; 0: never. */
+  /** When the connection must be closed, in seconds since 1970, or 0 for never. */
   readonly expiresAt: number;
-  /** The user's own limits; -1: no limit. connectionLimits combines them with those of the account. */
+  /** The user's own limits, where -1 means unlimited. connectionLimits() combines them with the account's. */
   readonly limits: { readonly subs: number; readonly payload: number; readonly data: number };
   readonly tags: readonly string[];
   /** The public key that signed the JWT: the account's main key, or one of its signing keys. */
   readonly issuer: string;
   readonly issuedAt: number;
   readonly bearer: boolean;
-  /** The permissions are the defaults of the account, and change with them. */
+  /** Whether the permissions are the account's defaults, and so change with them. */
   readonly usesDefaults: boolean;
-  /** The scope of the signing key at login, to detect changes. */
+  /** The signing key's scope at login, which is used to detect changes; see scopeMark(). */
   readonly scope: string;
 }
 
@@ -55,7 +55,7 @@ export function scopeMark(account: AccountClaims, key: string): string {
   return JSON.stringify(account.signingKeys.get(key) ?? null);
 }
 
-/** Returns the limits of one connection: the smaller of the user's and the account's; -1: no limit. */
+/** Returns one connection's limits, each the smaller of the user's and the account's. -1 means unlimited. */
 export function connectionLimits(
   { limits }: Pick<UserLogin, "limits">,
   account: AccountClaims,

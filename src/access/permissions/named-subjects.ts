@@ -15,12 +15,15 @@ import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { actsOnStored, HeaderUse } from "../../protocol/subject-headers.ts";
 import { SubjectFilter } from "./permission.ts";
 
-/** @hot Reports whether the filter allows every subject in the message's reply and headers. A message from a
- *  consumer or a direct get is a copy of a stored message. The subjects stored with it must be in the allow
- *  list, but the deny list does not apply to them. This lets a region read a stream whose subjects are denied
- *  to it as live messages. `tagsInboxes` is set for messages to a region. A trace destination that is an
- *  inbox then needs no entry in the allow list, because it will get a reply tag
- *  (src/access/border/reply-tag.ts), which lets the trace reports come back. */
+/** @hot Reports whether the filter allows every subject in the message's reply and headers.
+ *
+ *  A message from a consumer or a direct get is a copy of a stored message. The subjects stored with it must
+ *  be in the allow list, but the deny list does not apply to them. This lets a region read a stream whose
+ *  subjects are denied to it as live messages.
+ *
+ *  `tagsInboxes` is set for messages to a region. A trace destination that is an inbox then needs no entry in
+ *  the allow list, because it will get a reply tag (src/access/border/reply-tag.ts), which lets the trace
+ *  reports come back. */
 export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInboxes = false): boolean {
   if (filter.isOpen) return true;
   const { buf, replyTo } = frame;
@@ -56,7 +59,8 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
   return !isOverLimit;
 }
 
-/** @hot Reports whether the allow list, if there is one, covers this subject or pattern of a stream. */
+/** @hot Reports whether the allow list, if there is one, covers this subject or pattern of stored
+ *  messages. */
 export function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
   return !filter.hasAllowList || (isValidSubject(buf, from, to) && filter.allowsAll(buf, from, to));
 }

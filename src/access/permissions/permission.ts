@@ -5,9 +5,10 @@ import { bytesOf } from "../../lib/bytes.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import { SubjectList } from "./subject-list.ts";
 
-/** Entries are subjects, possibly with wildcards; in subscribe permissions also `subject queue`. */
+/** Each entry is a subject, possibly with wildcards. In subscribe permissions it may also be `subject
+ *  queue`. */
 export interface Permission {
-  /** Null: everything that is not denied. */
+  /** If it is null, everything that is not denied is allowed. */
   readonly allow: readonly string[] | null;
   readonly deny: readonly string[];
 }
@@ -16,11 +17,11 @@ export class SubjectFilter {
   /** Allows everything. */
   static readonly ALL = new SubjectFilter({ allow: null, deny: [] });
 
-  /** Nothing is restricted, so callers can skip the check. */
+  /** Whether nothing is restricted, so that callers can skip the check. */
   readonly isOpen: boolean;
-  /** Null: there is no allow list, so everything that is not denied is allowed. */
+  /** It is null if there is no allow list, or if the list allows everything. */
   readonly #allow: SubjectList | null;
-  /** Null: nothing is denied. */
+  /** It is null if nothing is denied. */
   readonly #deny: SubjectList | null;
 
   /** Ignores entries that are not valid subjects, like nats-server. */
@@ -30,7 +31,6 @@ export class SubjectFilter {
     this.isOpen = this.#allow === null && this.#deny === null;
   }
 
-  /** Only listed subjects are allowed. */
   get hasAllowList(): boolean {
     return this.#allow !== null;
   }
@@ -53,15 +53,14 @@ export class SubjectFilter {
     return this.#deny === null || !this.#deny.covers(buf, from, to);
   }
 
-  /**
-   * Reports whether a client may subscribe to this subject. All of a pattern must be allowed, and not all of
-   * it denied; messages on denied subjects within the pattern are filtered individually.
-   */
+  /** Reports whether a client may subscribe to this subject. A pattern must be allowed entirely, and must not
+   *  be denied entirely. Messages on denied subjects within the pattern are filtered individually. */
   allowsSubscription(buf: Uint8Array, from: number, to: number): boolean {
     return this.allowsAll(buf, from, to) && !this.deniesAll(buf, from, to);
   }
 
-  /** Reports whether one allow entry covers everything that this pattern matches; ignores the deny list. */
+  /** Reports whether one allow entry covers everything that this pattern matches. It ignores the deny
+   *  list. */
   allowsAll(buf: Uint8Array, from: number, to: number): boolean {
     return this.#allow === null || this.#allow.covers(buf, from, to);
   }
@@ -71,7 +70,7 @@ export class SubjectFilter {
     return this.#deny?.covers(buf, from, to) ?? false;
   }
 
-  /** Reports whether the literal subject is denied; ignores the allow list. */
+  /** Reports whether the literal subject is denied. It ignores the allow list. */
   denies(buf: Uint8Array, from: number, to: number): boolean {
     return this.#deny?.has(buf, from, to) ?? false;
   }
@@ -119,7 +118,8 @@ function denied(entries: readonly string[]): SubjectList | null {
   return subjects.length === 0 ? null : new SubjectList(subjects);
 }
 
-/** Returns the subject and the optional queue group; an empty list if the entry is invalid. */
+/** Splits an entry into its subject and optional queue group. Returns an empty list if the entry is
+ *  invalid. */
 export function subjectAndQueue(entry: string): readonly string[] {
   const words = entry.trim().split(/\s+/);
   if (words.length > 2) return [];

@@ -4,14 +4,14 @@
 import { AgedMap } from "../../lib/aged-map.ts";
 import { GRANTED_ANSWERS_MAX } from "../../lib/limits.ts";
 
-/** Maximum number of responses to a request, and the time allowed for them; -1: no limit. */
+/** The maximum number of responses to a request, and the time allowed for them. -1 means unlimited. */
 export interface AllowedResponses {
   readonly max: number;
   readonly expiresMillis: number;
 }
 
 interface GrantedResponse {
-  /** Remaining messages; -1: no limit. */
+  /** The number of responses still allowed, or -1 for unlimited. */
   left: number;
   readonly until: number;
 }
@@ -33,9 +33,9 @@ export class ResponsePermissions {
     return allowed?.max === this.allowed.max && allowed.expiresMillis === this.allowed.expiresMillis;
   }
 
-  /** Permits up to `max` responses to `reply`; call it when a request with this reply is delivered. Another
-   *  request with the same reply resets the count. nats-server differs: it counts the second request as a
-   *  response. So a client of nats-server that receives one request on two subscriptions cannot answer it. */
+  /** Permits up to `max` responses to `reply`. Call it when a request with this reply subject is delivered.
+   *  Another request with the same reply resets the count. nats-server instead counts the second request as a
+   *  response, so its clients cannot answer a request that they receive on two subscriptions. */
   grant(reply: string): void {
     const { max, expiresMillis } = this.allowed;
     const now = this.now();

@@ -19,7 +19,7 @@ type Relation = typeof matches;
 
 interface Entry {
   readonly bytes: Uint8Array;
-  /** The bytes before the first wildcard token; for a literal, all bytes. */
+  /** The entry's *stem*, which is the bytes before its first wildcard token, or all bytes of a literal. */
   readonly stem: Uint8Array;
 }
 
@@ -27,7 +27,7 @@ interface Entry {
  *  empty or ends with a dot, and the stem of a literal is the whole subject. So a pattern and a literal never
  *  have the same stem. */
 export class SubjectList {
-  /** Number of distinct entries. */
+  /** The number of distinct entries. */
   readonly size: number;
   /** The bytes of all entries, concatenated. Entry i is #bytes[#starts[i], #starts[i + 1]). */
   readonly #bytes: Uint8Array;
@@ -39,7 +39,7 @@ export class SubjectList {
   /** For each entry: 1 if it has no wildcard. */
   readonly #literal: Uint8Array;
   readonly #hasWildcards: boolean;
-  /** Hash table with open addressing: index of a stem, or NONE. */
+  /** A hash table with open addressing. Each slot holds a stem's index, or NONE. */
   readonly #table: Int32Array;
 
   /** `patterns` must be valid subjects. */
@@ -135,7 +135,7 @@ export class SubjectList {
     return false;
   }
 
-  /** @hot Returns the stem with exactly these bytes, or NONE. */
+  /** @hot Returns the index of the stem with exactly these bytes, or NONE. */
   #stemOf(hash: number, buf: Uint8Array, from: number, to: number): number {
     const table = this.#table;
     const mask = table.length - 1;

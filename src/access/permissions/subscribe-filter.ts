@@ -17,7 +17,7 @@ export class SubscribeFilter {
   /** Allows everything. */
   static readonly ALL = new SubscribeFilter({ allow: null, deny: [] });
 
-  /** Nothing is restricted, so callers can skip the check. */
+  /** Whether nothing is restricted, so that callers can skip the check. */
   readonly isOpen: boolean;
   /** The entries without a queue group, which apply to subscriptions without one. */
   readonly plain: SubjectFilter;
