@@ -1,5 +1,6 @@
-// The slow path: forwards a message to all its receivers. resolve.ts finds them, and delivery.ts writes to
-// them. Most messages take the fast path instead, in src/router/routing/fast-path.
+// The slow path, which forwards one message to all its receivers. receivers/resolve.ts finds them, and
+// delivery/delivery.ts writes to them. This file also applies subject mappings, and notifies the sender when
+// there is no receiver. Most messages take the fast path instead; see README.md.
 
 import { Crossing } from "../../access/border/traffic-meter.ts";
 import { Kind, Source } from "../../connection/session/kind.ts";
@@ -42,7 +43,7 @@ type PeerSender = Exclude<Sender, ClientSession>;
 
 type ForwarderHost = RoutingHost & {
   readonly system: TracePublisher;
-  /** null: there is no fast path, and the slow path forwards every message. */
+  /** It is null if there is no fast path, in which case the slow path forwards every message. */
   readonly fastPathMemory: FastPathMemory | null;
 };
 
@@ -55,10 +56,12 @@ export class Forwarder {
   readonly #border: Border;
   readonly #mapper: SubjectMapper;
   readonly #noReceivers = new TargetSet();
-  /** Delivers the current message. For a traced message it is replaced by one that records each target. */
+  /** Delivers the current message. For a traced message it is replaced by a Deliverer that records each
+   *  target. */
   delivery: Deliverer;
   readonly replyRouter: ReplyRouter;
-  /** Dropped responses: for a cluster that is not connected, or for a leaf node that is gone. */
+  /** The number of responses that were dropped because the requester's cluster or leaf node was not
+   *  connected. */
   lostResponses = 0;
   /** The current message as its receivers get it. */
   readonly #views: MessageViews = { forServers: newView(), forClients: newView(), wayBack: null };
@@ -98,7 +101,7 @@ export class Forwarder {
     return this.fastPath?.flushDeliveries() ?? [];
   }
 
-  // ---- the message in the frame, by its sender ----
+  // ---- entry points, one for each kind of sender ----
 
   /** @hot */
   fromClient(from: ClientSession, now: Millis): void {
@@ -252,7 +255,7 @@ export class Forwarder {
     return wanted === "none";
   }
 
-  /** Forwards a response whose subject has a routing prefix. `from`: the leaf node that sent it, if any. */
+  /** Forwards a response whose subject has a routing prefix. `from` is the leaf node that sent it, if any. */
   routeByPrefix(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
     const view = viewOf(this.#responseView, frame, frame.subjectFrom);
     this.#sendTo(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
@@ -310,7 +313,7 @@ export class Forwarder {
 
   // ---- cached receivers ----
 
-  /** Removes closed sessions from the caches. Yields where other work may run. */
+  /** Removes closed sessions from the caches. It yields regularly to let other work run. */
   *releaseClosed(): Generator<void, void> {
     yield* this.cache.releaseOutdated();
     this.#resolver.releaseOutdated();

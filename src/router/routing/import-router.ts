@@ -1,6 +1,6 @@
-// Forwards messages to other accounts: stream imports, service requests and their responses. A changed
-// message is rewritten once and then handled like any message of the other account. Source: gateway.md §7.5;
-// nats-server 2.15, processServiceImport.
+// Forwards messages to other accounts, for stream imports, service requests and their responses. A changed
+// message is rewritten once, and then handled like any message in the other account.
+// Source: gateway.md §7.5; nats-server 2.15, processServiceImport.
 
 import type { SharedInterest } from "../../connection/session/core.ts";
 import { Kind, Source } from "../../connection/session/kind.ts";
@@ -25,11 +25,12 @@ import type { Handler } from "./receivers/system-subscriptions.ts";
 import { countOmitted, type ImportTargets, type Sender, type ServiceRoute } from "./receivers/targets.ts";
 
 export interface ImportCounts {
-  /** Requests that passed through too many accounts, or through one import twice. */
+  /** The number of messages dropped because they passed through too many accounts, or through one import
+   *  twice. */
   looped: number;
 }
 
-/** Largest buffer in bytes that a rewritten frame keeps for the next message. Larger messages are rare. */
+/** The largest buffer, in bytes, that publish() retains for the next message. Larger messages are rare. */
 const KEPT_BYTES_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
 
@@ -40,7 +41,7 @@ export class ImportRouter {
   readonly #frames: Frame[] = [];
   /** The source frame of messages that this server publishes. */
   readonly #own = new Frame();
-  /** The imports through which the current message came. */
+  /** The stack of imports that the current message has passed through. */
   readonly #through: (ServiceImport | null)[] = [];
 
   constructor(
@@ -73,8 +74,9 @@ export class ImportRouter {
     return reached + toHandlers(frame, own, set.handlers, from);
   }
 
-  /** Publishes a message of this server. Its own internal subscriptions do not get it. Subject and reply may
-   *  contain a name from a peer's JSON, so the message is dropped if either is invalid. */
+  /** Publishes a message from this server itself, which its own internal subscriptions do not get. The
+   *  subject and reply may contain a name from a peer's JSON, so the message is dropped if either is
+   *  invalid. */
   publish(account: number, subject: Uint8Array, reply: Uint8Array, payload: Uint8Array, now: Millis): void {
     if (!isValidSubject(subject, 0, subject.length)) return;
     if (reply.length > 0 && !isValidSubject(reply, 0, reply.length)) return;
@@ -102,7 +104,7 @@ export class ImportRouter {
     }
   }
 
-  /** Reports whether a message of this server would have any receiver besides internal subscriptions. */
+  /** Reports whether a message from this server would have any receiver besides internal subscriptions. */
   wants(account: number, subject: Uint8Array): boolean {
     const hash = hashBytes(hashStart(this.host.seed, account), subject, 0, subject.length);
     const set = this.forwarder.lookup(account, Source.Local, hash, subject, 0, subject.length);
@@ -209,9 +211,10 @@ export class ImportRouter {
     );
   }
 
-  /** Delivers a message like one published in its account: to all subscribers and to one member of each
-   *  group. `isOwn` means that this server itself published the message, rather than forwarding it for a
-   *  service import. Stream imports apply only if `isOwn` is set. */
+  /** Delivers a message as if it had been published in its account, to all subscribers and to one member of
+   *  each queue group. With `maps`, the reply always gets a routing prefix on gateways. `isOwn` means that
+   *  this server published the message itself, rather than forwarding it for a service import. Stream imports
+   *  apply only in that case. */
   #publish(
     frame: Frame,
     except: Origin | null,

@@ -1,4 +1,4 @@
-// Applies account subject mappings to messages that clients and leaf nodes publish. This happens first:
+// Applies account subject mappings to messages that clients and leaf nodes publish. This happens first, so
 // permissions, rules, receivers and errors to the sender all use the new subject. Source: nats-server 2.15,
 // parser.go, selectMappedSubject.
 
@@ -15,8 +15,8 @@ export class SubjectMapper {
 
   constructor(private readonly host: RoutingHost) {}
 
-  /** @hot Returns the frame itself, or the same message under the subject that the mapping chooses, valid
-   *  until the next call. The subject is empty if the mapping drops the message. */
+  /** @hot Returns the frame itself if no mapping applies. Otherwise it returns a copy with the mapped
+   *  subject, which is valid until the next call. That subject is empty if the mapping drops the message. */
   apply(frame: Frame): Frame {
     return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
   }

@@ -12,7 +12,7 @@ import type { Resolver } from "./receivers/resolve.ts";
 import { isUnreachable, type TargetSet } from "./receivers/targets.ts";
 
 /** Sends the 503 "no responders" status to the client's own subscription to the reply. The status does not
- *  count towards the subscription's maximum. Source: client-and-auth.md §1.3. */
+ *  count towards the subscription's message limit. Source: client-and-auth.md §1.3. */
 export function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession): void {
   const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
   const { plain } = resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);

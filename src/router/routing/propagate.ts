@@ -17,7 +17,8 @@ import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
-/** The holders of this server's own rows. The match budget never refuses these rows. */
+/** The holders (kinds of subscribers) of this server's own rows. The match budget never refuses these
+ *  rows. */
 const CONFIGURED: Holders = (1 << InterestKind.Internal) | (1 << InterestKind.Service);
 
 export class Propagator implements SharedInterest {
@@ -59,8 +60,8 @@ export class Propagator implements SharedInterest {
     return row;
   }
 
-  /** Returns whose match budget is charged for a row that was just added, or is about to be removed; null if
-   *  the row costs nothing. Every row of a remote region is charged to that region, so that no region pays
+  /** Returns whose match budget is charged for a row that was just added or is about to be removed, or null
+   *  if the row costs nothing. Every row of a remote region is charged to that region, so that no region pays
    *  for another. Local rows are charged once per group of equal subscriptions, however many members it
    *  has. */
   #payerOf(row: number, group: number, node: number): number | null {
@@ -132,7 +133,7 @@ export class Propagator implements SharedInterest {
     if (queue !== 0) this.host.queues.release(queue);
   }
 
-  /** Invalidates cached results for the pattern buf[from, to) of the group. */
+  /** Invalidates the cached results that the group's pattern, buf[from, to), may affect. */
   #invalidate(account: number, group: number, buf: Uint8Array, from: number, to: number): void {
     const { store, generations, seed } = this.host;
     if (affectsAccount(store, group, buf, from, to)) return generations.bump(account);
@@ -173,7 +174,8 @@ export class Propagator implements SharedInterest {
     );
   }
 
-  /** Returns the weight that a leaf node gets for a pattern and queue group; 0: no interest. */
+  /** Returns the weight to advertise to a leaf node for a pattern and queue group, or 0 if there is no
+   *  interest. */
   weightFor(session: LeafSession, node: number, queue: number): number {
     this.#copy(node);
     if (this.#isRoutedReply()) return 0;
@@ -181,8 +183,8 @@ export class Propagator implements SharedInterest {
     return this.#subscribers.sumForLeaf(this.#holdersForLeaf(session), session.originKey);
   }
 
-  /** Calls `advertise` for each line that a route gets for a pattern and queue group. `origin` is a cluster
-   *  of leaf nodes, null for clients. */
+  /** Calls `advertise` for each interest line that a route gets for a pattern and queue group. `origin` is a
+   *  leaf node cluster, or null for clients. */
   advertiseToRoute(
     session: RouteSession,
     node: number,

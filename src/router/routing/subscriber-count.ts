@@ -1,6 +1,6 @@
-// Counts the subscribers of one pattern and queue group, by holder and by the cluster of leaf nodes. The
-// weight that a peer receives is the sum over the holders whose interest it gets; the table in
-// src/router/inter-server/receivers.ts lists them.
+// Counts the subscribers of one pattern and queue group, by holder (kind of subscriber) and by leaf node
+// cluster. The weight that is advertised to a peer is the sum over the holders whose interest it gets. The
+// table in src/router/inter-server/receivers.ts lists them.
 
 import { InterestKind } from "../../connection/session/kind.ts";
 import { NEVER } from "../../lib/clock.ts";
@@ -10,28 +10,28 @@ import type { RoutingHost } from "./receivers/host.ts";
 
 const STORED = Object.values(InterestKind);
 
-/** The holders that have an origin: the cluster of a leaf node. */
+/** The holders that have an origin, which is a leaf node's cluster. */
 const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
 const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
 
-/** Counting the origins of plain interest may stop at this many leaf node clusters. A leaf node only needs to
- *  know whether any other cluster has subscribers. Among three clusters, at least one is neither its own nor
- *  the one whose interest has changed. Routes need all clusters, so with routes the count is exact. */
+/** For plain interest, counting may stop at this many leaf node clusters. A leaf node only needs to know
+ *  whether any other cluster has subscribers. Among three clusters, at least one is neither its own nor the
+ *  cluster whose interest has changed. Routes need all clusters, so with routes the count is exact. */
 const ENOUGH_ORIGINS = 3;
 
 export class SubscriberCount {
   /** The sum of the subscribers' weights, by holder. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
-  /** For each holder, the weights by leaf node cluster; null until a peer needs them. Thousands of leaf nodes
-   *  may want one subject, and most peers need only the sum. The maps are replaced, not cleared: clearing one
-   *  this often would hold gigabytes until a full garbage collection. */
+  /** For each holder, the weights by leaf node cluster, or null until a peer needs them. Thousands of leaf
+   *  nodes may want one subject, and most peers need only the sum. The maps are replaced rather than cleared,
+   *  because clearing a map this often would retain gigabytes until a full garbage collection. */
   readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
-  /** The holders that were counted; usually one. */
+  /** The holders that were counted. Usually there is only one. */
   #present: Holders = 0;
   #node = 0;
   #queue = 0;
   #isLoopSubject = false;
-  /** The owner whose row is left out; 0: none. */
+  /** The owner whose row is left out, or 0 if there is none. */
   #leaving = 0;
 
   constructor(private readonly host: RoutingHost) {}
@@ -98,7 +98,7 @@ export class SubscriberCount {
     return origins;
   }
 
-  /** Returns the cluster of the leaf nodes that own a row; "" for other owners. */
+  /** Returns the cluster of the leaf nodes that own a row, or "" for other owners. */
   originOf(kind: InterestKind, owner: number): string {
     if (kind === InterestKind.Route) return this.host.routes.source(owner)?.origin ?? "";
     return hasHolder(WITH_ORIGIN, kind) ? (this.host.leaf(owner)?.originKey ?? "") : "";

@@ -1,8 +1,8 @@
-// Rewrites the subject and reply of messages that cross the border to a region. Under an allow list, the
-// reply of a request gets a tag, which lets the response pass the allow list. The tag is removed from the
-// response's subject when it crosses back (src/access/border/reply-tag.ts). A routing prefix in a reply is
-// removed unless it names the sending region. The reasons are in
-// docs/develop/decisions/0035-allow-is-a-boundary.md.
+// Rewrites the subject and reply of messages that cross the border to or from a region. Under an allow list,
+// a request's reply subject gets a tag, which lets the response pass the list. The tag is removed from the
+// response's subject when it crosses back (src/access/border/reply-tag.ts). A routing prefix in an incoming
+// reply is removed unless it names the sending region.
+// See docs/develop/decisions/0035-allow-is-a-boundary.md.
 
 import type { SubjectRules } from "../../../access/border/rules.ts";
 import { enteringHeaders } from "../../../access/border/stream-headers.ts";
@@ -31,9 +31,9 @@ export class Border {
     private readonly host: Pick<RoutingHost, "seed" | "leafsOf" | "routes">,
   ) {}
 
-  /** @hot Returns a region's message as local receivers must see it, valid until the next call. Returns null,
-   *  and counts the message, if its reply is denied. The caller has already checked the subject against the
-   *  rules. */
+  /** @hot Returns a region's message in the form that local receivers must see. The result is valid until the
+   *  next call. Returns null, and counts the message, if its reply is denied. The caller has already checked
+   *  the subject against the rules. */
   enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
     const { buf, account, replyFrom, replyTo } = frame;
     const rules = from.accounts.state(account).in;
@@ -50,8 +50,8 @@ export class Border {
   }
 
   /** Reports whether the reply is an acknowledgement with an ambiguous `@`, and a connected leaf node or
-   *  route runs an old nats-server. That server would deliver to another subject than the one that the rules
-   *  checked. */
+   *  route runs an old nats-server. That server would deliver to a different subject from the one that the
+   *  rules checked. */
   #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
     if (!hasFurtherAt(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
     const leafs = this.host.leafsOf(account).values();
@@ -61,8 +61,8 @@ export class Border {
     );
   }
 
-  /** Returns the frame with its tags, routing prefixes and headers adjusted for entry; null if its reply is
-   *  denied. The reply is kept from `replyFrom` on. */
+  /** Returns the incoming frame with its tags, routing prefixes and headers adjusted, or null if its reply is
+   *  denied. The part of the reply before `replyFrom` is dropped. */
   #change(frame: Frame, from: GatewayInbound, rules: SubjectRules, replyFrom: number): Frame | null {
     const { buf, account, subjectFrom, subjectTo, replyTo } = frame;
     const inbox = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;

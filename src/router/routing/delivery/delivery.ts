@@ -1,5 +1,5 @@
-// Delivers a message to a set of receivers: skips its origin, chooses the members of queue groups, and
-// remembers the routing prefix of a request's reply. The fast path does the same in
+// Delivers a message to a set of receivers. It skips the message's origin, chooses the members of queue
+// groups, and remembers the routing prefix of a request's reply. The fast path does the same in
 // src/router/routing/fast-path/deliver.as.
 
 import { Crossing, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
@@ -35,13 +35,13 @@ import type { MessageWriter } from "./message-writer.ts";
 /** A sender that is not a gateway. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
 
-/** Initial size in bytes of a buffer for the queue group names of one line; most lines have few. */
+/** The initial size in bytes of a buffer for one line's queue group names. */
 const NAMES_BYTES = 128;
 const NOTHING = new Uint8Array(0);
 
 export class Deliverer {
-  /** The client that #toQueueGroup() chose last; null if it chose another server or a client of another
-   *  account. */
+  /** The client that #toQueueGroup() chose last. It is null if the choice was another server, or a client in
+   *  another account. */
   #chosen: ClientSession | null = null;
   #listed = new Uint8Array(NAMES_BYTES);
 
@@ -51,9 +51,9 @@ export class Deliverer {
     private readonly clashes: Clashes,
   ) {}
 
-  /** @hot Delivers to all clients, leaf nodes and other servers of the cluster with interest, and to one
-   *  member of each queue group. Returns how many receivers there were. `from` sent the message; null for a
-   *  gateway. With `listed`, only the queue groups that the frame names get the message. */
+  /** @hot Delivers to all clients, leaf nodes and routes with interest, and to one member of each queue
+   *  group. Returns the number of receivers. `from` is the sender, or null for a gateway. With `listed`, only
+   *  the queue groups that the frame names get the message. */
   fanOut(
     frame: Frame,
     { plain, queues, leafs, routes, imports }: TargetSet,
@@ -87,10 +87,10 @@ export class Deliverer {
       : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
   }
 
-  /** Delivers to one member of the queue group: a client if there is one, else a leaf node. A chosen route or
-   *  leaf node is only marked here; toRoutes() and toLeafs() write its line. Clients of this server, of
-   *  importing accounts and of other servers all have the same chance. Skips `except`, and all members in the
-   *  leaf node cluster that it belongs to. */
+  /** Delivers to one member of the queue group, preferring clients to leaf nodes. Clients of this server, of
+   *  importing accounts and of other servers all have the same chance. A chosen route or leaf node is only
+   *  marked here, and toRoutes() or toLeafs() writes its line. Skips `except`, and all members in its leaf
+   *  node cluster. */
   #toQueueGroup(
     frame: Frame,
     forClients: MessageView,
@@ -143,8 +143,8 @@ export class Deliverer {
     return false;
   }
 
-  /** @hot Delivers to the routes that have plain interest, or that a queue group chose. Returns their
-   *  number. */
+  /** @hot Delivers to the routes that have plain interest or that a queue group chose, and returns how many
+   *  there were. */
   toRoutes(
     frame: Frame,
     view: MessageView,
@@ -169,8 +169,8 @@ export class Deliverer {
     return count;
   }
 
-  /** @hot Delivers to the leaf nodes that have plain interest, or that a queue group chose. Returns their
-   *  number. */
+  /** @hot Delivers to the leaf nodes that have plain interest or that a queue group chose, and returns how
+   *  many there were. */
   toLeafs(
     frame: Frame,
     view: MessageView,
@@ -198,9 +198,9 @@ export class Deliverer {
     return count;
   }
 
-  /** @hot Delivers to remote clusters. Returns how many there were. One of `prefixes` is put before the
-   *  reply; with null, the reply is unchanged. With `listed`, only groups that the frame names get the
-   *  message. Source: gateway.md §7.2. */
+  /** @hot Delivers to remote clusters, and returns how many there were. Unless `prefixes` is null, the prefix
+   *  in the format that each gateway supports is put before the reply. With `listed`, only the queue groups
+   *  that the frame names get the message. Source: gateway.md §7.2. */
   toGateways(
     frame: Frame,
     forServers: MessageView,
@@ -230,8 +230,8 @@ export class Deliverer {
     return count;
   }
 
-  /** @hot Filters the space-separated queue group names into #listed: it keeps the groups that the frame also
-   *  names. Returns the length of the result in bytes. */
+  /** @hot Copies to #listed those of the space-separated queue group names that the frame also names. Returns
+   *  the length of the result in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);

@@ -16,7 +16,7 @@ const HMSG = bytesOf("HMSG ");
 const RMSG = bytesOf("RMSG ");
 const LMSG = bytesOf("LMSG ");
 const NOTHING = new Uint8Array(0);
-/** Bytes that a line needs for its verb, spaces, two sizes and line ends. */
+/** The number of bytes that a line needs for its verb, spaces, two sizes and line endings. */
 export const LINE_BYTES = 48;
 
 /** @hot Writes MSG or HMSG to the client's output buffer. */
@@ -108,7 +108,7 @@ export function writeOrigin(
   egress.mark();
 }
 
-/** @hot Writes subject, reply and groups, each followed by a space. */
+/** @hot Writes the subject, reply and queue groups, each followed by a space. */
 function writeNames(
   { buf }: Frame,
   view: MessageView,
@@ -170,7 +170,8 @@ function isWhole(frame: Frame, view: MessageView): boolean {
   );
 }
 
-/** @hot Writes sizes and payload. `strip` omits the header block, for a peer without header support. */
+/** @hot Writes the sizes and the payload. `strip` omits the header block, for a peer without header
+ *  support. */
 function writeTail(frame: Frame, strip: boolean, target: Uint8Array, from: number): number {
   if (frame.tailCanonical && !strip) return copyBytes(frame.buf, frame.sizesFrom, frame.end, target, from);
   let at = from;

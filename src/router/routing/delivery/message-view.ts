@@ -1,4 +1,5 @@
-// The subject and reply as a receiver gets them: the frame's own, or replacements.
+// A *view* is a message's subject and reply as one kind of receiver sees them. Views let the router strip a
+// prefix or replace the subject without copying the message.
 
 import type { SessionCore } from "../../../connection/session/core.ts";
 import type { WayBack } from "../../../connection/session/routed-replies.ts";
@@ -15,7 +16,7 @@ export interface MessageView {
   subjectTo: number;
   replyFrom: number;
   replyTo: number;
-  /** The gateway from which the message came; "" for other senders. */
+  /** The gateway that the message came from, or "" for other senders. */
   gateway: string;
 }
 
@@ -25,7 +26,7 @@ export interface MessageViews {
   readonly forServers: MessageView;
   /** The view for clients. */
   readonly forClients: MessageView;
-  /** The routing prefix that receivers must remember for the response; null if the reply has none. */
+  /** The routing prefix that receivers must remember for the response, or null if the reply has none. */
   wayBack: WayBack | null;
 }
 
@@ -61,9 +62,10 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
 
 /** Removes from the clients' view what servers add to a reply. The routing prefix moves to `wayBack`, and the
  *  subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id of
- *  the leaf node that sent the message, or 0. Call it right before the delivery. If the reply has a routing
- *  prefix, this function also invalidates the fast path's cache entry for the reply subject, because only the
- *  slow path can restore the prefix on the response. */
+ *  the leaf node that sent the message, or 0. Call it right before the delivery.
+ *
+ *  If the reply has a routing prefix, this function also invalidates the fast path's cache entry for the
+ *  reply subject, because only the slow path can restore the prefix on the response. */
 export function stripReply(
   views: MessageViews,
   frame: Frame,

@@ -1,5 +1,5 @@
-// Gives one message to one receiver: checks the receiver's limits, writes the line with encode.ts, and counts
-// it as sent or dropped.
+// Writes one message to one receiver. It checks the receiver's limits, encodes the line with encode.ts, and
+// counts the message as sent or dropped.
 
 import { Crossing } from "../../../access/border/traffic-meter.ts";
 import type { ResponsePermissions } from "../../../access/permissions/response-permissions.ts";
@@ -44,7 +44,7 @@ export class MessageWriter {
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }
 
-  /** `origin` is the cluster of the leaf node that sent the message; "" for other senders. */
+  /** `origin` is the cluster of the leaf node that sent the message, or "" for other senders. */
   toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const { session, account, chosenBy, chosenBytes } = target;
     const { counters } = session;
@@ -127,20 +127,21 @@ function namedBytes(
   return room < 0 || (named === 0 && !isPlain) ? -1 : named;
 }
 
-/** @hot Returns how many payload bytes a peer gets: without headers if it does not support them. */
+/** @hot Returns the message's size as the peer receives it, which excludes the headers if the peer does not
+ *  support them. */
 function bytesFor({ headers }: { readonly headers: boolean }, { headerBytes, size }: Frame): number {
   return headers || headerBytes <= 0 ? size : size - headerBytes;
 }
 
-/** Returns how many bytes of a line are left for queue group names; negative if the line is too long even
- *  without them. The limit matters because a server closes the connection each time that it receives a line
- *  above SERVER_LINE_BYTES. */
+/** Returns how many bytes of a line are left for queue group names. The result is negative if the line is too
+ *  long even without them. The limit matters because a server closes the connection whenever it receives a
+ *  line longer than SERVER_LINE_BYTES. */
 function roomForNames({ subjectFrom, subjectTo, replyFrom, replyTo }: MessageView, more: number): number {
   return SERVER_LINE_BYTES - LINE_BYTES - (subjectTo - subjectFrom) - (replyTo - replyFrom) - more;
 }
 
-/** Returns the length of the longest part of names[0, bytes) that fits into `room` bytes and does not cut a
- *  name. */
+/** Returns the length of the longest prefix of names[0, bytes) that fits into `room` bytes and contains only
+ *  whole names. */
 function fitting(names: Uint8Array, bytes: number, room: number): number {
   if (bytes <= room) return bytes;
   let end = Math.max(room, 0);

@@ -1,5 +1,5 @@
-// Copies a message into a new frame under another subject, reply or header. The result is handled like any
-// frame that was read.
+// Copies a message into another frame with a different account, subject, reply or header. The result can be
+// handled like any frame that was read from a connection.
 
 import { CR, LF, SP } from "../../../lib/ascii.ts";
 import { copyBytes, freeBytes } from "../../../lib/bytes.ts";
@@ -10,15 +10,15 @@ import type { Frame } from "../../../protocol/frame.ts";
 export interface Rewritten {
   readonly account: number;
   readonly subject: Uint8Array;
-  /** Empty if there is none. */
+  /** The reply subject, which is empty if there is none. */
   readonly reply: Uint8Array;
-  /** null: the header block is unchanged. */
+  /** The new header block, or null to leave it unchanged. */
   readonly header: Uint8Array | null;
 }
 
-/** Bytes for spaces, two numbers and line ends. */
+/** The number of bytes needed for spaces, two sizes and line endings. */
 const LINE_BYTES = 48;
-/** A buffer above this size in bytes is freed at the next message that does not need one so large. */
+/** A buffer larger than this many bytes is freed as soon as a message fits in a smaller buffer. */
 const KEPT_BYTES = 2 * 1024 * 1024;
 
 /** Writes the message of `from` into `frame`, whose buffer may be replaced. `seed` is the seed of the

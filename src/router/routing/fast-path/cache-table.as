@@ -1,7 +1,8 @@
 // Looks up the cached receivers of a subject. A hash table slot holds a tag (32 bits of the subject's hash)
-// and the address of an entry; the entry points to a plan, which many subjects may share. The first message
-// to a subject stores only the tag, in a slot that has no entry, so subjects that never repeat do not evict
-// cached ones. src/router/routing/fast-path/cache-table.ts adds the entries.
+// and the address of an entry. The entry points to a plan, which many subjects may share.
+//
+// The first message to a subject stores only the tag, preferably in a slot that has no entry, so subjects
+// that never repeat do not evict cached subjects. cache-table.ts adds the entries.
 
 import {
   CACHED,
@@ -22,13 +23,13 @@ import {
   WAYS,
 } from "./layout";
 
-/** Returns the plan that this subject can share with other subjects that have the same receivers; 0 when the
+/** Returns the plan that this subject can share with other subjects that have the same receivers, or 0 if the
  *  slow path is needed. The key is the subject followed by any queue groups. `slot` is the key's slot in the
- *  table; 0 if it has none yet. */
+ *  table, or 0 if it has none yet. */
 @external("host", "share")
 declare function share(subject: u32, subjectBytes: u32, key: u32, keyBytes: u32, slot: u32): u32;
 
-/** Rotating index of the slot in a bucket at which mark() starts to search for a slot to replace. */
+/** The index within a bucket at which mark() starts to search for a slot to replace. It rotates. */
 let turn: u32 = 0;
 
 const MIX: u64 = 0x9e3779b97f4a7c15;
@@ -46,7 +47,7 @@ function tailOf(at: u32, left: u32): u64 {
   return load<u64>(at) & ((<u64>1 << (left << 3)) - 1);
 }
 
-/** Returns the seed for the hashes of a scope. */
+/** Returns the hash seed for a source scope; see SourceScope in fast-path.ts. */
 // @ts-ignore: decorator
 @inline
 export function seedOf(scope: u32): u64 {
@@ -77,7 +78,7 @@ export function slotsOf(sum: u64): u32 {
   return TABLE + (<u32>sum & (TABLE_SLOTS / WAYS - 1)) * (WAYS * SLOT_BYTES);
 }
 
-/** Returns the slot with the tag of a hash, or 0. A bucket has each tag at most once. */
+/** Returns the slot that holds the hash's tag, or 0. A bucket has each tag at most once. */
 // @ts-ignore: decorator
 @inline
 export function slotOf(sum: u64): u32 {
@@ -112,7 +113,7 @@ function isFor(entry: u32, scope: u32, from: u32, length: u32): bool {
   return isSame(entry + ENTRY_KEY, from, length);
 }
 
-/** Reports whether two texts of `length` bytes are equal. */
+/** Reports whether two strings of `length` bytes are equal. */
 // @ts-ignore: decorator
 @inline
 export function isSame(one: u32, other: u32, length: u32): bool {
@@ -134,9 +135,9 @@ export function find(sum: u64, scope: u32, from: u32, length: u32): u32 {
   return entry != 0 && isFor(entry, scope, from, length) ? load<u32>(entry, ENTRY_PLAN) : 0;
 }
 
-/** Returns the plan for a subject that `find` does not know, if other subjects have the same receivers; else
- *  0. Sharing plans matters because a subscriber to `orders.>` may receive a million subjects, and because
- *  each request has a reply subject of its own. */
+/** Returns the plan for a subject that find() does not know, if other subjects have the same receivers, or
+ *  else 0. Sharing plans matters because a subscriber to `orders.>` may receive a million subjects, and
+ *  because each request has its own reply subject. */
 export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, keyBytes: u32): u32 {
   const slot = slotOf(sum);
   const plan = share(subject, subjectBytes, key, keyBytes, slot);
@@ -144,8 +145,8 @@ export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, 
   return plan;
 }
 
-/** Records that the slow path has seen a message with this key. Returns UNSEEN the first time, CACHED if the
- *  key's entry is up to date, else the slot in which the caller may store an entry. */
+/** Records that the slow path has seen a message with this key. Returns UNSEEN the first time, and CACHED if
+ *  the key's entry is up to date. Otherwise it returns the slot in which the caller may store an entry. */
 export function sight(scope: u32, from: u32, length: u32): u32 {
   const sum = hash(seedOf(scope), from, length);
   const slot = slotOf(sum);
@@ -154,7 +155,7 @@ export function sight(scope: u32, from: u32, length: u32): u32 {
   return UNSEEN;
 }
 
-/** Stores the tag of a new subject: in the first empty slot, else in one without an entry. If all slots of
+/** Stores a new subject's tag in the first empty slot, or else in a slot without an entry. If all slots in
  *  the bucket have entries, one entry is evicted. Later new subjects then reuse its slot, and evict no
  *  further entries. */
 function mark(sum: u64): void {

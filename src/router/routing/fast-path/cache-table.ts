@@ -1,7 +1,7 @@
-// The cache of the fast path: an entry for each subject, which points to a plan of its receivers. Subjects
-// with the same target set share one plan. An entry is added at the second message to a subject, and is valid
-// as long as its generation counters are unchanged. The memory used by entries and plans only grows, until
-// the cache is cleared.
+// Maintains the fast path's cache. Each subject has an entry, which points to a plan of its receivers, and
+// subjects with the same target set share one plan. An entry is added at the second message to a subject, and
+// is valid as long as its generation counters are unchanged. Entries and plans are never freed individually;
+// their memory is reclaimed when the whole cache is cleared.
 
 import type { Generations } from "../../../interest/generation.ts";
 import { bytesOf, copyBytes, latin1TextOf } from "../../../lib/bytes.ts";
@@ -24,22 +24,22 @@ interface AccountPlans {
   readonly subscriptions: Map<number, Subscription>;
 }
 
-/** Separates a subject from the groups that a message names. */
+/** The separator in a cache key between the subject and the queue groups that the message names. */
 export const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
-/** Number of plans that a generator processes before it yields. */
+/** The number of plans that a generator processes before it yields. */
 const PLANS_AT_ONCE = 256;
-/** The cache counts as full when fewer bytes are free. It then accepts no new subjects, and uses this reserve
- *  to update the entries that it has. */
+/** The cache counts as full when fewer bytes than this are free. It then accepts no new subjects, and uses
+ *  this reserve to update its existing entries. */
 const RESERVE_BYTES = 8 << 20;
-/** Minimum time between two clearings of a full cache, unless the reserve runs out. With more subjects than
- *  fit, the cache would otherwise be cleared and refilled constantly, and no entry would be reused. */
+/** The minimum time between two clearings of a full cache, unless the reserve runs out. With more subjects
+ *  than fit, the cache would otherwise be cleared and refilled constantly, and no entry would be reused. */
 const CLEAR_MILLIS = 60_000;
-/** Extra bytes charged to the cache for a plan of a shared set whose messages name queue groups. A peer can
- *  create a new such plan with every message by varying the names. The charge makes the cache's size also
- *  bound the keys and objects that these plans hold on the JavaScript heap. */
+/** The extra bytes charged to the cache for a shared set's plan whose messages name queue groups. A peer can
+ *  create such a plan with every message by varying the names. With this charge, the cache's size also bounds
+ *  the keys and objects that these plans hold on the JavaScript heap. */
 const NAMED_PLAN_BYTES = 1024;
 
 export class CacheTable {
@@ -48,7 +48,7 @@ export class CacheTable {
   /** Plan addresses for each shared target set, by source scope and the queue groups that the messages
    *  name. */
   #shared = new WeakMap<TargetSet, Map<number | string, number>>();
-  /** Earliest time at which a full cache may be cleared. */
+  /** The earliest time at which a full cache may be cleared. */
   #clearAt: Millis;
   #isFull = false;
 
@@ -62,7 +62,7 @@ export class CacheTable {
     this.#clearAt = now() + CLEAR_MILLIS;
   }
 
-  /** Number of messages that the last run forwarded. */
+  /** The number of messages that the last run forwarded. */
   get runMessages(): number {
     return this.memory.words[this.#layout.RUN_MESSAGES >> WORD]!;
   }
@@ -74,15 +74,15 @@ export class CacheTable {
     return this.memory.words[this.#layout.RUN_NEEDS_FLUSH >> WORD] === 1;
   }
 
-  /** The number of plans that are kept. */
+  /** The number of cached plans. */
   get size(): number {
     return this.#plans
       .values()
       .reduce((sum, plans) => sum + plans.byAddress.size + plans.subscriptions.size, 0);
   }
 
-  /** @hot Writes the frame's cache key (subject and queue groups) to KEY. Returns its length; 0 if it is too
-   *  long. */
+  /** @hot Writes the frame's cache key (its subject and queue groups) to KEY. Returns the key's length, or 0
+   *  if it is too long. */
   writeKey({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: Frame): number {
     const { KEY, KEY_BYTES_MAX } = this.#layout;
     const { bytes } = this.memory;
@@ -154,8 +154,8 @@ export class CacheTable {
     return this.#plans.get(account)?.byAddress.get(address);
   }
 
-  /** Writes the plan to memory and returns its address; 0 if there is no room, or if a target has no output
-   *  buffer record. */
+  /** Writes the plan to memory and returns its address. Returns 0 if there is no room, or if a target has no
+   *  output buffer record. */
   #store(plan: FastPathPlan, account: number, isNamed: boolean, moreBytes: number): number {
     const { memory, outputs } = this;
     if (allTargets(plan).some(({ session }) => outputs.addressOf(session) === 0)) return 0;
@@ -172,7 +172,8 @@ export class CacheTable {
     return address;
   }
 
-  /** Returns the address of zeroed memory, aligned to a CPU cache line; 0 if the heap is exhausted. */
+  /** Returns the address of zeroed memory that is aligned to a CPU cache line, or 0 if the heap is
+   *  exhausted. */
   #allocate(bytes: number): number {
     const { HEAP, HEAP_BYTES, HEAP_USED } = this.#layout;
     const from = this.memory.words[HEAP_USED >> WORD]!;
@@ -194,8 +195,8 @@ export class CacheTable {
     for (const { byAddress } of this.#plans.values()) this.#flush(byAddress);
   }
 
-  /** Like flushCounters(), but also updates the delivery counts of all subscriptions. Yields where other work
-   *  may run. */
+  /** Like flushCounters(), but also updates the delivery counts of all subscriptions. It yields regularly to
+   *  let other work run. */
   *flushDeliveries(): Generator<void, void> {
     this.flushCounters();
     let count = 0;
@@ -215,9 +216,9 @@ export class CacheTable {
     this.#release(account, plans);
   }
 
-  /** Drops the plans that have a closed receiver. Releasing outdated plans is not enough: a closing client
-   *  invalidates only the entries of its subjects, not its account's plans. Yields where other work may
-   *  run. */
+  /** Drops the plans that have a closed receiver. Releasing outdated plans is not enough, because a closing
+   *  client invalidates only its subjects' entries, and not its account's plans. It yields regularly to let
+   *  other work run. */
   *releaseClosed(): Generator<void, void> {
     let count = 0;
     for (const account of this.#plans.keys()) this.releaseOutdated(account);

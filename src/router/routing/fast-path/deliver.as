@@ -60,11 +60,12 @@ export function copy(to: u32, from: u32, length: u32): void {
   } while (from < end);
 }
 
-/** Delivers a message to all targets of a plan and to one target of each of its queue groups. Returns false,
- *  without having delivered anything, when one of them cannot receive it now. Each line consists of the
- *  target's prefix, the subject and the reply (each with its space), the target's names (sid or queue
- *  groups), and the bytes from `tail` to `end`. `except` is the output buffer of a session that must not get
- *  the message, or 0. */
+/** Delivers a message to all of a plan's targets, and to one target in each of its queue groups. Returns
+ *  false, without having delivered anything, if any of them cannot receive it now.
+ *
+ *  Each line consists of the target's prefix, the subject and the reply (each with its space), the target's
+ *  names (its sid or queue groups), and the bytes from `tail` to `end`. `except` is the output buffer of a
+ *  session that must not get the message, or 0. */
 export function deliver(
   plan: u32,
   subject: u32,
@@ -123,7 +124,7 @@ export function deliverWhole(
   return true;
 }
 
-/** Like deliverWhole(), for a plan with one target. This is the most common case, and it is a tenth faster
+/** Like deliverWhole(), but for a plan with one target. This is the most common case, and it is 10% faster
  *  without the loops. */
 // @ts-ignore: decorator
 @inline

@@ -1,7 +1,8 @@
-// The fast path: reads a batch of message lines from the receive buffer of a connection, and writes MSG, RMSG
-// or LMSG lines to the output buffers of all receivers, if the receivers are cached. It stops at the first
-// line that it cannot handle, and the slow path reads that line again from its first byte.
-// src/router/routing/fast-path/fast-path.ts calls `run`. Compiled by `bun run compile`.
+// The fast path's entry point. It reads a batch of messages from a connection's receive buffer and, if their
+// receivers are cached, writes MSG, RMSG or LMSG lines to the receivers' output buffers. It stops at the
+// first line that it cannot handle, and the slow path reads that line again from its first byte.
+//
+// fast-path.ts calls run(), and `bun run compile` builds the module.
 
 import { find, findShared, seedOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES } from "./deliver";
@@ -59,7 +60,7 @@ declare function metered(plan: u32, line: u32, reply: u32, replyBytes: u32, weig
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
-/** CR LF CR LF, with which a header block ends. */
+/** The CR LF CR LF that ends a header block. */
 const BLOCK_END: u32 = 0x0a0d0a0d;
 /** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` (the first eight bytes of header names) as
  *  64-bit words. CASE_BITS converts such a word to lower case. */
@@ -69,8 +70,8 @@ const NATS_CON: u64 = 0x6e6f632d7374616e;
 const NATS_ROL: u64 = 0x6c6f722d7374616e;
 const NATS_EXP: u64 = 0x7078652d7374616e;
 const CASE_BITS: u64 = 0x2020202020202020;
-/** Factor by which each batch of lines is larger than the previous one. Batches start small because many runs
- *  stop at one of their first lines, and parsing the rest of that batch is wasted. */
+/** The factor by which each batch of lines is larger than the previous batch. Batches start small because
+ *  many runs stop at one of their first lines, which wastes the parsing of the rest of that batch. */
 const GROWTH: u32 = 4;
 /** After copying this many bytes, run() stops so that the output buffers can be flushed. An early flush finds
  *  the bytes still in the processor's cache, and frees the output blocks for reuse. But run() first reads at
@@ -81,13 +82,14 @@ const SEND_BYTES: u32 = 1 << 14;
 /** Totals of the current run: bytes copied for messages with several receivers, and payload bytes. */
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
-/** The state of the random generator that chooses samples: Knuth's linear congruential generator of MMIX. */
+/** The state of the random generator that chooses samples, which is Knuth's MMIX linear congruential
+ *  generator. */
 let sampler: u64 = 1;
 /** Countdown to the next sample. Each message subtracts its probability of being sampled. */
 let untilSample: f64 = 1;
 
 /** Many publishers send `Nats-Expected-…` headers, but only two of these need the slow path. They are
- *  recognised by the byte at these offsets: the `M` of `…-Last-Msg-Id`, and the last `-` of
+ *  recognized by the byte at these offsets: the `M` of `…-Last-Msg-Id`, and the last `-` of
  *  `…-Last-Subject-Sequence-Subject`. */
 const LAST_ID_AT: u32 = 19;
 const QUERY_AT: u32 = 35;
@@ -117,14 +119,15 @@ function mayNameSubject(line: u32): bool {
   return false;
 }
 
-/**
- * Forwards messages from `at` for as long as possible and returns the start of the next one.
- * prefix: length of the prefix at PREFIX with which each line begins (R… or L…); 0 for PUB and HPUB.
- * scope: the source scope, which is part of the cache key.
- * except: the output buffer of a session that must not receive its own messages; 0 for none.
- * headers: 1 when lines of the source may have headers, which then begin with H; ALL_SIZES when each line has
- * the size of its headers, which may be 0.
- */
+/** Forwards messages from `at` for as long as possible, and returns the position of the first message that it
+ *  did not forward. One such call is a *run*.
+ *
+ *    - `prefix` is the length of the text at PREFIX with which each line begins, or 0 for PUB and HPUB.
+ *    - `scope` is the source scope, which is part of the cache key.
+ *    - `except` is the output buffer of a session that must not receive its own messages, or 0.
+ *    - `headers` is 0 if the sender's messages have no headers, and 1 if they may, in which case the line
+ *      begins with H. It is ALL_SIZES if every line includes a header size, which may be 0.
+ *    - `sizeMax` and `lineMax` limit the size of a message and of its protocol line, in bytes. */
 export function run(
   at: u32,
   end: u32,

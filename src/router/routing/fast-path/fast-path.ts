@@ -1,5 +1,6 @@
-// The fast path: WebAssembly (fast-path.as) forwards batches of messages whose receivers are cached. This
-// file decides which messages it may take, and adds its counts to sessions and accounts.
+// The TypeScript side of the fast path, in which WebAssembly (fast-path.as) forwards batches of messages
+// whose receivers are cached. This file decides which messages the fast path may take, and adds its counts to
+// sessions and accounts.
 
 import { Kind, Source } from "../../../connection/session/kind.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -35,8 +36,8 @@ interface SourceScope {
   readonly scope: number;
 }
 
-/** Lowest number of a scope that belongs to one sender. Lower numbers are scopes that an account's senders
- *  share. */
+/** The lowest number of a scope that belongs to one sender. Lower numbers are scopes that an account's
+ *  senders share. */
 const SENDER_SCOPE_MIN = 0x4000_0000;
 const SOURCE_BITS = 2;
 /** Special values of `#prefixOf`. Any other value is the id of the account that the lines of a gateway or
@@ -47,16 +48,16 @@ const DEDICATED_ROUTES = -2;
 /** If an account has more leaf nodes than this, messages that a route forwards from a leaf node take the slow
  *  path. */
 const LEAFS_MAX = 64;
-/** Which lines of a source have headers; see fast-path.as. */
+/** The values of run()'s `headers` parameter; see fast-path.as. */
 const NO_HEADERS = 0;
 const SOME_HEADERS = 1;
 const ALL_SIZES = 2;
 /** When a run forces a flush, only peers with at least this many pending bytes are flushed. */
 const FLUSH_BYTES = 8 * 1024;
-/** The clock is read each time the match cost adds up to this value, which takes under half a millisecond.
- *  Reading the clock for every match would make matching a fifth slower. */
+/** The clock is read each time the accumulated match cost reaches this value, which corresponds to under half
+ *  a millisecond. Reading it for every match would make matching 20% slower. */
 const UNTIMED_COST_MAX = 1_024;
-/** The line prefix is read eight bytes at a time. */
+/** The room left after the line prefix, because it is compared in whole 16-byte blocks. */
 const PREFIX_SLACK_BYTES = 16;
 
 export class FastPath {
@@ -67,17 +68,17 @@ export class FastPath {
   #nextScope = SENDER_SCOPE_MIN;
   /** The account for which the line prefix in memory was written, or LEAFS, NOBODY or DEDICATED_ROUTES. */
   #prefixOf = NOBODY;
-  /** The cluster of leaf nodes that the prefix names; "" if it names none. */
+  /** The leaf node cluster that the prefix names, or "" if it names none. */
   #prefixOrigin = "";
   #prefixBytes = 0;
-  /** The source of the current messages, their account, scope and time. */
+  /** The sender, account, scope and time of the current run. */
   #from: Sender | null = null;
   #account = 0;
   #scope = 0;
   #now: Millis = 0;
-  /** Total match cost of new subjects since the clock was last read. */
+  /** The total match cost of new subjects since the clock was last read. */
   #untimedCost = 0;
-  /** Number of messages that the fast path forwarded. */
+  /** The number of messages that the fast path has forwarded. */
   messages = 0;
 
   constructor(
@@ -95,13 +96,13 @@ export class FastPath {
     this.#metering = new Metering(memory, this.#table);
   }
 
-  /** @hot Forwards messages from the front of a client's input. Returns how many. */
+  /** @hot Forwards messages from the front of a client's input, and returns how many it forwarded. */
   fromClient(from: ClientSession, window: LineReader, now: Millis): number {
     const self = from.echo ? 0 : this.#outputs.addressOf(from);
     return this.#run(from, from.account, window, now, 0, self, from.headers ? SOME_HEADERS : NO_HEADERS);
   }
 
-  /** @hot Forwards a gateway's messages, up to the first one of another account. Returns how many. */
+  /** @hot Like fromClient(), but for a gateway. It stops at the first message for another account. */
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
@@ -116,7 +117,8 @@ export class FastPath {
     return taken;
   }
 
-  /** @hot Forwards a route's messages, up to the first with another account or origin. Returns how many. */
+  /** @hot Like fromClient(), but for a route. It stops at the first message with another account or
+   *  origin. */
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const { originKey, share } = from;
@@ -135,7 +137,7 @@ export class FastPath {
     );
   }
 
-  /** @hot Forwards messages from the front of a leaf node's input. Returns how many. */
+  /** @hot Like fromClient(), but for a leaf node. */
   fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
     if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
     return this.#run(from, from.account, window, now, this.#prefixBytes);
@@ -143,8 +145,8 @@ export class FastPath {
 
   /** Offers a slow-path message and its receivers to the cache, which stores a subject at its second message.
    *  `frame` is `received`, or its copy after a fixed mapping. Returns true if the subject is new, or has now
-   *  been stored. Returns false if the fast path has seen the subject before but cannot serve this message;
-   *  the slow path should then put the subject into its own cache. */
+   *  been stored. Returns false if the fast path cannot serve this message, in which case the slow path
+   *  should put the subject into its own cache. */
   offer(from: Sender, received: Frame, frame: Frame, set: TargetSet): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const table = this.#table;
@@ -156,7 +158,7 @@ export class FastPath {
     const slot = this.memory.code.sight(scope, KEY, keyBytes);
     if (slot === UNSEEN) return true;
     if (slot === CACHED || !table.admits(slot)) return false;
-    // Messages outside the arena never take the fast path.
+    // The fast path sees only messages in the arena, which is the part of its memory that holds the buffers.
     const isUsual = received.tailCanonical || received.originTo > received.originFrom;
     if (!isUsual || received.buf !== this.host.arena.bytes) return false;
     if (!maySend(from, account, buf, subjectFrom, subjectTo)) return false;
@@ -168,7 +170,7 @@ export class FastPath {
     return plan !== 0 && table.insert(slot, scope, account, counter, KEY, keyBytes, plan);
   }
 
-  /** The number of plans that are kept. */
+  /** The number of cached plans. */
   get size(): number {
     return this.#table.size;
   }
@@ -178,7 +180,7 @@ export class FastPath {
     this.#table.flushCounters();
   }
 
-  /** Like flushCounters(), but also updates subscriptions. Yields where other work may run. */
+  /** Like flushCounters(), but also updates subscriptions. It yields regularly to let other work run. */
   flushDeliveries(): Generator<void, void> {
     return this.#table.flushDeliveries();
   }
@@ -199,7 +201,7 @@ export class FastPath {
     if (this.#outputs.isWorn) this.#table.clear();
   }
 
-  /** Drops references to closed sessions. Yields where other work may run. */
+  /** Drops references to closed sessions. It yields regularly to let other work run. */
   releaseClosed(): Generator<void, void> {
     this.#from = null;
     return this.#table.releaseClosed();
@@ -318,7 +320,7 @@ export class FastPath {
     return scope;
   }
 
-  /** Writes the line prefix of a gateway or route. `origin`: the cluster of the sending leaf nodes, or "". */
+  /** Writes the line prefix for a gateway or route. `origin` is the sending leaf node's cluster, or "". */
   #writeServer(whose: number, origin = ""): void {
     if (this.#prefixOf === whose && this.#prefixOrigin === origin) return;
     const account = whose === DEDICATED_ROUTES ? "" : `${this.host.accounts.text(whose)} `;
@@ -347,16 +349,16 @@ function sharedScope(account: number, source: Source): number {
   return (account << SOURCE_BITS) | source;
 }
 
-/** @hot Reports whether every message of the sender with this subject is permitted, and keeps its subject.
- *  False for responses that only allow_responses permits (each must be counted), and for subjects with a tag
- *  to remove. */
+/** @hot Reports whether the sender may send any number of messages to this subject, and the subject stays
+ *  unchanged. It is false for responses that only allow_responses permits, because each must be counted, and
+ *  for subjects with a tag to remove. */
 function maySend(sender: Sender, account: number, buf: Uint8Array, from: number, to: number): boolean {
   if (sender.kind !== Kind.GatewayInbound) return sender.in.allows(buf, from, to);
   const rules = sender.accounts.state(account).in;
   return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);
 }
 
-/** @hot Returns false if the subject needs the slow path. It does if imports apply, if a server is
+/** @hot Returns false if the subject needs the slow path. That is the case if imports apply, if a server is
  *  unreachable (a request may need "no responders"), or if the subject is a remembered reply (the response
  *  must get its routing prefix back, or may be an echo). */
 function mayTake(

@@ -1,14 +1,15 @@
-// Layout of the memory that the fast path shares with TypeScript: cached subjects and their receivers.
-// src/router/routing/fast-path/memory.ts also reads everything exported here.
+// The layout of the memory that the fast path shares with TypeScript, including the cached subjects and their
+// receivers. All addresses and offsets are in bytes. memory.ts reads the constants that are exported here.
 
-/** The text with which each message line of a source begins. */
+/** The text with which each of the current sender's message lines begins. */
 export const PREFIX: u32 = 64;
 export const PREFIX_BYTES: u32 = 448;
-/** The key of a cache entry: a subject, followed by the groups that the message names. */
+/** A buffer for one cache key, which is a subject followed by the queue groups that the message names. */
 export const KEY: u32 = PREFIX + PREFIX_BYTES;
 export const KEY_BYTES_MAX: u32 = 255;
-/** State of the random generator that chooses members of queue groups. */
+/** The state of the random generator that chooses members of queue groups. */
 export const RANDOM_STATE: u32 = 1016;
+/** The records of the output buffers, one for each session that appears in a plan. */
 export const OUTPUTS: u32 = 1024;
 export const OUTPUT_COUNT: u32 = 16384;
 export const OUTPUT_BYTES: u32 = 16;
@@ -20,11 +21,10 @@ export const TABLE_SLOTS: u32 = 524288;
 export const SLOT_ENTRY: u32 = 4;
 export const SLOT_BYTES: u32 = 8;
 export const WAYS: u32 = 8;
-/** Generation counters of accounts. The first counter is not an account's: it counts changes of the set of
- *  gateways. */
+/** The accounts' generation counters; see src/interest/generation.ts. The first counter is the topology's. */
 export const GENERATIONS: u32 = TABLE + TABLE_SLOTS * SLOT_BYTES;
 export const GENERATION_COUNT: u32 = 1048576;
-/** Generation counters of subjects. Several subjects share one. */
+/** The subjects' generation counters. Several subjects share each counter. */
 export const SUBJECT_GENERATIONS: u32 = GENERATIONS + GENERATION_COUNT * 4;
 export const SUBJECT_GENERATION_COUNT: u32 = 32768;
 /** Records of the lines that have been parsed but not yet delivered. */
@@ -36,8 +36,8 @@ export const HEAP: u32 = LINES + LINE_COUNT * LINE_BYTES;
 export const HEAP_BYTES: u32 = 41943040;
 export const ARENA: u32 = HEAP + HEAP_BYTES;
 
-/** Results of run(): messages, bytes of their payloads, and whether it stopped because the output buffers
- *  need a flush. */
+/** The results of run(): the number of messages, their payload bytes, and whether the output buffers need a
+ *  flush. */
 export const RUN_MESSAGES: u32 = 0;
 export const RUN_PAYLOAD_BYTES: u32 = 8;
 export const RUN_NEEDS_FLUSH: u32 = 16;
@@ -46,30 +46,30 @@ export const RUN_NEEDS_FLUSH: u32 = 16;
 export const HEAP_USED: u32 = 24;
 /** The look-ahead stores its loaded values here, so that no compiler optimizes the loads away. */
 export const TOUCHED: u32 = 28;
-/** Random seed of the key hash, so that a peer cannot choose subjects that evict the entries of other
- *  scopes. */
+/** The random seed of the key hash. It prevents a peer from choosing subjects that evict other scopes'
+ *  entries. */
 export const SEED: u32 = 32;
 
-/** The rate at which the next run takes samples for the traffic meter, as a float of 64 bits. */
+/** The rate at which the next run takes samples for the traffic meter, as a 64-bit float. */
 export const SAMPLES_PER_BYTE: u32 = 40;
 
 /** Results of sight(), besides the position of a slot. */
 export const UNSEEN: u32 = 0;
 export const CACHED: u32 = 1;
 
-/** Offsets in the record of a line. It begins with the hash of its key, which has 64 bits. */
+/** Offsets in a parsed line's record, which begins with the 64-bit hash of the line's key. */
 export const LINE_HASH: u32 = 0;
 export const LINE_SUBJECT: u32 = 8;
 export const LINE_SUBJECT_BYTES: u32 = 12;
-/** Length of the line's queue group names, including the trailing space; 0 for none. The names end where the
- *  sizes begin. */
+/** The length of the line's queue group names including the trailing space, or 0 if it has none. The names
+ *  end where the sizes begin. */
 export const LINE_NAMES_BYTES: u32 = 16;
 /** Addresses of the line's sizes, of the first size that is forwarded (a header size of 0 is skipped), and of
  *  the next message. */
 export const LINE_SIZES: u32 = 20;
 export const LINE_TAIL: u32 = 24;
 export const LINE_END: u32 = 28;
-/** The size of the message, and of its headers if it has some. */
+/** The size of the message, and of its headers if it has any. */
 export const LINE_SIZE: u32 = 32;
 export const LINE_HEADER_BYTES: u32 = 36;
 /** Flags of the line. They use the same bits as a plan's flags, so that one AND compares them. In a line, the
@@ -77,14 +77,14 @@ export const LINE_HEADER_BYTES: u32 = 36;
  *  plan, the same bits say which of these features the plan refuses or checks. HAS_GROUPS means that the line
  *  cannot be copied in one piece. */
 export const LINE_FLAGS: u32 = 40;
-/** Address of the key's entry. Only the look-ahead uses it. */
+/** The address of the key's entry. Only the look-ahead uses it. */
 export const LINE_ENTRY: u32 = 44;
 
 /** Offsets in a subject's entry. An entry fits into one CPU cache line if its key has at most 40 bytes. */
 export const ENTRY_SCOPE: u32 = 0;
 export const ENTRY_PLAN: u32 = 4;
-/** Addresses of the generation counters of the account and of the subject. The version is the sum of these
- *  two counters and the gateways' counter, at the time when the entry was made. */
+/** The addresses of the account's and the subject's generation counters. The version is the sum of these two
+ *  and the topology's counter at the time the entry was written. */
 export const ENTRY_ACCOUNT_COUNTER: u32 = 8;
 export const ENTRY_SUBJECT_COUNTER: u32 = 12;
 export const ENTRY_VERSION: u32 = 16;
@@ -98,20 +98,21 @@ export const ENTRY_KEY: u32 = 24;
 export const PLAN_TARGETS: u32 = 0;
 export const PLAN_GROUPS: u32 = 2;
 export const PLAN_FLAGS: u32 = 4;
-/** Number of messages, bytes of their payloads, and bytes of their lines without prefix and names. */
+/** The plan's counters: messages, payload bytes, and line bytes excluding each target's prefix and names. */
 export const PLAN_MESSAGES: u32 = 8;
 export const PLAN_PAYLOAD_BYTES: u32 = 16;
 export const PLAN_LINE_BYTES: u32 = 24;
 export const PLAN_BYTES: u32 = 32;
 
+/** Offsets in a target, which begins with the address of its output buffer's record. */
 export const TARGET_OUTPUT: u32 = 0;
-/** Address of the text before the subject in the target's lines. The target's names are stored right after
- *  that text: the sid of a client, or the queue groups for a server. Both lengths are 16-bit fields. */
+/** The address of the text before the subject in the target's lines. It is followed by the target's *names*,
+ *  which are a client's sid or a server's queue groups. Both lengths are 16-bit fields. */
 export const TARGET_PREFIX: u32 = 4;
 export const TARGET_PREFIX_BYTES: u32 = 8;
 export const TARGET_NAMES_BYTES: u32 = 10;
-/** First byte of a line without headers, which replaces the prefix's `H`. It is 0 for a client, whose line
- *  just omits the `H`. */
+/** The first byte of a line without headers, which replaces the prefix's `H`. It is 0 for a client, whose
+ *  line just omits the `H`. */
 export const TARGET_FIRST: u32 = 12;
 /** 1 if the target's lines always include the header size, even for messages without headers. */
 export const TARGET_SIZES_HEADERS: u32 = 13;
@@ -120,7 +121,7 @@ export const TARGET_SIZES_HEADERS: u32 = 13;
 export const TARGET_LINES: u32 = 14;
 export const TARGET_PREFIXES_BYTES: u32 = 16;
 export const TARGET_SIZE_MAX: u32 = 20;
-/** Number of times that the group chose this target. */
+/** The number of times that the group chose this target. */
 export const TARGET_MESSAGES: u32 = 24;
 export const TARGET_SIZE: u32 = 32;
 
@@ -149,6 +150,7 @@ export const IS_METERED: u32 = 128;
 /** Plan flag: a rule denies the messages, so the meter must get every one of them, not a sample. */
 export const IS_NEVER_SAMPLED: u32 = 256;
 
+/** Offsets in an output buffer's record, which begins with the address of the next byte to write. */
 export const OUTPUT_LIMIT: u32 = 4;
 export const OUTPUT_MESSAGES: u32 = 8;
 export const OUTPUT_PAYLOAD_BYTES: u32 = 12;

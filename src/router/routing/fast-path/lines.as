@@ -1,5 +1,5 @@
-// Reads PUB, HPUB, RMSG, LMSG and HMSG lines into records. It stops at the first line that needs the slow
-// path. src/protocol/line-reader.ts does the same for the slow path.
+// Parses PUB, HPUB, RMSG, LMSG and HMSG lines into records. It stops at the first line that needs the slow
+// path, whose own parser is src/protocol/line-reader.ts.
 
 import { hash, isSame } from "./cache-table";
 import { copy, MARK_BYTES, PIPE, PLUS } from "./deliver";
@@ -35,7 +35,7 @@ const PUB: u32 = 0x20425550;
 const CRLF: u32 = 0x0a0d;
 const DIGITS_MAX: u32 = 8;
 const ALL_SIZES: u32 = 2;
-/** ` | ` separates the subject from the names of the groups in the key of an entry. */
+/** In a cache key, ` | ` separates the subject from the queue group names. */
 const BAR: u32 = 0x207c20;
 const BAR_BYTES: u32 = 3;
 
@@ -123,8 +123,8 @@ export function readLines(
   return line;
 }
 
-/** Returns the position of the first space or control character from `p` on; at least `end` if there is
- *  none before. */
+/** Returns the position of the first space or control character at or after `p`. If there is none before
+ *  `end`, the result is at least `end`. */
 // @ts-ignore: decorator
 @inline
 function wordEnd(p: u32, end: u32): u32 {
@@ -146,7 +146,8 @@ function replyFlags(p: u32): u32 {
   return REFUSES_REPLY | CHECKS_REPLY | (isOfServers ? REFUSES_SERVER_REPLY : 0);
 }
 
-/** Returns the position after the reply at `p` and its space; 0 if it begins with an unusual character. */
+/** Returns the position after the reply at `p` and its space, or 0 if the reply needs the slow path's
+ *  parser. */
 // @ts-ignore: decorator
 @inline
 function replyEnd(p: u32): u32 {

@@ -21,8 +21,8 @@ const CACHE_LINE: u32 = 64;
 /** A heap up to this size stays in the processor's cache. */
 const SMALL_BYTES: u32 = 1 << 16;
 
-/** Loads slots, entries and plans for the records from LINES to `last`. Each loop must be short, or the
- *  processor cannot begin the next load while one waits. */
+/** Prefetches the slots, entries and plans for the records from LINES to `last`. Each loop must be short, so
+ *  that the processor can start the next load while the previous load is waiting. */
 export function lookAhead(last: u32): void {
   if (load<u32>(HEAP_USED) <= SMALL_BYTES) return;
   let any: u32 = 0;

@@ -1,5 +1,6 @@
-// The WebAssembly fast path and its memory, which also contains the receive window and the output buffers. On
-// machines without WebAssembly SIMD there is no fast path, and all messages take the slow path.
+// Instantiates the fast path's WebAssembly module, and owns its memory. That memory also contains the
+// *arena*, which holds the receive window and the output buffers. On machines without WebAssembly SIMD there
+// is no fast path, and all messages take the slow path.
 
 import { FAST_PATH_CODE } from "./fast-path-code.ts";
 
@@ -140,9 +141,8 @@ export class FastPathMemory {
     this.floats = new Float64Array(memory.buffer);
   }
 
-  /**
-   * Returns the memory with an arena of `arenaBytes` bytes; null when the machine cannot run it.
-   */
+  /** Creates the memory with an arena of `arenaBytes` bytes. Returns null if this machine cannot run the fast
+   *  path. */
   static load(arenaBytes: number): FastPathMemory | null {
     if (MODULE === null) return null;
     try {

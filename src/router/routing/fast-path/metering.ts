@@ -17,7 +17,8 @@ export class Metering {
   #meter: TrafficMeter | null = null;
   #account = 0;
   #gateway = "";
-  /** Estimated bytes of the current run: the size of each reported message times its weight, added up. */
+  /** The estimated bytes of the current run, which is the sum of each reported message's size times its
+   *  weight. */
   #bytes = 0;
 
   constructor(
@@ -46,7 +47,7 @@ export class Metering {
     this.#bytes = 0;
   }
 
-  /** @hot Reads the message of a line's record. `replyBytes` includes the space behind the reply. */
+  /** @hot Reads a message from its line's record. `replyBytes` includes the space after the reply. */
   #read(line: number, reply: number, replyBytes: number): void {
     const { words, bytes, layout } = this.memory;
     const message = this.#message;

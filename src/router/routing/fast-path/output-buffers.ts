@@ -8,15 +8,15 @@ import type { MessageSource } from "../../../wan/queueing/source.ts";
 import type { FastPathMemory } from "./memory.ts";
 
 export class OutputBuffers {
-  /** The sessions by the number of their record; 0 is unused. */
+  /** The sessions by record number. Record 0 is unused. */
   readonly #sessions: (Session | undefined)[] = [undefined];
   readonly #numbers = new Map<Session, number>();
   readonly #free: number[] = [];
   /** Record numbers of closed sessions. They cannot be reused yet, because plans may still refer to them. */
   readonly #retired: number[] = [];
-  /** Numbers of the output buffers whose block the fast path holds now. */
+  /** The record numbers of the output buffers whose block the fast path currently holds. */
   readonly #held: number[] = [];
-  /** True if no block was available for a session: pending data uses all of them. */
+  /** Whether a session could not be given a block in the arena, so that output should be flushed. */
   outOfBlocks = false;
 
   constructor(private readonly memory: FastPathMemory) {
@@ -46,7 +46,8 @@ export class OutputBuffers {
     this.#retired.push(number);
   }
 
-  /** Whether so many sessions have closed that reuseClosed() is due. */
+  /** Whether enough sessions have closed to make it worth clearing the cache, so that their records can be
+   *  reused. */
   get isWorn(): boolean {
     return this.#retired.length > this.memory.layout.OUTPUT_COUNT / 4;
   }

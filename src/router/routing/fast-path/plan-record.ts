@@ -1,5 +1,4 @@
-// Writes a plan of the fast path into its memory, and reads its counters from there.
-// src/router/routing/fast-path/layout.as describes the layout.
+// Writes a plan into the fast path's memory, and reads its counters back. layout.as describes the layout.
 
 import type { Session } from "../../../connection/session/session.ts";
 import { SP } from "../../../lib/ascii.ts";
@@ -9,9 +8,9 @@ import type { FastPathMemory, Layout } from "./memory.ts";
 import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, type FastPathTarget } from "./plan.ts";
 
-/** Length of `| `, or of `+ ` before the reply: what precedes the groups on a line. */
+/** The length of the marker that announces queue groups in a line: `| `, or `+ ` before a reply. */
 const MARK_BYTES = 2;
-/** Length of `0 `, the header size of a message without headers. */
+/** The length of `0 `, the header size of a message without headers. */
 const ZERO_BYTES = 2;
 const WORD = 2;
 const DOUBLE = 3;
@@ -28,7 +27,8 @@ export function planBytes(
   return groups.reduce((sum, group) => sum + GROUP_BYTES + bytesOf(group), PLAN_BYTES + bytesOf(targets));
 }
 
-/** Writes a plan at `address`, where the memory is zeroed. `isNamed`: its messages name queue groups. */
+/** Writes a plan at `address`, where the memory must be zeroed. `isNamed` says whether its messages name
+ *  queue groups. */
 export function writePlan(
   { words, bytes, layout }: FastPathMemory,
   outputs: OutputBuffers,
@@ -91,13 +91,13 @@ function flagsOf(layout: Layout, plan: FastPathPlan): number {
   return flags;
 }
 
-/** The length of a client's sid with its space, or of the groups that the line for a server names. */
+/** The length of a client's sid with its space, or of the queue group names in a server's line. */
 function namesBytes({ subscription, names }: FastPathTarget): number {
   return subscription === null ? names.length : subscription.sidLength + 1;
 }
 
-/** Returns the most bytes that the head of a target's line needs. The head is all that is not copied from the
- *  message: the prefix, the sid or queue groups, their marker, and a header size of 0. */
+/** Returns the most bytes that the *head* of a target's line needs. The head is everything that is not copied
+ *  from the message: the prefix, the sid or queue groups, their marker, and a header size of 0. */
 function headOf(target: FastPathTarget): number {
   return target.prefix.length + namesBytes(target) + MARK_BYTES + ZERO_BYTES;
 }
@@ -120,8 +120,8 @@ function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: 
   return rooms;
 }
 
-/** Returns the plan's subscription if it is the only receiver, and no region counts the messages as omitted;
- *  else null. This is the usual case for subjects that have a plan of their own. */
+/** Returns the plan's subscription if it is the only receiver and no region counts the messages as omitted,
+ *  or else null. A single subscription is the usual case for subjects that have a plan of their own. */
 export function onlySubscriptionOf({ targets, groups, omitted }: FastPathPlan): Subscription | null {
   return targets.length === 1 && groups.length === 0 && omitted === null ? targets[0]!.subscription : null;
 }

@@ -1,6 +1,6 @@
-// Decides which messages the fast path may serve, and builds their plan: the targets, and the text that each
-// target's lines have before the subject. The slow path handles imports, subscriptions with a maximum, and
-// subjects for which several queue groups may choose the same leaf node or route.
+// Decides which messages the fast path may serve, and builds their *plan*. A plan lists the targets, and the
+// text that precedes the subject in each target's lines. The slow path handles imports, subscriptions with a
+// message limit, and subjects for which several queue groups may choose the same leaf node or route.
 
 import { Kind } from "../../../connection/session/kind.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
@@ -30,18 +30,19 @@ export interface FastPathTarget {
   readonly session: ClientSession | LeafSession | RouteSession | GatewayOutbound;
   /** The line up to the subject, as written for a message with headers. */
   readonly prefix: Uint8Array;
-  /** The groups that the line names, each followed by a space. */
+  /** The queue groups that the line names, each followed by a space. */
   readonly names: Uint8Array;
-  /** First byte of a line without headers, which replaces the prefix's `H`; 0 if the `H` is just omitted. */
+  /** The first byte of a line without headers, which replaces the prefix's `H`. It is 0 if the `H` is just
+   *  omitted. */
   readonly first: number;
   /** True if lines always include the header size, even for messages without headers. */
   readonly sizesHeaders: boolean;
-  /** Size in bytes of the largest message that the fast path may write to this target. */
+  /** The size in bytes of the largest message that the fast path may write to this target. */
   readonly sizeMax: number;
-  /** The subscription of a client, which counts deliveries; null for a server. */
+  /** A client's subscription, which counts its deliveries. It is null for a server. */
   readonly subscription: Subscription | null;
   readonly state: OutboundAccount | null;
-  /** Counts the messages of the account over all routes; null for other targets. */
+  /** The account's volume sent over all routes. It is null unless the target is a route. */
   readonly sent: Volume | null;
 }
 
@@ -50,21 +51,21 @@ type ServerTarget = LeafTarget | RouteTarget;
 /** The receivers of each message. */
 export interface FastPathPlan {
   readonly targets: readonly FastPathTarget[];
-  /** Queue groups. One member of each group also receives the message. */
+  /** The queue groups. One member of each also receives the message. */
   readonly groups: readonly (readonly FastPathTarget[])[];
-  /** The message's subject after a mapping; null if no mapping applies. Each target's prefix ends with this
-   *  subject. */
+  /** The message's subject after a mapping, or null if no mapping applies. Each target's prefix ends with
+   *  this subject. */
   readonly mapped: Uint8Array | null;
-  /** The sender is a region. */
+  /** Whether the sender is a region. */
   readonly isOfRegion: boolean;
   /** The gateway names of the regions among the targets. */
   readonly regions: readonly string[];
   /** True if server-generated replies such as `$JS.ACK.…@subject` can be forwarded unchanged and
    *  unchecked. */
   readonly takesServerReplies: boolean;
-  /** The sender or a receiver is a region with an allow list, so replies may need a tag. */
+  /** Whether the sender or a receiver is a region with an allow list, so that replies may need a tag. */
   readonly tagsReplies: boolean;
-  /** The regions that count each message as suppressed or refused; null if there are none. */
+  /** The regions that count each message as suppressed or refused, or null if there are none. */
   readonly omitted: Omitted | null;
 }
 
@@ -74,7 +75,7 @@ export interface PlanUse {
   readonly account: number;
   /** The queue groups that the messages name. */
   readonly list: QueueList;
-  /** The messages' subject after a mapping; null if no mapping applies. */
+  /** The messages' subject after a mapping, or null if no mapping applies. */
   readonly mapped: Uint8Array | null;
 }
 
@@ -88,8 +89,8 @@ const L = 0x4c;
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
 /** Sets with more targets take the slow path, which is as fast for them. */
 const TARGETS_MAX = 256;
-/** Maximum length in bytes of a target's prefix plus names, and of a received line. Their sum stays within
- *  the line length that servers accept. */
+/** The maximum length in bytes of a target's prefix plus names, and of a received line. Their sum stays
+ *  within the line length that servers accept. */
 const HEAD_BYTES_MAX = SERVER_LINE_BYTES / 2;
 export const LINE_BYTES_MAX = SERVER_LINE_BYTES - HEAD_BYTES_MAX - LINE_BYTES;
 const PLAIN = {
@@ -101,7 +102,7 @@ const PLAIN = {
   sent: null,
 };
 
-/** Returns the receivers of these messages; null if they must take the slow path. */
+/** Returns the plan for these messages, or null if they must take the slow path. */
 export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null {
   const { from, account, mapped } = use;
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused, withheld } = set;
@@ -151,7 +152,7 @@ function takesServerReply({ session, state }: FastPathTarget): boolean {
   return !(session.kind === Kind.GatewayOutbound ? state! : session).out.hasAllowList;
 }
 
-/** Returns the receivers besides plain subscriptions of clients; null if they need the slow path. */
+/** Returns all receivers other than clients' plain subscriptions, or null if they need the slow path. */
 function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Receivers | null {
   const { plain, queues, leafs, routes, gateways } = set;
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
@@ -227,7 +228,7 @@ function toClient(subscription: Subscription): FastPathTarget {
   return { ...PLAIN, session: subscription.session, prefix: HMSG, first: 0, subscription };
 }
 
-/** Reports whether the target has plain interest. `origin`: the cluster of the sending leaf node, or "". */
+/** Reports whether the target has plain interest. `origin` is the sending leaf node's cluster, or "". */
 function isPlain(target: ServerTarget, origin: string): boolean {
   return "plain" in target ? target.plain : isWanted(target, origin);
 }

@@ -1,5 +1,5 @@
-// The imports and subject mappings of all accounts, and the interest rows that announce them. Accounts
-// without either cost nothing here.
+// Holds the imports and subject mappings of all accounts, and the interest rows that advertise them. An
+// account that has neither uses no memory here.
 
 import type { SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
@@ -10,7 +10,7 @@ import { internalInterest } from "./internal-interest.ts";
 import type { ImportOptions } from "./options.ts";
 import { SHADOWED, Shadows } from "./shadows.ts";
 
-/** Tag of rows that only announce interest and have no service. */
+/** The tag of rows that only advertise interest and have no service. */
 const INTEREST_ONLY = 0;
 
 interface Account {
@@ -45,7 +45,7 @@ export class ImportTable {
     return this.#mappings.size > 0 && this.#mappings.has(account);
   }
 
-  /** Returns the mapping that changes this literal subject. */
+  /** Returns the mapping that applies to this literal subject, if there is one. */
   mappingOf(account: number, buf: Uint8Array, from: number, to: number): Mapping | undefined {
     if (this.#mappings.size === 0) return undefined;
     return this.#mappings.get(account)?.find((mapping) => mapping.takes(buf, from, to));

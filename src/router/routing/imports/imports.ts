@@ -1,4 +1,4 @@
-// Compiled stream imports, service imports and subject mappings between accounts.
+// The compiled forms of stream imports, service imports and subject mappings, which translate subjects.
 
 import { bytesOf, rangeEquals } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -16,10 +16,11 @@ import type {
 
 const PERCENT = 100;
 
-/** A stream import: the importing account gets messages of the exporting one under its own subjects. */
+/** A stream import, with which the importing account receives the exporter's messages under its own
+ *  subjects. */
 export class StreamImport {
-  /** Transforms from the exporter's subject to the local subject, and back; null if the import does not
-   *  rename, or its subject has no wildcard. */
+  /** The transforms from the exporter's subject to the local subject, and back. They are null if the import
+   *  does not rename, or if its subject has no wildcard. */
   readonly #out: SubjectTransform | null = null;
   readonly #back: SubjectTransform | null = null;
   readonly subject: Uint8Array;
@@ -60,7 +61,7 @@ export class StreamImport {
   }
 }
 
-/** A service import: the exporting account responds to requests of the importing one. */
+/** A service import, with which the exporting account responds to the importer's requests. */
 export class ServiceImport {
   readonly response: ResponseType;
   readonly thresholdMillis: Millis;
@@ -139,8 +140,8 @@ export class Mapping {
     }));
   }
 
-  /** Returns the subject for this message; null if it is dropped. That happens if the source is among the
-   *  destinations and the weights add up to less than 100. */
+  /** Chooses the new subject for a message, or returns null to drop it. Messages are dropped only if the
+   *  source is among the destinations and the weights add up to less than 100. */
   pick(buf: Uint8Array, from: number, to: number, random: Random): Uint8Array | null {
     const drawn = this.#isWhole ? 0 : below(random, PERCENT);
     for (const { transform, upTo } of this.#choices) {

@@ -1,11 +1,12 @@
-// Interest rows that belong to this server itself: for imports, their responses and the system account.
+// Builds the interest rows that belong to this server itself, which it needs for imports, their responses and
+// the system account.
 
 import type { Interest } from "../../../connection/session/core.ts";
 import type { InterestKind } from "../../../connection/session/kind.ts";
 
-/** Owner of rows that belong to this server and not to a connection. */
+/** The owner of rows that belong to this server and not to a connection. */
 const INTERNAL = 1;
-/** Tag of subscriptions for responses to imported requests; handlers have other tags. */
+/** The tag of subscriptions for responses to imported requests. Any other tag identifies a handler. */
 export const RESPONSES_TAG = 0;
 
 /** Returns the row of an internal subscription to a pattern. */

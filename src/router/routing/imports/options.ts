@@ -15,7 +15,7 @@ export interface StreamImportOptions {
   readonly to: string;
 }
 
-/** How many messages respond to a request: one, any number, or any number that ends with an empty one. */
+/** How many responses a request gets: one, any number, or a sequence that ends with an empty message. */
 export type ResponseType = "single" | "stream" | "chunked";
 
 export interface ServiceImportOptions {
@@ -24,15 +24,15 @@ export interface ServiceImportOptions {
   /** The subject in the importing account, written as in StreamImportOptions. */
   readonly to: string;
   readonly response: ResponseType;
-  /** Maximum time from the request, or from the last of several responses, to the next response. */
+  /** The maximum time to wait for the first response, or for the next of several responses. */
   readonly thresholdMillis: Millis;
-  /** True if the exporting account gets details of the requester besides its account. */
+  /** Whether the exporting account gets details about the requester, in addition to its account name. */
   readonly share: boolean;
 }
 
 export interface DestinationOptions {
   readonly destination: string;
-  /** In percent. */
+  /** The weight in percent. */
   readonly weight: number;
   /** The only cluster that uses this destination. With null, it is used in every cluster that no destination
    *  names. */

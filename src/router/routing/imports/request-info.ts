@@ -22,8 +22,8 @@ export interface ServerLocation {
   readonly alternates: readonly string[];
 }
 
-/** Returns the header block of an imported request. It names the account and RTT, and unless `share` is null,
- *  also details of the requester and its location. */
+/** Returns the header block for an imported request. It reports the requester's account and round-trip time.
+ *  Unless `share` is null, it also reports details about the requester and its location. */
 export function withRequestInfo(
   frame: Frame,
   account: string,
@@ -38,7 +38,7 @@ export function withRequestInfo(
   return withHeader(buf, payloadFrom, end, REQUEST_INFO, JSON.stringify(info));
 }
 
-/** Returns the value of the header; undefined if there is none. */
+/** Returns the header's value, or undefined if it is absent. */
 export function requestInfo(headers: Uint8Array): string | undefined {
   return headerValue(headers, REQUEST_INFO);
 }

@@ -1,6 +1,7 @@
-// Pending requests to other accounts (service imports), by their reply subject in the exporting account. The
-// subject is `_R_.<6>.<6>`; each exporting account has one subscription for its `_R_.<6>.` prefix. Source:
-// client-and-auth.md §2, gateway.md §7.5.
+// Tracks the pending requests of service imports, so that their responses can be sent back to the importing
+// account. Each request gets a new reply subject in the exporting account, `_R_.<prefix>.<token>`, where both
+// parts are six random characters. Each exporting account has one subscription that covers all its replies.
+// Source: client-and-auth.md §2, gateway.md §7.5.
 
 import type { SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
@@ -25,23 +26,23 @@ export interface PendingResponse {
 }
 
 export interface ResponseCounts {
-  /** Responses to unknown or expired requests. */
+  /** The number of responses to unknown or expired requests. */
   unknown: number;
-  /** Requests dropped before their timeout because too many were pending. */
+  /** The number of requests that were evicted before their timeout because too many were pending. */
   displaced: number;
 }
 
 const TOKEN_CHARACTERS = 6;
-/** Interval between removals of expired requests, in milliseconds. An expired request gets no responses even
- *  before it is removed. */
+/** The interval between removals of expired requests. An expired request gets no responses even before it is
+ *  removed. */
 const SWEEP_MILLIS = 5_000;
 
 export class ServiceResponses {
   readonly counts: ResponseCounts = { unknown: 0, displaced: 0 };
   readonly #pending = new Map<string, PendingResponse>();
-  /** The same entries by importing account. */
+  /** The same entries, by importing account. */
   readonly #asked = new Map<number, AgedMap<string, PendingResponse>>();
-  /** `_R_.<6>.` by exporting account. */
+  /** The reply prefix of each exporting account. */
   readonly #prefixes = new Map<number, string>();
   #sweepAt = 0;
 
@@ -92,7 +93,7 @@ export class ServiceResponses {
     const awaited = this.#pending.get(key);
     if (awaited === undefined) return;
     awaited.until = now + awaited.thresholdMillis;
-    // Makes the request the newest entry, so that it is evicted last.
+    // Setting it again makes the request the newest entry, so that it is evicted last.
     this.#pendingOf(awaited.importer).set(key, awaited);
   }
 

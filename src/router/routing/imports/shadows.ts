@@ -1,30 +1,30 @@
-// Shadow subscriptions of stream imports. A subscription that matches an import has a second row, in the
-// exporting account, so that peers receive the interest.
+// Maintains the *shadow* subscriptions of stream imports. A subscription that matches an import gets a second
+// row in the exporting account, so that messages there match it and peers receive the interest.
 
 import type { Interest, SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { isLoopSubject, isPrefixedSpace } from "../../../protocol/subject/reserved.ts";
 import type { StreamImport } from "./imports.ts";
 
-/** Bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
+/** The bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
  *  account. */
 export const SHADOWED: number =
   (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
 
-/** Bit mask of the holders that shadow rows have. */
+/** The bit mask of the holders that shadow rows have. */
 export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 
 /** The subscription behind a shadow row. */
 export interface Shadow {
   readonly import: StreamImport;
-  /** Client, Spoke or Hub. */
+  /** The kind of subscriber, which is Client, Spoke or Hub. */
   readonly holder: InterestKind;
-  /** The subscription's id for a client, the connection's id for a leaf node. */
+  /** The subscription's id for a client, or the connection's id for a leaf node. */
   readonly whose: number;
 }
 
 export class Shadows {
-  /** Rows in exporting accounts, by the row in the importing account. */
+  /** The shadow rows in exporting accounts, by the original row in the importing account. */
   readonly #rows = new Map<number, { readonly row: number; readonly tag: number }[]>();
   readonly #all: (Shadow | undefined)[] = [undefined];
   readonly #free: number[] = [];

@@ -1,13 +1,13 @@
-// What routing needs to know about JetStream names that several regions claim. It is implemented in
-// src/router/sidecar/clashes/name-clashes.ts.
+// The interface through which routing learns about *clashes*: JetStream names that several regions claim.
+// src/router/sidecar/clashes/name-clashes.ts implements it.
 
 import type { Source } from "../../../connection/session/kind.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { ClashingName, TargetSet } from "./targets.ts";
 
 export interface Clashes {
-  /** Records in `set`, the target set of the subject buf[from, to), which regions must neither get nor send
-   *  its messages. */
+  /** Records in the subject's target set which regions must neither receive nor send its messages. The
+   *  subject is buf[from, to). */
   restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void;
   /** Whether the message must not pass to or from this gateway, because its reply names a consumer that
    *  clashes. */

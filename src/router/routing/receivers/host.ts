@@ -28,11 +28,11 @@ export interface RoutingHost extends SessionCore {
   };
   /** The active leaf node connections of an account. */
   leafsOf(account: number): ReadonlySet<LeafSession>;
-  /** The account's active leaf node connections that may receive the interest of this holder. */
+  /** The account's active leaf node connections that may receive interest from this kind of subscriber. */
   leafsFor(account: number, holder: number): ReadonlySet<LeafSession>;
   /** Returns the leaf node connection with this id, even an inactive one, as long as it has interest rows. */
   leaf(id: number): LeafSession | undefined;
   readonly routes: RouteTable;
-  /** Recent subscriptions. A reply that matches one of them needs a routing prefix. */
+  /** The recent subscriptions. A reply that matches one of them needs a routing prefix. */
   readonly replyWindow: ReplyWindow;
 }

@@ -8,10 +8,10 @@ import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
-/** The sender of a message; every session implements this interface. */
+/** The sender of a message. Every session implements this interface. */
 export interface Origin {
   readonly kind: Kind;
-  /** The cluster of the leaf node that sent the message, directly or through a route; "" for other
+  /** The cluster of the leaf node that sent the message, directly or through a route. It is "" for other
    *  senders. */
   readonly originKey: string;
   /** True for a request that a service import brought into this account. Leaf node isolation does not apply
@@ -19,9 +19,9 @@ export interface Origin {
   readonly isServiceRequest?: boolean;
 }
 
-/** @hot Whether the leaf node must not get a message of this sender. A stream import may bring a message back
- *  to the cluster that sent it, because that cluster has not seen the message in the importing account. But a
- *  hub never gets its own message back, because the hub would apply the import again. */
+/** @hot Whether the leaf node must not get a message from this sender. A stream import may bring a message
+ *  back to the cluster that sent it, because that cluster has not seen the message in the importing account.
+ *  But a hub never gets its own message back, because the hub would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
   const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
@@ -43,8 +43,8 @@ export function isWanted({ origins }: RouteTarget, from: string): boolean {
   return false;
 }
 
-/** Returns the origin to skip when a request is delivered in the exporting account; null for none. A spoke
- *  may get its own request back, but a hub must not, because it would apply the import again. */
+/** Returns the origin to skip when a request is delivered in the exporting account, or null if there is none.
+ *  A spoke may get its own request back, but a hub must not, because it would apply the import again. */
 export function originBehindService(from: ClientSession | LeafSession): Origin | null {
   const { kind, originKey } = from;
   return kind === Kind.Leaf && !from.isHub ? { kind, originKey, isServiceRequest: true } : null;

@@ -1,18 +1,19 @@
-// The queue groups that a message line names: servers decide which groups a message is for, and list them.
+// Searches the list of queue groups in a message line. The sending server decides which groups a message is
+// for, and lists their names.
 
 import { isBlank } from "../../../lib/ascii.ts";
 import { latin1TextOf } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { QueueTarget } from "./targets.ts";
 
-/** Lists up to this size are scanned for each name; longer ones are put into a set first. */
+/** Lists of up to this many bytes are scanned for each name. Longer lists are put into a set first. */
 const SHORT_LIST_BYTES = 256;
 
 /** The part of a frame that names queue groups. */
 export type QueueList = Pick<Frame, "buf" | "queuesFrom" | "queuesTo">;
 
-/** @hot Returns the names in the frame's queue list if it is long, null if it is short. Call it before
- *  isListed is called for several names. */
+/** @hot Returns the names in the frame's queue list as a set if the list is long, or null if it is short.
+ *  Pass the result to isListed(). */
 export function longListOf({ buf, queuesFrom, queuesTo }: QueueList): ReadonlySet<string> | null {
   if (queuesTo - queuesFrom <= SHORT_LIST_BYTES) return null;
   // Allocates only for a long list, which would take longer to search for each name.

@@ -1,4 +1,4 @@
-// Decides for each region whether it gets a subject: by its rules, its interest mode and its queue groups.
+// Decides which regions get a subject, according to each region's rules, interest mode and queue groups.
 
 import { Crossing } from "../../../access/border/traffic-meter.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";

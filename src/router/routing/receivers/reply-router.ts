@@ -1,6 +1,6 @@
-// Decides which requests get a routing prefix before their reply, and where a response with such a prefix
-// goes. forward.ts then delivers it. ../README.md follows a request and its response step by step. Source:
-// gateway.md §4, leafnode.md §18.
+// Decides which requests get a routing prefix before their reply subject, and where a response with such a
+// prefix goes. forward.ts then delivers it. ../README.md follows a request and its response step by step.
+// Source: gateway.md §4, leafnode.md §18.
 
 import { Crossing } from "../../../access/border/traffic-meter.ts";
 import { Kind, Source } from "../../../connection/session/kind.ts";
@@ -40,7 +40,7 @@ export type ReplyDestination =
   | typeof LOST
   | typeof DENIED;
 
-/** The request left from this cluster: the subscribers of the reply get the response, without the prefix. */
+/** The request came from this cluster, so the reply's subscribers get the response, without the prefix. */
 const HERE = { to: "here" } as const;
 /** We have no gateway to the cluster that the prefix names, but that cluster may be behind a leaf node with
  *  interest in the prefix. */
@@ -50,7 +50,7 @@ const LOST = { to: "lost" } as const;
 /** A rule or a permission forbids sending the response to the requester. */
 const DENIED = { to: "denied" } as const;
 
-/** Where the hash of the server is in a current prefix. */
+/** The range of the server's hash within a prefix in the current format. */
 const SERVER = { from: 12, to: 18 } as const;
 
 const NO_QUEUE = new Uint8Array(0);
@@ -58,7 +58,7 @@ const NO_QUEUE = new Uint8Array(0);
 export class ReplyRouter {
   /** The routing prefixes of this server. */
   readonly prefixes: ReplyPrefixes;
-  /** Routing prefixes by remote gateway; cached because they need SHA-256. */
+  /** Each remote gateway's routing prefixes. They are cached because computing them takes SHA-256. */
   readonly #regionPrefixes = new WeakMap<GatewayInbound | GatewayOutbound, ReplyPrefixes>();
 
   constructor(
@@ -69,8 +69,8 @@ export class ReplyRouter {
     this.prefixes = prefixesOf(cluster, serverId);
   }
 
-  /** @hot Returns the routing prefixes to put before the frame's reply when it is sent to a gateway; null if
-   *  the reply needs none. */
+  /** @hot Returns the routing prefixes to put before the frame's reply when it is sent to a gateway, or null
+   *  if the reply needs none. */
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
     const isRecent = this.host.replyWindow.covers(account, buf, replyFrom, replyTo, now);
@@ -99,8 +99,8 @@ export class ReplyRouter {
     return { to: "leaf", target: plainTarget(session) };
   }
 
-  /** Returns the destination of a response whose subject has a routing prefix. Counts the response if a rule
-   *  of a region denies it. */
+  /** Returns the destination of a response whose subject has a routing prefix. Counts the response if a
+   *  region's rule denies it. */
   byPrefix(frame: Frame, source: Source): ReplyDestination {
     const { account, buf, subjectFrom, subjectTo } = frame;
     if (namesCluster(this.prefixes, buf, subjectFrom, subjectTo))
@@ -133,7 +133,7 @@ export class ReplyRouter {
     return { to: "route", target };
   }
 
-  /** Returns the region that the prefix of buf[from, to) names; undefined if it is not connected. */
+  /** Returns the region that the prefix of buf[from, to) names, or undefined if it is not connected. */
   #regionOf(account: number, buf: Uint8Array, from: number, to: number): GatewayTarget | undefined {
     for (const session of this.host.outbounds) {
       if (!namesCluster(this.#prefixesOf(session), buf, from, to)) continue;
@@ -153,9 +153,11 @@ export class ReplyRouter {
   }
 }
 
-/** Classifies the interest in a response. "none": only the sender or the requester's side has interest.
- *  "others": other receivers have interest, but the requester's side has none. "with requester": both other
- *  receivers and the requester's side have interest. */
+/** Classifies the interest in a response:
+ *
+ *    - "none": nobody has interest except the sender and the requester's side.
+ *    - "others": other receivers have interest, but the requester's side has none.
+ *    - "with requester": both other receivers and the requester's side have interest. */
 export function othersWant(
   { plain, queues, leafs, routes, gateways, imports }: TargetSet,
   from: Session,

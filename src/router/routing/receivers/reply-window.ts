@@ -1,6 +1,8 @@
-// Decides which replies need a routing prefix on gateways. These are replies that match a subscription of the
-// last two seconds, because its interest may not have reached the remote cluster yet. Source: gateway.md
-// §4.3. Only a hash of each pattern up to its first wildcard is stored. That can give a false match, but an
+// Decides which reply subjects need a routing prefix on gateways. A reply needs one if it matches a
+// subscription made in the last two seconds, because that interest may not have reached the remote cluster
+// yet. Source: gateway.md §4.3.
+//
+// Only a hash of each pattern up to its first wildcard is stored. That can cause a false match, but an
 // unneeded prefix does no harm.
 
 import { AgedMap } from "../../../lib/aged-map.ts";

@@ -34,8 +34,7 @@ import {
 
 const DOLLAR = 0x24;
 const ALL_HOLDERS: Holders = -1;
-/** Number of patterns and queue groups that a target set may have before it counts towards
- *  CACHED_GROUPS_MAX. */
+/** The number of matched groups that a target set may have before it counts towards CACHED_GROUPS_MAX. */
 const USUAL_WEIGHT = 8;
 const NO_NAMES = new Uint8Array(0);
 
@@ -43,7 +42,7 @@ const NO_NAMES = new Uint8Array(0);
 interface Work extends SubjectMatch {
   readonly leafs: Map<number, LeafTarget | null>;
   readonly routes: Map<RouteSession, RouteTarget>;
-  /** The holders that may get the message. */
+  /** The holders (kinds of subscribers) that may get the message. */
   readonly receivers: Holders;
   /** This session, and all others of the same origin, are excluded from queue groups. */
   readonly except: Session | null;
@@ -90,8 +89,8 @@ export class Resolver {
     return set;
   }
 
-  /** @hot Returns the cached set of another subject with the same receivers; undefined if the subject
-   *  must be resolved itself. Not for subjects that begin with `$` or a routing prefix. */
+  /** @hot Returns the cached set of another subject with the same receivers, or undefined if this subject
+   *  must be resolved itself. Do not use it for subjects that begin with `$` or a routing prefix. */
   shared(account: number, source: Source, buf: Uint8Array, from: number, to: number): TargetSet | undefined {
     this.host.store.match(account, buf, from, to, this.#matched);
     return this.#shared.find(account, source, this.#matched, buf, from, to);
@@ -332,7 +331,7 @@ export class Resolver {
     else this.#addLeafToGroup(work, there, imported.target, queue, weight);
   }
 
-  /** Returns null if the leaf node is gone or may not get this subject. */
+  /** Returns null if the leaf node has disconnected or may not get this subject. */
   #leafTarget(work: Work, id: number, isImported: boolean): LeafTarget | null {
     const session = this.host.leaf(id);
     if (session?.ready !== true || session.closing !== null) return null;

@@ -1,8 +1,9 @@
 // Shares one target set among all subjects with the same receivers. A million subjects need only one set if
 // they match the same subscription to `orders.>`, or if the same region has sent literal interest in each.
 // The same holds for inboxes with a new token for each request, so a response costs one match and no new set.
-// Rules and permissions may still treat such subjects differently. So each set records the checks that were
-// made to build it, and is shared only by subjects for which the checks give the same results.
+//
+// Rules and permissions may still treat such subjects differently. Each set therefore records the checks that
+// were made to build it, and is shared only by subjects for which the checks give the same results.
 
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { type Generations, inboxEnd } from "../../../interest/generation.ts";
@@ -21,7 +22,8 @@ interface SharedSet {
 }
 
 const SIGNATURES_MAX = 16_384;
-/** With more sets for one signature, trying them takes longer than resolving the subject. */
+/** The maximum number of sets for one signature. With more, trying them would take longer than resolving the
+ *  subject. */
 const VARIANTS_MAX = 8;
 /** The holders that are servers. Their rows are identified by the owner's id alone, and these ids are never
  *  reused. */
@@ -87,8 +89,8 @@ export class SharedSets {
       if (version !== this.generations.ofAccount(signature[0]!)) this.#sets.delete(hash);
   }
 
-  /** @hot Returns the sets for the signature that #sign() computed last; undefined if there are none, or they
-   *  are outdated. */
+  /** @hot Returns the sets for the signature that #sign() computed last, or undefined if they are missing or
+   *  outdated. */
   #signed(account: number): TargetSet[] | undefined {
     const known = this.#sets.get(this.#hash);
     if (known === undefined || known.version !== this.generations.ofAccount(account)) return undefined;

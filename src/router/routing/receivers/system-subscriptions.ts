@@ -1,5 +1,5 @@
-// Internal subscriptions, mainly in the system account, and the handlers of their messages. The tag of an
-// interest row identifies its handler.
+// The interface to this server's internal subscriptions, which are mainly in the system account. An interest
+// row's tag identifies the handler for its messages.
 
 import type { ServiceImport } from "../imports/imports.ts";
 import type { Sender } from "./targets.ts";
@@ -7,12 +7,12 @@ import type { Sender } from "./targets.ts";
 /** A message to an internal subscription. The handler may keep its bytes. */
 export interface InternalMessage {
   readonly subject: string;
-  /** The reply subject with its routing prefix; empty if there is none. */
+  /** The reply subject with its routing prefix. It is empty if there is none. */
   readonly reply: Uint8Array;
-  /** The unchanged header block; empty if there is none. */
+  /** The unchanged header block. It is empty if there is none. */
   readonly headers: Uint8Array;
   readonly payload: Uint8Array;
-  /** The connection that it came from; null for a response from another region. */
+  /** The connection that the message came from, or null for a response from another region. */
   readonly from: Sender | null;
 }
 

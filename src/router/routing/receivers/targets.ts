@@ -1,4 +1,4 @@
-// The target set: all receivers of one subject in one account.
+// Defines the *target set*, which lists all receivers of one subject in one account.
 
 import type { Crossing, MeteredMessage, TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -16,7 +16,7 @@ import type { Handler } from "./system-subscriptions.ts";
 /** A connection from which messages come. */
 export type Sender = ClientSession | GatewayInbound | LeafSession | RouteSession;
 
-/** Messages and bytes of their payloads. */
+/** A count of messages and of their payload bytes. */
 export interface Volume {
   msgs: number;
   bytes: number;
@@ -36,11 +36,11 @@ export interface Volumes {
 
 /** The other servers of this cluster. */
 export interface RouteTable {
-  /** Connections whose handshake is done. */
+  /** The routes that have completed their handshake. */
   readonly ready: readonly RouteSession[];
   volumesOf(account: number): Volumes;
-  /** Returns the route and origin that the owner id of an interest row stands for; undefined if that owner
-   *  has no rows left. */
+  /** Returns the route and origin that an interest row's owner id stands for, or undefined if that owner has
+   *  no rows left. */
   source(owner: number): InterestSource | undefined;
 }
 
@@ -48,11 +48,11 @@ export interface RouteTable {
 export interface ServerMember {
   readonly target: LeafTarget | RouteTarget;
   readonly weight: number;
-  /** The leaf node cluster of the members, which must not get its own messages back; "" for clients. */
+  /** The members' leaf node cluster, which must not get its own messages back. It is "" for clients. */
   readonly origin: string;
 }
 
-/** A queue group with members in this region; one of them gets the message. */
+/** A queue group with members in this region, one of which gets the message. */
 export interface QueueTarget {
   readonly name: Uint8Array;
   /** Clients of this server. */
@@ -60,7 +60,8 @@ export interface QueueTarget {
   /** Other servers of this cluster with clients in the group, which are as likely to be chosen as local
    *  clients. */
   readonly routes: ServerMember[];
-  /** Leaf nodes, of this server or behind another one. They are chosen if there is no client. */
+  /** Leaf nodes that are connected to this server or to another server in the cluster. They are chosen only
+   *  if no client can take the message. */
   readonly leafs: ServerMember[];
 }
 
@@ -69,7 +70,7 @@ export interface LeafTarget {
   readonly session: LeafSession;
   /** True if the leaf node is in another account, and gets the message through a stream import. */
   readonly isImported: boolean;
-  /** True if it has plain interest: it gets the message even if no group chooses it. */
+  /** Whether the leaf node has plain interest, and so gets the message even if no queue group chooses it. */
   plain: boolean;
   /** Scratch space for one message: the groups that chose this leaf node, each followed by a space. */
   chosenBy: Uint8Array;
@@ -79,11 +80,12 @@ export interface LeafTarget {
 /** Another server of this cluster, which gets one line for all its subscriptions and groups. */
 export interface RouteTarget {
   readonly session: RouteSession;
-  /** The account name and a space, as written in the line; empty on a route dedicated to this account. */
+  /** The account name and a space, as written in the line. It is empty on a route dedicated to this
+   *  account. */
   readonly account: Uint8Array;
-  /** Counts the messages of the account over all routes. */
+  /** The account's volume sent over all routes. */
   readonly sent: Volume;
-  /** The origins with plain interest on that server: "" for clients, else clusters of leaf nodes. */
+  /** The origins with plain interest on that server. Each is a leaf node cluster, or "" for clients. */
   readonly origins: string[];
   /** Scratch space for one message: the groups that chose this route, each followed by a space. */
   chosenBy: Uint8Array;
@@ -96,9 +98,9 @@ export interface GatewayTarget {
   readonly state: OutboundAccount;
   /** The account name and a space, as written in the line. */
   readonly account: Uint8Array;
-  /** True if it has plain interest. */
+  /** Whether the remote cluster has plain interest. */
   readonly plain: boolean;
-  /** The groups that this line serves, separated by spaces; null for none. */
+  /** The queue groups that this cluster serves, separated by spaces, or null if there are none. */
   readonly queues: Uint8Array | null;
 }
 
@@ -127,11 +129,11 @@ export interface ServiceRoute {
   readonly subject: Uint8Array;
 }
 
-/** Receivers in other accounts and internal subscriptions; few subjects have any. */
+/** The receivers in other accounts, and internal subscriptions. Few subjects have any. */
 export class ImportTargets {
   readonly clients: ImportedSubscription[] = [];
   readonly leafs: ImportedLeaf[] = [];
-  /** Members of the set's groups in other accounts. */
+  /** The members that the set's queue groups have in other accounts. */
   readonly groups = new Map<QueueTarget, ImportedSubscription[]>();
   readonly services: ServiceRoute[] = [];
   /** Internal subscriptions of the system account. */
@@ -160,7 +162,7 @@ export function countOmitted({ suppressed, refused }: Omitted, messages: number)
   }
 }
 
-/** A region none of whose servers gets a message, and why. */
+/** A region that does not get a message through any of its gateways, and the reason. */
 export interface Withheld {
   readonly region: string;
   readonly crossing: Crossing.DeniedOutbound | Crossing.Unwanted;
@@ -208,14 +210,14 @@ export function check<T>(
  *  message. */
 export const NONE = [] as const;
 
-/** The receivers of a subject. Valid until a generation counter that it depends on changes. */
+/** The receivers of a subject. A set is valid until a generation counter that it depends on changes. */
 export class TargetSet {
   readonly plain: Subscription[] = [];
   queues: readonly QueueTarget[] = NONE;
   leafs: readonly LeafTarget[] = NONE;
   routes: readonly RouteTarget[] = NONE;
   gateways: readonly GatewayTarget[] = NONE;
-  /** null for nearly all subjects. */
+  /** It is null for nearly all subjects. */
   imports: ImportTargets | null = null;
   /** Gateways without interest. */
   suppressed: readonly OutboundAccount[] = NONE;
@@ -231,18 +233,18 @@ export class TargetSet {
   /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
    *  subject. This holds even if the subscriber is not permitted to get this message. */
   isAnnounced = false;
-  /** The subject loses its tag on the way to a region; see border.ts. */
+  /** Whether the subject has a reply tag to remove on the way to a region; see delivery/border.ts. */
   isTagged = false;
-  /** Other subjects may have the same set; see shared-sets.ts. */
+  /** Whether other subjects may use the same set; see shared-sets.ts. */
   isShared = false;
-  /** How much this set counts towards CACHED_GROUPS_MAX; 0 for nearly all subjects. */
+  /** How much this set counts towards CACHED_GROUPS_MAX. It is 0 for nearly all subjects. */
   weight = 0;
   readonly checks: SubjectCheck[] = [];
 }
 
 /** The name of a JetStream consumer or bucket that several regions claim. */
 export interface ClashingName {
-  /** When a message last used the name; null: never. */
+  /** When a message last used the name, or null if none has. */
   usedAt: Millis | null;
   /** Whether messages with the name must not pass between this region and that gateway. */
   blocks(gateway: string): boolean;

@@ -1,5 +1,5 @@
-// Copies a message with one header line replaced, for many receivers that each get another value. The message
-// is copied and its header is parsed once; only the line is written for each receiver.
+// Copies a message with one header line replaced, for many receivers that each need a different value. The
+// message is copied and its header is parsed only once, and just that line is written for each receiver.
 
 import { LF } from "../../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../../lib/bytes.ts";
@@ -9,7 +9,8 @@ import type { MessageView } from "../delivery/message-view.ts";
 const CRLF_BYTES = 2;
 const NOTHING = new Uint8Array(0);
 const NO_TOKENS = new Int32Array(0);
-/** How much longer than the first value a later one may be before the message is copied again. */
+/** How many bytes longer than the first value a later value may be before the message must be copied
+ *  again. */
 const SPARE_BYTES = 16;
 
 export class HeaderCopy {
@@ -20,7 +21,7 @@ export class HeaderCopy {
   #written = 0;
   /** The first line of the header, which precedes the replaced one. */
   #first = NOTHING;
-  /** Maximum length of a replaced line. */
+  /** The maximum length of the replaced line. */
   #lineMax = 0;
   /** Offsets of the other header lines and of the body in the copy. */
   #restFrom = 0;

@@ -1,5 +1,5 @@
-// Writes a traced message: records each target, and gives each server its hop number. With a trace-only
-// message, clients get nothing.
+// Writes a traced message to its receivers. It records each target, and gives each server its hop number.
+// Clients do not get a trace-only message.
 
 import type { Session } from "../../../connection/session/session.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
@@ -80,7 +80,7 @@ export class TraceWriter extends MessageWriter {
     );
   }
 
-  /** Returns the message to send to a server, with its trace headers adjusted; null if the server must not
+  /** Returns the message to send to a server, with its trace headers adjusted, or null if the server must not
    *  get it. The changes do not make the message larger than `sizeMax` bytes. */
   #toServer(
     frame: Frame,

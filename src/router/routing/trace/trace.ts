@@ -13,12 +13,13 @@ import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subj
 
 export const DESTINATION = "Nats-Trace-Dest";
 const ONLY = "Nats-Trace-Only";
-/** The hop number under which the next server reports its part of a trace. */
+/** The header with the hop number under which the next server reports its part of a trace. */
 export const HOP = "Nats-Trace-Hop";
 /** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
  *  forwarding them. */
 const REPORTED_HEADER_BYTES_MAX = 4_096;
-/** Maximum length of a hop number that is taken from a peer, in characters. Each event repeats it. */
+/** The maximum length in characters of a hop number from a peer. It is limited because each event repeats
+ *  it. */
 const HOP_LENGTH_MAX = 128;
 
 /** Connection kinds as nats-server numbers them. */
@@ -30,8 +31,8 @@ const KINDS = {
   [Kind.Route]: 1,
 } as const;
 
-/** Minimum protocol version of peers that support traces. Only such peers may get a trace-only message,
- *  because older ones would deliver it. */
+/** The minimum protocol version of peers that support traces. Only such peers may get a trace-only message,
+ *  because older peers would deliver it. */
 export const TRACE_PROTO = 3;
 
 export const NOT_SENT = "Not delivered because remote does not support message tracing";
@@ -47,14 +48,14 @@ export function isTraced(frame: Frame): boolean {
 export interface TracedEgress {
   readonly session: Session;
   readonly name: string;
-  /** The hop number of a server that reports its own part of the trace; "" for other targets. */
+  /** The hop number of a server that reports its own part of the trace, or "" for other targets. */
   readonly hop: string;
-  /** The target's account; "" if it is the one in which the message came in. */
+  /** The target's account, or "" if it is the account in which the message arrived. */
   readonly account: string;
-  /** Subject and queue group of a client's subscription; "" for other targets. */
+  /** The subject and queue group of a client's subscription, or "" for other targets. */
   readonly subject: string;
   readonly queue: string;
-  /** Why it was not delivered; "" if it was. */
+  /** Why the message was not delivered, or "" if it was. */
   readonly error: string;
 }
 
@@ -108,7 +109,7 @@ export class Trace {
     return !hasPrefix && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
   }
 
-  /** Another server disabled the trace. */
+  /** Whether another server has disabled the trace. */
   get isOff(): boolean {
     return this.destination === TRACE_DISABLED;
   }
@@ -138,7 +139,8 @@ export class Trace {
     });
   }
 
-  /** `server` describes the reporting server; `time` formats timestamps. */
+  /** Returns the trace event to publish. `server` describes the reporting server, and `time` formats
+   *  timestamps. */
   document(server: object, time: (at: Millis) => string): object {
     const ts = time(this.now);
     return {

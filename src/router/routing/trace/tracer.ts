@@ -1,4 +1,5 @@
-// Traces messages that ask for it: delivers them, records each target and publishes the trace.
+// Handles a message that requests a trace. It delivers the message, records each target, and publishes the
+// trace.
 
 import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -15,7 +16,7 @@ export interface TracePublisher {
   traced(trace: Trace): void;
 }
 
-/** Delivers the current message; with a null `delivery`, the message is not traced. */
+/** Delivers the current message. If `delivery` is null, the message is not traced. */
 type Deliver = (delivery: Deliverer | null) => void;
 
 export class Tracer {
