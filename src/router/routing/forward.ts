@@ -5,11 +5,12 @@
 import { Crossing } from "../../access/border/traffic-meter.ts";
 import { Kind, Source } from "../../connection/session/kind.ts";
 import { InterestCache } from "../../interest/cache.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { SeededRandom } from "../../lib/random.ts";
-import type { Frame } from "../../protocol/frame.ts";
+import { Frame } from "../../protocol/frame.ts";
 import { inboxPrefixBytes, isServiceReply, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../client/session.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
@@ -26,17 +27,19 @@ import {
   viewsOf,
 } from "./delivery/message-view.ts";
 import { MessageWriter } from "./delivery/message-writer.ts";
+import { rewrite } from "./delivery/rewrite.ts";
 import { FastPath } from "./fast-path/fast-path.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
-import { SubjectMapper } from "./mapper.ts";
-import { hasOnlyDisconnectedLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
 import type { RoutingHost } from "./receivers/host.ts";
+import { isForAny } from "./receivers/queue-list.ts";
 import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
 import { countOmitted, isUnreachable, meterWithheld, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
+
+const NOTHING = new Uint8Array(0);
 
 /** A connection to another server that sends messages. */
 type PeerSender = Exclude<Sender, ClientSession>;
@@ -354,4 +357,68 @@ export class Forwarder {
 
 function prefixBytesOf({ buf, subjectFrom, subjectTo }: Frame): number {
   return routingPrefixBytes(buf, subjectFrom, subjectTo);
+}
+
+/** Applies account subject mappings to messages that clients and leaf nodes publish. This happens first, so
+ *  permissions, rules, receivers and errors to the sender all use the new subject.
+ *  Source: nats-server 2.15, parser.go, selectMappedSubject. */
+class SubjectMapper {
+  readonly #frame = new Frame();
+  /** True if the mapping that produced #frame always maps a subject to the same new subject. */
+  #isFixed = false;
+
+  constructor(private readonly host: RoutingHost) {}
+
+  /** @hot Returns the frame itself if no mapping applies. Otherwise it returns a copy with the mapped
+   *  subject, which is valid until the next call. That subject is empty if the mapping drops the message. */
+  apply(frame: Frame): Frame {
+    return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
+  }
+
+  /** Reports whether the frame is the result of a fixed mapping, which gives all messages with one subject
+   *  the same new subject. */
+  isFixed(frame: Frame): boolean {
+    return frame === this.#frame && this.#isFixed;
+  }
+
+  #mapped(frame: Frame): Frame {
+    const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
+    const mapping = this.host.traffic.mappingOf(account, buf, subjectFrom, subjectTo);
+    if (mapping === undefined) return frame;
+    this.#isFixed = mapping.isFixed;
+    const subject = mapping.pick(buf, subjectFrom, subjectTo, this.host.random) ?? NOTHING;
+    const reply = buf.subarray(replyFrom, replyTo);
+    return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.host.seed);
+  }
+}
+
+/** Sends the 503 "no responders" status to the client's own subscription to the reply. The status does not
+ *  count towards the subscription's message limit. Source: client-and-auth.md §1.3. */
+function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession): void {
+  const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
+  const { plain } = resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);
+  const own = plain.find(({ session }) => session === from);
+  if (own === undefined) return;
+  const status = bytesOf(`NATS/1.0 503\r\nNats-Subject: ${textOf(buf, subjectFrom, subjectTo)}\r\n\r\n`);
+  const head = `HMSG ${textOf(buf, replyFrom, replyTo)} ${own.name} ${status.length} ${status.length}\r\n`;
+  from.egress.text(`${head}${textOf(status)}\r\n`);
+  from.counters[Count.OutMessages]!++;
+  from.counters[Count.OutBytes]! += status.length;
+}
+
+/** Whether the only receivers in this region are leaf nodes whose link is disconnected. */
+function hasOnlyDisconnectedLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
+  const isElsewhere = plain.length + routes.length > 0 || queues.some(({ members }) => members.length > 0);
+  return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
+}
+
+/** Call it for a region's message that matched no plain subscription of a client. Unless an import, leaf node
+ *  or route has plain interest, it lets the gateway session answer with "no interest". Source:
+ *  gateway.md §7.3. */
+function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): void {
+  if (set.imports !== null) return;
+  for (const { plain } of set.leafs) if (plain) return;
+  for (const { origins } of set.routes) if (origins.length > 0) return;
+  const { account, buf, subjectFrom, subjectTo } = frame;
+  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isAnnounced);
 }
