@@ -100,7 +100,7 @@ export class InterestBatchReader {
   }
 
   /** Sets the current account. Returns false if its name is longer than NAME_BYTES. */
-  isOf(account: number, name: Uint8Array): boolean {
+  setAccount(account: number, name: Uint8Array): boolean {
     if (name.length > NAME_BYTES) return false;
     const { bytes, words } = this.#memory;
     bytes[copyBytes(name, 0, name.length, bytes, NAME)] = SP;

@@ -122,7 +122,7 @@ export class InterestStore extends InterestRecords {
 
   /** Like writeSnapshot(), but for all nodes of an account. Returns null if one call cannot finish, because
    *  the lines need more than `room` bytes or the account has too many nodes. */
-  writeAccounts(account: number, name: Uint8Array, classMask: number, room: number): Uint8Array | null {
+  writeWholeSnapshot(account: number, name: Uint8Array, classMask: number, room: number): Uint8Array | null {
     const { code, bytes } = this.memory;
     const size = code.writeAllLines(
       account,
@@ -233,7 +233,7 @@ export class InterestStore extends InterestRecords {
   }
 
   /** Whether any cursor is open. */
-  get isWalked(): boolean {
+  get hasOpenCursor(): boolean {
     return this.memory.words[CURSORS]! > 0;
   }
 

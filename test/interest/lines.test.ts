@@ -25,7 +25,7 @@ function toldOf(
 ): number {
   const { batchReader } = store;
   let left = room;
-  batchReader.isOf(account, bytesOf(NAME));
+  batchReader.setAccount(account, bytesOf(NAME));
   for (let at = from; ; at += batchReader.consumed) {
     batchReader.feed(buf, at, to);
     if (batchReader.receiveInterest(CLASS, OWNER, left) === 0) return at;

@@ -195,7 +195,7 @@ describe("subscriptions", () => {
     expect(third).toMatchObject({ subscriptions: 0 });
     expect(third).not.toHaveProperty("subscriptions_list");
     expect(ask(instance).leafs[0]).not.toHaveProperty("subscriptions_list");
-    expect(instance.core.store.isWalked).toBe(false);
+    expect(instance.core.store.hasOpenCursor).toBe(false);
   });
 
   test("of a hub are listed too", () => {
@@ -226,7 +226,7 @@ describe("subscriptions", () => {
     expect(full).toMatchObject({ subscriptions: 101_000, subscriptions_truncated: true });
     expect(full!.subscriptions_list).toHaveLength(100_000);
     expect(ask(instance).leafs[0]).not.toHaveProperty("subscriptions_truncated");
-    expect(instance.core.store.isWalked).toBe(false);
+    expect(instance.core.store.hasOpenCursor).toBe(false);
   });
 });
 

@@ -228,7 +228,7 @@ test("connections that open and close between two slices break no response", asy
   expect(pauses).toBeGreaterThan(1_000);
   // The new leaf nodes get their snapshots of interest in slices, too.
   for (let i = 0; i < 20; i++) for (const session of instance.core.sessions.values()) instance.flush(session);
-  expect(instance.core.store.isWalked).toBe(false);
+  expect(instance.core.store.hasOpenCursor).toBe(false);
 });
 
 test("a connection that closes between two slices is counted once", () => {

@@ -77,21 +77,21 @@ export class ReplyTag {
     const rest = macFrom + MAC_CHARACTERS + 1;
     if (at === start || rest >= to || to - rest > REPLY_BYTES_MAX) return null;
     if (!rangeEquals(buf, at, macFrom, this.#wordBytes) || buf[rest - 1] !== DOT) return null;
-    return this.#isRight(buf, start, at, rest, to) ? joined(buf, from, at, "", rest, to) : null;
+    return this.#isValid(buf, start, at, rest, to) ? joined(buf, from, at, "", rest, to) : null;
   }
 
   /** Verifies the MAC of the subject buf[from, to), whose tag is buf[at, rest). */
-  #isRight(buf: Uint8Array, from: number, at: number, rest: number, to: number): boolean {
+  #isValid(buf: Uint8Array, from: number, at: number, rest: number, to: number): boolean {
     const subject = latin1TextOf(buf, from, to);
     if (subject === this.#verified) return true;
     const mac = subject.slice(at - from + this.#wordBytes.length, rest - from - 1);
-    const isRight = this.keys.verifies(
+    const isValid = this.keys.verifies(
       mac,
       ...this.#scope,
       subject.slice(0, at - from) + subject.slice(rest - from),
     );
-    if (isRight) this.#verified = subject;
-    return isRight;
+    if (isValid) this.#verified = subject;
+    return isValid;
   }
 }
 

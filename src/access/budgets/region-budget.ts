@@ -44,26 +44,26 @@ export const INTEREST_KEY = "gateway.budget.interest";
 
 /** Fractions of `memoryBytes`. Connections, tables and withheld interest share one half: connections may use
  *  whatever the other two leave free. The other half is for the copies of the messages that are arriving. */
-const CONNECTIONS_PART = 1 / 2;
-const TABLES_PART = 1 / 16;
-const WITHHELD_PART = 1 / 16;
+const CONNECTIONS_SHARE = 1 / 2;
+const TABLES_SHARE = 1 / 16;
+const WITHHELD_SHARE = 1 / 16;
 /** The additional fraction for a tunnel's cache of the region's interest. */
-const CACHED_PART = 1 / 4;
+const CACHED_SHARE = 1 / 4;
 /** The fraction for our messages that wait on one connection to the region. With the default budget under an
  *  allow list, that is 32 MiB: as much as a JetStream consumer may send before it waits for flow control. */
-export const PENDING_PART = 1 / 4;
+export const PENDING_SHARE = 1 / 4;
 /** The fraction for the region's messages that our cluster has not read yet. */
-const CLUSTER_BACKLOG_PART = 1 / 8;
+const CLUSTER_BACKLOG_SHARE = 1 / 8;
 /** The fraction that limits the size of a payload. It is small because a message is copied up to four times
  *  on its way, and because each copy is made in one step, during which other connections wait. */
-const PAYLOAD_PART = 1 / 16;
+const PAYLOAD_SHARE = 1 / 16;
 /** The lower payload limit that applies under an allow list. The allocator is slow to return the memory of
  *  freed copies, so a flood of maximum-size messages uses 30 times the size of one message. */
-const UNTRUSTED_PAYLOAD_PART = 1 / 64;
+const UNTRUSTED_PAYLOAD_SHARE = 1 / 64;
 /** The fraction for all messages that are being received at one time. It fits two of the maximum size. */
-const ARRIVING_PART = 2 * PAYLOAD_PART;
+const ARRIVING_SHARE = 2 * PAYLOAD_SHARE;
 /** The fraction of the interest budget for long subjects, which could otherwise quickly use all of it. */
-const LONG_PART = 1 / 128;
+const LONG_SHARE = 1 / 128;
 
 /** The memory that a resumable link may use for its initial zstd contexts, its buffers, and the input of one
  *  read. */
@@ -71,8 +71,8 @@ const LINK_BYTES = 4 * 1024 ** 2;
 /** The fractions that resumable links may promise to their peers, for reassembling fragmented messages and
  *  for additional compression contexts. Together they leave a quarter of the connections' fraction free, so a
  *  region that uses everything it was promised stays within its budget. */
-const UNFINISHED_PART = 1 / 4;
-const CONTEXTS_PART = 1 / 8;
+const UNFINISHED_SHARE = 1 / 4;
+const CONTEXTS_SHARE = 1 / 8;
 /** A new link gets at most this fraction of the unpromised memory, which leaves some for later links. */
 const LINK_SHARE = 1 / 4;
 
@@ -111,22 +111,24 @@ export class RegionBudget {
   /** Applies new limits. Memory that is in use stays charged, even if it exceeds a lowered limit. */
   configure({ memoryBytes, interestBytes, isUntrusted }: BudgetOptions): void {
     this.isUntrusted = isUntrusted;
-    this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
+    this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_SHARE;
     this.#memoryBytes = memoryBytes;
-    this.messages.max = memoryBytes * ARRIVING_PART + 2 * SERVER_LINE_BYTES;
-    this.#unfinished.max = memoryBytes * UNFINISHED_PART;
-    this.#contexts.max = memoryBytes * CONTEXTS_PART;
-    this.tables.max = memoryBytes * TABLES_PART;
-    this.withheld.max = memoryBytes * WITHHELD_PART;
-    this.cached.max = memoryBytes * CACHED_PART;
-    this.longInterest.max = interestBytes * LONG_PART;
+    this.messages.max = memoryBytes * ARRIVING_SHARE + 2 * SERVER_LINE_BYTES;
+    this.#unfinished.max = memoryBytes * UNFINISHED_SHARE;
+    this.#contexts.max = memoryBytes * CONTEXTS_SHARE;
+    this.tables.max = memoryBytes * TABLES_SHARE;
+    this.withheld.max = memoryBytes * WITHHELD_SHARE;
+    this.cached.max = memoryBytes * CACHED_SHARE;
+    this.longInterest.max = interestBytes * LONG_SHARE;
     this.usualInterest.max = interestBytes - this.longInterest.max;
     this.admitWaiting();
   }
 
   /** The maximum size of one message in bytes, including its protocol line. */
   get messageBytesMax(): number {
-    return this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_PART : PAYLOAD_PART) + SERVER_LINE_BYTES;
+    return (
+      this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_SHARE : PAYLOAD_SHARE) + SERVER_LINE_BYTES
+    );
   }
 
   /** The maximum number of bytes that the connections may use, apart from messages, tables and withheld
@@ -134,7 +136,7 @@ export class RegionBudget {
   get connectionBytesMax(): number {
     const { tables, withheld } = this;
     const stored = Math.min(tables.used, tables.max) + Math.min(withheld.used, withheld.max);
-    return this.#memoryBytes * CONNECTIONS_PART - stored;
+    return this.#memoryBytes * CONNECTIONS_SHARE - stored;
   }
 
   /** Returns false, and records a refusal, if the region cannot afford this many resumable links. Measuring

@@ -50,8 +50,8 @@ export class ClaimReader {
   textsOrNull(name: string): readonly string[] | null {
     const value = this.fields.get(name) ?? null;
     if (value === null) return null;
-    const isRight = Array.isArray(value) && value.every((item) => typeof item === "string");
-    return isRight ? value : this.#wrong(name, "a list of texts", null);
+    const isValid = Array.isArray(value) && value.every((item) => typeof item === "string");
+    return isValid ? value : this.#wrong(name, "a list of texts", null);
   }
 
   texts(name: string): readonly string[] {

@@ -7,7 +7,7 @@ import { parseBlock } from "./cidr.ts";
 import type { UserClaims } from "./claims.ts";
 import { FAULTS_SHOWN_MAX } from "./limits.ts";
 import { isPublicKey } from "./nkey.ts";
-import { cut, quoted } from "./refusal.ts";
+import { quoted, truncated } from "./refusal.ts";
 import type { PermissionClaims, UserRights } from "./rights.ts";
 import {
   hasBlank,
@@ -113,17 +113,16 @@ function exportFaults(claim: ExportClaim): string[] {
 function positionFaults(position: number, subject: string): string[] {
   if (position === 0) return [];
   if (!isPattern(subject)) {
-    return [`Account Token Position can only be used with wildcard subjects: ${cut(subject)}`];
+    return [`Account Token Position can only be used with wildcard subjects: ${truncated(subject)}`];
   }
   const tokens = subject.split(".");
   const token = tokens[position - 1];
   if (token === undefined) {
-    return [`Account Token Position ${position} exceeds length of subject '${cut(subject)}'`];
+    return [`Account Token Position ${position} exceeds length of subject '${truncated(subject)}'`];
   }
   if (token === "*") return [];
-  return [
-    `Account Token Position ${position} matches '${cut(token)}' but must match a * in: ${cut(subject)}`,
-  ];
+  const found = `Account Token Position ${position} matches '${truncated(token)}'`;
+  return [`${found} but must match a * in: ${truncated(subject)}`];
 }
 
 function exportOverlaps(exports: readonly ExportClaim[]): string[] {
@@ -176,7 +175,7 @@ function keyFaults({ signingKeys, authorization }: AccountClaims): string[] {
   for (const [key, scope] of signingKeys) {
     if (isPublicKey(key, "account")) continue;
     if (scope === null) faults.push(`${quoted(key)} is not a valid account signing key`);
-    else faults.push(`${cut(key)} is not an account public key`);
+    else faults.push(`${truncated(key)} is not an account public key`);
   }
   if (accounts.length > 0 && users.length === 0) {
     faults.push("External authorization cannot have accounts without users specified");
@@ -276,7 +275,7 @@ function rightFaults({ sources, times, timeZone }: UserRights): string[] {
     else if (parseTimeOfDay(end) === null) faults.push(`end in time range is invalid ${quoted(end)}`);
   }
   if (timeZone !== "" && !isTimeZone(timeZone)) {
-    faults.push(`could not parse iana time zone by name: unknown time zone ${cut(timeZone)}`);
+    faults.push(`could not parse iana time zone by name: unknown time zone ${truncated(timeZone)}`);
   }
   return faults;
 }

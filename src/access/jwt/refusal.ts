@@ -44,9 +44,9 @@ export function isRefusal(answer: object): answer is JwtRefusal {
 
 /** Quotes and shortens a name that a peer has chosen, so that it is safe in a log line. */
 export function quoted(text: string): string {
-  return JSON.stringify(cut(text));
+  return JSON.stringify(truncated(text));
 }
 
-export function cut(text: string): string {
+export function truncated(text: string): string {
   return text.length > QUOTED_CHARACTERS_MAX ? `${text.slice(0, QUOTED_CHARACTERS_MAX)}…` : text;
 }

@@ -191,8 +191,8 @@ function deletion(
   if (isRefusal(read)) return { ...read, by: "" };
   const { jwt, head } = read;
   if (!isSigned(jwt)) return { ...unsigned(jwt), by: "" };
-  const deny = (why: string, code: JwtRefusal["code"] = "untrusted"): JwtRefusal & { by: string } => ({
-    ...refuse(code, why),
+  const deny = (reason: string, code: JwtRefusal["code"] = "untrusted"): JwtRefusal & { by: string } => ({
+    ...refuse(code, reason),
     by: head.subject,
   });
   if (!allowDelete) return deny("delete must be enabled in server config");

@@ -40,7 +40,7 @@ export class ResolverStore {
 
   constructor(
     private readonly bounds: StoreBounds = BOUNDS,
-    private readonly keeper: JwtStorage | null = null,
+    private readonly storage: JwtStorage | null = null,
   ) {}
 
   get size(): number {
@@ -74,7 +74,7 @@ export class ResolverStore {
   /** Stores a verified JWT and its claims. Returns "older" if the stored JWT was issued later, because
    *  accepting an old JWT could restore permissions that have been removed. */
   put(jwt: string, claims: AccountClaims): Stored {
-    return this.#put(jwt, claims, this.keeper);
+    return this.#put(jwt, claims, this.storage);
   }
 
   /** Like put(), for a JWT that is already persisted. */
@@ -82,7 +82,7 @@ export class ResolverStore {
     return this.#put(jwt, claims, null);
   }
 
-  #put(jwt: string, claims: AccountClaims, keeper: JwtStorage | null): Stored {
+  #put(jwt: string, claims: AccountClaims, storage: JwtStorage | null): Stored {
     const { subject, issuedAt } = claims;
     const old = this.#entries.get(subject);
     if (old?.jwt === jwt) return "same";
@@ -92,7 +92,7 @@ export class ResolverStore {
     if (bytes > this.bounds.bytesMax) return "full";
     if (isNew && this.#entries.size >= this.bounds.accountsMax && !this.#evict()) return "full";
     try {
-      keeper?.save(subject, jwt);
+      storage?.save(subject, jwt);
     } catch {
       return "unkept";
     }
@@ -113,7 +113,7 @@ export class ResolverStore {
   delete(account: string): boolean {
     const old = this.#entries.get(account);
     if (old === undefined) return false;
-    this.keeper?.remove(account);
+    this.storage?.remove(account);
     this.#forget(old);
     return this.#entries.delete(account);
   }

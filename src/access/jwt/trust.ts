@@ -129,8 +129,8 @@ export class Trust {
     if (!isPublicKey(subject, "account")) return refuse("malformed", "subject is not an account public key");
     if (this.#keys.has(issuer)) return isSigned(jwt) ? null : unsigned(jwt);
     const isStrict = this.operators.some((operator) => operator.subject === issuer);
-    const why = "operator requires issuer to be a signing key";
-    return refuse("untrusted", isStrict ? why : `account ${subject} is not signed by a trusted operator`);
+    const reason = "operator requires issuer to be a signing key";
+    return refuse("untrusted", isStrict ? reason : `account ${subject} is not signed by a trusted operator`);
   }
 
   /** Returns the public key of the account to resolve before calling user(), or null if the JWT names no
@@ -242,8 +242,8 @@ function rightsOf(claims: UserClaims, account: AccountClaims): UserRights | JwtR
   const scope = account.signingKeys.get(claims.issuer) ?? null;
   if (scope === null) return claims.rights;
   if (hasNoRights(claims.rights)) return expandTemplate(scope.template, claims, account);
-  const why = "scoped users require no permissions or limits set";
-  return refuse("scoped-permissions", `user ${claims.subject}: ${why}`);
+  const reason = "scoped users require no permissions or limits set";
+  return refuse("scoped-permissions", `user ${claims.subject}: ${reason}`);
 }
 
 /** Returns why the user may not log in this way, or null. */

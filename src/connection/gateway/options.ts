@@ -1,7 +1,7 @@
 // The options of gateway connections, and functions that look up the values for a given remote.
 
 import type { GatewayRuleOptions } from "../../access/border/rules.ts";
-import { type BudgetOptions, PENDING_PART } from "../../access/budgets/region-budget.ts";
+import { type BudgetOptions, PENDING_SHARE } from "../../access/budgets/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
@@ -67,7 +67,7 @@ export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): 
 
 /** Returns the maximum backlog for this gateway, in bytes. */
 export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: string): number {
-  return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_PART);
+  return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_SHARE);
 }
 
 /** Whether we compare our accounts' identities with the gateway's. A server of our own region always counts

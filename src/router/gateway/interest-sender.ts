@@ -105,7 +105,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
     if (!this.isIdle || !this.rulesOf(account).isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
     this.#countSearch(account);
-    const lines = core.store.writeAccounts(account, core.accounts.bytes(account), HOLDERS, room);
+    const lines = core.store.writeWholeSnapshot(account, core.accounts.bytes(account), HOLDERS, room);
     if (lines === null) return false;
     if (lines.length > 0) egress.bytes(lines);
     return true;

@@ -308,7 +308,10 @@ export class RemoteRows {
     if (state.mode !== "Transitioning" && state.mode !== "InterestOnly") return;
     const { store, accounts } = this.core;
     const { account } = state;
-    if (account !== store.batchReader.account && !store.batchReader.isOf(account, accounts.bytes(account)))
+    if (
+      account !== store.batchReader.account &&
+      !store.batchReader.setAccount(account, accounts.bytes(account))
+    )
       return;
     const before = store.rows();
     const read = this.#receive();

@@ -420,5 +420,5 @@ function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): v
   for (const { plain } of set.leafs) if (plain) return;
   for (const { origins } of set.routes) if (origins.length > 0) return;
   const { account, buf, subjectFrom, subjectTo } = frame;
-  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isAnnounced);
+  from.noInterestFor(account, buf, subjectFrom, subjectTo, isForAny(frame, set.queues), set.isAdvertised);
 }

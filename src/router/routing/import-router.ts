@@ -16,7 +16,7 @@ import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "./
 import { rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
 import type { ServiceImport } from "./imports/imports.ts";
-import { type Asker, type ServerLocation, withRequestInfo } from "./imports/request-info.ts";
+import { type Requester, type ServerLocation, withRequestInfo } from "./imports/request-info.ts";
 import { type PendingResponse, ServiceResponses } from "./imports/service-responses.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { type Origin, originBehindService } from "./receivers/origin.ts";
@@ -137,7 +137,7 @@ export class ImportRouter {
     frame: Frame,
     view: MessageView,
     { service, subject }: ServiceRoute,
-    from: Asker,
+    from: Requester,
     now: Millis,
   ): number {
     if (this.#through.length >= IMPORT_DEPTH_MAX || this.#through.includes(service)) {
@@ -149,10 +149,10 @@ export class ImportRouter {
     const to = mapping === undefined ? subject : mapping.pick(subject, 0, subject.length, this.host.random);
     if (to === null) return 0;
     const { replyFrom, replyTo } = view;
-    const asked = frame.buf.slice(replyFrom, replyTo);
-    const isKept = asked.length === 0 || isJetStreamAck(asked, 0, asked.length);
-    const awaited = { exporter, importer, reply: asked, response, thresholdMillis };
-    const reply = isKept ? asked : this.answers.open(awaited, now);
+    const originalReply = frame.buf.slice(replyFrom, replyTo);
+    const isKept = originalReply.length === 0 || isJetStreamAck(originalReply, 0, originalReply.length);
+    const awaited = { exporter, importer, reply: originalReply, response, thresholdMillis };
+    const reply = isKept ? originalReply : this.answers.open(awaited, now);
     const isFirst = this.#through.length === 0;
     const header = isFirst
       ? withRequestInfo(frame, this.host.accounts.text(importer), from, service.share ? this.#place() : null)
@@ -218,7 +218,7 @@ export class ImportRouter {
   #publish(
     frame: Frame,
     except: Origin | null,
-    from: Asker | null,
+    from: Requester | null,
     maps: boolean,
     now: Millis,
     isOwn = false,

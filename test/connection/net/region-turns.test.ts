@@ -151,7 +151,7 @@ test.each([start("B", "$G"), "A- $G", "A+ $G"])("old interest is removed in slic
   const socket = hub.outbound(numbered(100, (i) => `s.${i}`));
   hub.slowStore("remove", 1);
   expect(hub.longestTurn(() => socket.send(`${line}\r\n`))).toBeLessThanOrEqual(10);
-  expect([store.rows() - before, store.isWalked, socket.isPaused]).toEqual([0, false, false]);
+  expect([store.rows() - before, store.hasOpenCursor, socket.isPaused]).toEqual([0, false, false]);
 });
 
 test("the lines behind a repeated start wait for that, and keep their interest", () => {
@@ -176,7 +176,7 @@ test("a connection that ends in the middle of it leaves no interest and no curso
   socket.cut();
   expect(store.rows()).toBeGreaterThan(before);
   hub.settle();
-  expect([store.rows() - before, store.isWalked]).toEqual([0, false]);
+  expect([store.rows() - before, store.hasOpenCursor]).toEqual([0, false]);
 });
 
 test("the queue groups of one subject are removed in slices when their region is lost", () => {
@@ -208,7 +208,7 @@ test("the small accounts of a snapshot share one slice", () => {
   const interestOf = (name: string) => [start("B", name), ...numbered(2_000, (i) => `RS+ ${name} s.${i}`)];
   hub.server.outbound("B").send(...names.flatMap(interestOf));
   const { store } = hub.server.core;
-  const searches = [spyOn(store, "writeAccounts"), spyOn(store, "writeSnapshot")];
+  const searches = [spyOn(store, "writeWholeSnapshot"), spyOn(store, "writeSnapshot")];
   const socket = hub.region("C", 1)[0]!;
   expect(searches.reduce((sum, { mock }) => sum + mock.calls.length, 0)).toBeLessThan(15);
   hub.settle();

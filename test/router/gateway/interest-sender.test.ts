@@ -164,7 +164,7 @@ test("a remote that does not read interest changes is disconnected, because they
 test("a connection that is lost during a list leaves no cursor in the interest store", () => {
   const { server } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
-  expect(server.core.store.isWalked).toBe(true);
+  expect(server.core.store.hasOpenCursor).toBe(true);
   remote.disconnect();
-  expect(server.core.store.isWalked).toBe(false);
+  expect(server.core.store.hasOpenCursor).toBe(false);
 });

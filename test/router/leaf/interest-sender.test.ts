@@ -68,7 +68,7 @@ test("a list of 50,000 subjects is sent in slices and contains each subject once
   expect(leaf.session.egress.pendingBytes).toBeGreaterThan(SNAPSHOT_SLICE_BYTES / 2);
   const lines = readAll(leaf).filter((line) => line.startsWith("LS+ s."));
   expect([lines.length, known(lines).size]).toEqual([SUBJECTS, SUBJECTS]);
-  expect(server.core.store.isWalked).toBe(false);
+  expect(server.core.store.hasOpenCursor).toBe(false);
 });
 
 test("a list of which the leaf node gets nothing does not hold up others either", () => {
@@ -163,9 +163,9 @@ test("messages to and from a leaf node do not wait until its list is complete", 
 test("a connection that is lost during a list leaves no cursor in the interest store", () => {
   const { server } = crowded(SUBJECTS);
   const leaf = stuckLeaf(server);
-  expect(server.core.store.isWalked).toBe(true);
+  expect(server.core.store.hasOpenCursor).toBe(true);
   leaf.disconnect();
-  expect(server.core.store.isWalked).toBe(false);
+  expect(server.core.store.hasOpenCursor).toBe(false);
 });
 
 test("a leaf node that does not read interest changes is disconnected; they cannot be dropped", () => {

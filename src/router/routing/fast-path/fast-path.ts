@@ -64,7 +64,7 @@ export class FastPath {
   readonly #outputs: OutputBuffers;
   readonly #table: CacheTable;
   readonly #metering: Metering;
-  readonly #sharedScopes = new WeakMap<object, SourceScope>();
+  readonly #senderScopes = new WeakMap<object, SourceScope>();
   #nextScope = SENDER_SCOPE_MIN;
   /** The account for which the line prefix in memory was written, or LEAFS, NOBODY or DEDICATED_ROUTES. */
   #prefixOf = NOBODY;
@@ -198,7 +198,7 @@ export class FastPath {
   /** Stops all writes to a session that has closed. */
   sessionEnded(session: Session): void {
     this.#outputs.close(session);
-    if (this.#outputs.isWorn) this.#table.clear();
+    if (this.#outputs.hasManyRetired) this.#table.clear();
   }
 
   /** Drops references to closed sessions. It yields regularly to let other work run. */
@@ -313,10 +313,10 @@ export class FastPath {
   }
 
   #scopeOf(owner: object, filter: object, account: number): number {
-    const known = this.#sharedScopes.get(owner);
+    const known = this.#senderScopes.get(owner);
     if (known !== undefined && known.filter === filter && known.account === account) return known.scope;
     const scope = this.#nextScope++;
-    this.#sharedScopes.set(owner, { filter, account, scope });
+    this.#senderScopes.set(owner, { filter, account, scope });
     return scope;
   }
 

@@ -48,7 +48,7 @@ export class OutputBuffers {
 
   /** Whether enough sessions have closed to make it worth clearing the cache, so that their records can be
    *  reused. */
-  get isWorn(): boolean {
+  get hasManyRetired(): boolean {
     return this.#retired.length > this.memory.layout.OUTPUT_COUNT / 4;
   }
 

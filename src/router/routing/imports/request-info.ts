@@ -12,7 +12,7 @@ const REQUEST_INFO = "Nats-Request-Info";
 const NANOS = 1_000_000;
 
 /** The session that sent a request. */
-export type Asker = ClientSession | LeafSession;
+export type Requester = ClientSession | LeafSession;
 
 /** This server's cluster and the alternatives to it. JetStream places a new stream in the first of these
  *  clusters that has suitable servers. */
@@ -27,12 +27,12 @@ export interface ServerLocation {
 export function withRequestInfo(
   frame: Frame,
   account: string,
-  asker: Asker,
+  requester: Requester,
   share: ServerLocation | null,
 ): Uint8Array {
   // nats-server parses whole nanoseconds only, and rejects the whole request otherwise.
-  const rtt = Math.round(asker.keepalive.rttMillis * NANOS);
-  const info = { ...(share === null ? {} : detailsOf(asker, share)), acc: account, rtt };
+  const rtt = Math.round(requester.keepalive.rttMillis * NANOS);
+  const info = { ...(share === null ? {} : detailsOf(requester, share)), acc: account, rtt };
   const { buf, payloadFrom, headerBytes } = frame;
   const end = payloadFrom + Math.max(0, headerBytes);
   return withHeader(buf, payloadFrom, end, REQUEST_INFO, JSON.stringify(info));
@@ -43,11 +43,11 @@ export function requestInfo(headers: Uint8Array): string | undefined {
   return headerValue(headers, REQUEST_INFO);
 }
 
-function detailsOf(asker: Asker, { cluster, alternates: alts }: ServerLocation): object {
-  const { id, remote } = asker;
+function detailsOf(requester: Requester, { cluster, alternates: alts }: ServerLocation): object {
+  const { id, remote } = requester;
   const place = { cluster, ...(alts.length === 0 ? {} : { alts }) };
-  if (asker.kind === Kind.Leaf) return { host: remote.ip, id, name: asker.remoteName, ...place };
-  const { user, clientName, lang, version } = asker;
+  if (requester.kind === Kind.Leaf) return { host: remote.ip, id, name: requester.remoteName, ...place };
+  const { user, clientName, lang, version } = requester;
   return {
     host: remote.ip,
     id,

@@ -41,7 +41,7 @@ export class ServiceResponses {
   readonly counts: ResponseCounts = { unknown: 0, displaced: 0 };
   readonly #pending = new Map<string, PendingResponse>();
   /** The same entries, by importing account. */
-  readonly #asked = new Map<number, AgedMap<string, PendingResponse>>();
+  readonly #byImporter = new Map<number, AgedMap<string, PendingResponse>>();
   /** The reply prefix of each exporting account. */
   readonly #prefixes = new Map<number, string>();
   #sweepAt = 0;
@@ -64,9 +64,9 @@ export class ServiceResponses {
   /** Adds a pending request and returns its new reply subject in the exporting account. */
   open(awaited: Omit<PendingResponse, "until">, now: Millis): Uint8Array {
     if (now >= this.#sweepAt) this.#sweep(now);
-    const asked = this.#pendingOf(awaited.importer);
-    asked.dropWhile((_, oldest) => {
-      if (asked.hasRoom(awaited.reply.length)) return false;
+    const requests = this.#pendingOf(awaited.importer);
+    requests.dropWhile((_, oldest) => {
+      if (requests.hasRoom(awaited.reply.length)) return false;
       this.counts.displaced++;
       this.#pending.delete(oldest);
       return true;
@@ -74,7 +74,7 @@ export class ServiceResponses {
     const subject = this.#prefixOf(awaited.exporter) + base62(this.random, TOKEN_CHARACTERS);
     const entry = { ...awaited, until: now + awaited.thresholdMillis };
     this.#pending.set(subject, entry);
-    asked.set(subject, entry);
+    requests.set(subject, entry);
     return bytesOf(subject);
   }
 
@@ -109,18 +109,18 @@ export class ServiceResponses {
   }
 
   #pendingOf(importer: number): AgedMap<string, PendingResponse> {
-    let asked = this.#asked.get(importer);
-    if (asked === undefined) {
-      asked = new AgedMap(this.max, (_subject, { reply }) => reply.length);
-      this.#asked.set(importer, asked);
+    let requests = this.#byImporter.get(importer);
+    if (requests === undefined) {
+      requests = new AgedMap(this.max, (_subject, { reply }) => reply.length);
+      this.#byImporter.set(importer, requests);
     }
-    return asked;
+    return requests;
   }
 
   #sweep(now: Millis): void {
     this.#sweepAt = now + SWEEP_MILLIS;
     for (const [subject, { until }] of this.#pending) if (until <= now) this.#drop(subject);
-    for (const [importer, { size }] of this.#asked) if (size === 0) this.#asked.delete(importer);
+    for (const [importer, { size }] of this.#byImporter) if (size === 0) this.#byImporter.delete(importer);
   }
 
   /** Returns the reply prefix of an exporting account. The first call for an account also subscribes to the

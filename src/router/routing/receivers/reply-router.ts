@@ -165,17 +165,17 @@ export function othersWant(
 ): "none" | "others" | "with requester" {
   const requester = "target" in destination ? destination.target.session : null;
   const region = destination.to === "region" ? regionOf(destination.target.session.gateway) : null;
-  const far = gateways.filter(({ session }) => regionOf(session.gateway) !== region);
-  const near = [...plain, ...leafs, ...(from.kind === Kind.Route ? [] : routes)].map(
+  const remote = gateways.filter(({ session }) => regionOf(session.gateway) !== region);
+  const local = [...plain, ...leafs, ...(from.kind === Kind.Route ? [] : routes)].map(
     ({ session }) => session,
   );
   const hasOthers =
-    far.length > 0 ||
+    remote.length > 0 ||
     imports !== null ||
     queues.some(({ members }) => members.length > 0) ||
-    near.some((session) => session !== from && session !== requester);
+    local.some((session) => session !== from && session !== requester);
   if (!hasOthers) return "none";
-  return far.length < gateways.length || near.some((each) => each === requester)
+  return remote.length < gateways.length || local.some((each) => each === requester)
     ? "with requester"
     : "others";
 }

@@ -207,7 +207,7 @@ export class Resolver {
     const { store } = this.host;
     const queue = store.groupQueue(group);
     const holder = store.groupClass(group);
-    if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isAnnounced = true;
+    if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isAdvertised = true;
     if (!hasHolder(work.receivers, holder)) return;
     for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
       if (holder === InterestKind.Client) this.#addClient(work, store.rowTag(row), queue);

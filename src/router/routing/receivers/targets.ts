@@ -232,7 +232,7 @@ export class TargetSet {
   isKeptApart = false;
   /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
    *  subject. This holds even if the subscriber is not permitted to get this message. */
-  isAnnounced = false;
+  isAdvertised = false;
   /** Whether the subject has a reply tag to remove on the way to a region; see delivery/border.ts. */
   isTagged = false;
   /** Whether other subjects may use the same set; see shared-sets.ts. */
