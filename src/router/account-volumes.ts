@@ -1,4 +1,4 @@
-// Messages and bytes that each account sent and received, by kind of connection.
+// Counts the messages and bytes that each account has sent and received, by kind of connection.
 
 import type { Session } from "../connection/session/session.ts";
 import { Count } from "../lib/counters.ts";

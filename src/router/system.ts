@@ -1,5 +1,6 @@
-// This server's own subscriptions and messages in the system account, and its events about connections. The
-// monitoring layer sets `events` and handlers; without them nothing is subscribed.
+// Holds this server's own subscriptions in the system account, publishes its messages there, and reports
+// logins and disconnects. The monitoring layer supplies `events` and the handlers. Without them, the server
+// subscribes to nothing.
 
 import type { CloseReason } from "../connection/session/close.ts";
 import type { SessionCore } from "../connection/session/core.ts";

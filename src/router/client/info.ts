@@ -44,10 +44,10 @@ export class AsyncInfo {
   #isDue = false;
   #more: object = {};
 
-  /** `send` sends an INFO with these additional fields. */
+  /** `send` writes an INFO with the given additional fields. */
   constructor(readonly send: (more: object) => void) {}
 
-  /** CONNECT was received, with the client's protocol version. */
+  /** Call it when CONNECT arrives, with the client's protocol version. */
   connected(protocol: number): void {
     this.#isKnown = protocol === 1;
     this.#isDue = true;
@@ -80,7 +80,8 @@ export function isTlsHandshake(chunk: Uint8Array): boolean {
   return chunk[0] === HANDSHAKE_RECORD;
 }
 
-/** Like nats-server: for WebSocket with TLS, both tls_required and tls_available are set. */
+/** Returns the TLS fields of INFO. As in nats-server, a secure WebSocket gets both tls_required and
+ *  tls_available. */
 function tlsInfo(tls: ClientTlsOptions | null, { secure, webSocket }: SessionTransport): object {
   const isRequired = webSocket ? secure : tls !== null && (!tls.allowClear || secure);
   const isAvailable = webSocket ? secure : tls?.allowClear === true;

@@ -1,4 +1,4 @@
-// Options of client connections, as plain values.
+// Defines the options and limits of client connections.
 
 import type { ConnectionLimits } from "../../access/accounts/login.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -21,7 +21,7 @@ export interface ClientOptions {
   readonly port: number;
   readonly authRequired: boolean;
   readonly webSocket: boolean;
-  /** host:port of each server of this cluster; empty if clients are not told. */
+  /** The `host:port` of each server in this cluster. It is empty if they are not advertised to clients. */
   readonly connectUrls: readonly string[];
   /** The TLS options; null or absent without TLS. */
   readonly tls?: ClientTlsOptions | null;
@@ -31,9 +31,9 @@ export interface ClientOptions {
   readonly maxPayload: number;
   /** Maximum length of a control line, in bytes. */
   readonly maxControlLine: number;
-  /** Maximum number of subscriptions of one connection; 0: no limit. */
+  /** The maximum number of subscriptions per connection, or 0 for no limit. */
   readonly maxSubscriptions: number;
-  /** Maximum number of tokens in a subscription's subject; 0: no limit. */
+  /** The maximum number of tokens in a subscription's subject, or 0 for no limit. */
   readonly maxSubjectTokens: number;
   readonly authTimeoutMillis: Millis;
   readonly pingMillis: Millis;

@@ -1,4 +1,3 @@
-// Checks whether a client may publish a message: permissions and subjects reserved for servers.
 
 import { allowsDestination } from "../../access/permissions/named-subjects.ts";
 import { textOf } from "../../lib/bytes.ts";
@@ -6,8 +5,9 @@ import type { Frame } from "../../protocol/frame.ts";
 import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "./session.ts";
 
-/** @hot Checks the message in the frame against the client's permissions. Returns null if it is allowed;
- *  otherwise the denied action, in the words of the -ERR, and the denied subject. */
+/** @hot Checks the message in the frame against the client's permissions and the subjects reserved for
+ *  servers. Returns null if it is allowed. Otherwise returns the denied action, as the -ERR words it, and the
+ *  subject. */
 export function violationOf(
   from: ClientSession,
   frame: Frame,

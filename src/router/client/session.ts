@@ -1,4 +1,5 @@
-// A client connection: CONNECT, messages, permissions and limits. Source: client-and-auth.md §1.
+// A client connection. It handles the client's login, messages and subscriptions, and enforces its
+// permissions and limits. Source: client-and-auth.md §1.
 
 import {
   ACCOUNT_FULL,
@@ -59,14 +60,13 @@ export class ClientSession extends ProtocolSession {
   answers: ResponsePermissions | null = null;
   readonly subscriptions: SidTable;
   #connected = false;
-  /** The last CONNECT. */
   #lastConnect: Connect | undefined;
   #verbose = false;
   #pedantic = false;
   readonly asyncInfo = new AsyncInfo((more) => this.egress.text(clientInfoLine(this.options, this, more)));
   #authDeadline: Millis;
   certificate: CertificateNames | null;
-  /** True after the first bytes, which are checked for a TLS handshake. */
+  /** Whether the client has sent any bytes. Only its first bytes are checked for a TLS handshake. */
   #hasSpoken = false;
   /** The text that the client signs to log in; "" if clients do not log in with signatures. */
   readonly nonce: string;

@@ -1,5 +1,5 @@
-// The subscriptions of one client by their sid. Clients subscribe and unsubscribe often, so a short sid is
-// stored as two integers, not as text or bytes.
+// Looks up one client's subscriptions by their sid. Clients subscribe and unsubscribe often, so a short sid
+// is stored as two integers, which needs no allocation for text or bytes.
 
 import { rangeEquals } from "../../lib/bytes.ts";
 import { keyedHash } from "../../lib/keyed-hash.ts";
@@ -103,8 +103,8 @@ export class SidTable {
     return ids;
   }
 
-  /** Empties the table immediately, and returns its former content slot by slot: undefined for an empty
-   *  slot. */
+  /** Empties the table immediately, and returns an iterator over its former slots. An empty slot yields
+   *  undefined. */
   takeAll(): Iterator<Subscription | undefined> {
     const slots = this.#slots;
     this.clear();

@@ -1,4 +1,3 @@
-// SUB and UNSUB of a client, within its permissions and limits. Source: client-and-auth.md §1.
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -45,7 +44,8 @@ export function subscribe(session: ClientSession, now: Millis): void {
 export function unsubscribe(session: ClientSession): void {
   const { buf, tokens, tokenCount: count } = session.core.frame;
   const subscription = session.subscriptions.find(buf, tokens[0]!, tokens[1]!);
-  // As in nats-server, a maximum that is unreadable or has more than nine digits ends the subscription now.
+  // As in nats-server, a maximum that is not a number of at most nine digits ends the subscription
+  // immediately.
   const max = count === 2 ? parseDecimal(buf, tokens[2]!, tokens[3]!) : 0;
   if (subscription !== undefined) {
     if (max > 0) session.core.fastPath?.onMaxMessages(subscription);

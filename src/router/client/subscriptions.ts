@@ -1,15 +1,15 @@
-// A client's subscriptions, and the table of all subscriptions of the server.
+// Defines a client's subscription, and the table that holds the subscriptions of all clients.
 
 import type { InterestStore } from "../../interest/store.ts";
 import { copyBytes, textOf } from "../../lib/bytes.ts";
 import type { ClientSession } from "./session.ts";
 
 export class Subscription {
-  /** Index in the subscription table, and the tag of its interest row. 0: not added yet. */
+  /** The index in the subscription table, which is also the tag of its interest row. It is 0 until added. */
   id = 0;
   /** Its interest row; 0 after it is removed. */
   row = 0;
-  /** Number of deliveries after which it is removed; 0 for never. */
+  /** The number of deliveries after which the subscription ends, or 0 for no limit. */
   max = 0;
   delivered = 0;
   /** True if the fast path delivers to this subscription. The fast path keeps its own count of those

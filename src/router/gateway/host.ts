@@ -14,7 +14,7 @@ import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { GatewayRemotes } from "./remotes.ts";
 
-/** This server's INFO lines. They name the gateway listeners of all servers of this cluster. */
+/** This server's INFO lines, which list the gateway URLs of every server in this cluster. */
 export interface OwnInfo {
   /** The first line of an accepted connection, which may offer a resumable link. */
   readonly greeting: Uint8Array;
@@ -37,7 +37,7 @@ export interface IdentityEvents {
 export interface GatewayHost {
   /** The current options. A session keeps the options with which it began. */
   readonly options: GatewayOptions;
-  /** Writers of the commands around an interest snapshot, shared by all connections. */
+  /** Write the start and complete commands that enclose an interest snapshot. All connections share them. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   readonly info: OwnInfo;
@@ -55,8 +55,8 @@ export interface GatewayHost {
 
   // ---- inbound connections ----
 
-  /** Returns why a gateway may not connect; null if it may. After "waits", `from` is resumed when the result
-   *  is known. */
+  /** Returns why a gateway may not connect, or null if it may. "waits" means that the password check is still
+   *  running, and that `from` is resumed when it finishes. */
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
   /** The peer has identified itself; interest is sent next. */
   inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
@@ -65,9 +65,9 @@ export interface GatewayHost {
   /** Whether this server should receive responses from regions. A standby does so only in the system
    *  account. */
   takesResponses(account: number): boolean;
-  /** Other gateways and their URLs, for gossip to this gateway. */
+  /** Returns the other gateways and their URLs, as they may be gossiped to the gateway `to`. */
   gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
-  /** Answers a PING of the remote, now or soon. */
+  /** Answers the remote's PING, either immediately or after a short delay. */
   inboundPinged(session: GatewayInbound, now: Millis): void;
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;
 
@@ -80,17 +80,17 @@ export interface GatewayHost {
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
   outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   readonly remotes: GatewayRemotes;
-  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
   outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
   outboundResumed(session: GatewayOutbound, now: Millis): void;
-  /** `isUnreachable` of a session changed. */
+  /** A session's `isUnreachable` has changed. */
   reachabilityChanged(): void;
   /** The remote accepted the connection; sets `confirmed` on the session. */
   outboundConfirmed(session: GatewayOutbound, now: Millis): void;
   /** The remote sent the URLs of `gateway`, which is either the remote itself or a third cluster. */
   urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
-  /** A round trip time was measured, or `isOverdue` or `isDoubted` of a session changed. */
+  /** A round-trip time was measured, or a session's `isOverdue` or `isDoubted` has changed. */
   distanceMeasured(): void;
   outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
 }

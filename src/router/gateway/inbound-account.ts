@@ -1,16 +1,28 @@
-// The state of one account on an inbound gateway connection: the interest sent, and the messages received.
-// INBOUND_TRANSITIONS says which interest to send next. Source: gateway.md §3.4–§3.7.
+// Defines an account's interest mode on an inbound gateway connection. The side that receives the messages
+// decides the mode, so INBOUND_TRANSITIONS below is the state table that makes this decision. inbound.ts
+// raises the table's events and carries out its actions.
+//
+// An account switches to interest-only mode for one of these causes, and never switches back:
+//
+// - "handshake": the peer expects interest-only mode (gateway_iom), `interestOnlyThreshold` is 0, or the
+//   account is the system account. See announceAll() in inbound.ts.
+// - "threshold": we have sent RS- for `interestOnlyThreshold` subjects, and a message arrives on yet another
+//   unwanted subject. See noInterestFor() in inbound.ts.
+// - "leaf-joined" and "account-added": see leafJoined() and accountAdded() in peers/gateways.ts.
+// - "rules-changed": see changeInboundRules() below.
+//
+// The sending side follows our decision; see wants() in outbound.ts. Source: gateway.md §3.4–§3.7.
 
 import type { RuleHits, SubjectRules } from "../../access/border/rules.ts";
 import { type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
-/** The state of one account on an inbound connection. */
+/** One account on an inbound connection: the interest that we have sent, and the messages received. */
 export interface InboundAccount {
   mode: InboundMode;
   /** The last change of the mode. */
   changed: ModeChange | null;
-  /** Subjects for which RS- (no interest) was sent; only used in optimistic mode. */
+  /** The subjects for which we have sent RS- (no interest). It is used only in optimistic mode. */
   noInterest: ReadonlySet<string>;
   messages: number;
   /** Payload bytes, including headers. */
@@ -20,14 +32,13 @@ export interface InboundAccount {
   /** Messages that had no receiver here. */
   undelivered: number;
   /** Rules for messages from the remote. If the account's identity must be compared with the remote's, these
-   *  rules deny everything until the identities agree. Only inbound-rules.ts replaces them. */
+   *  rules deny everything until the identities agree. Only changeInboundRules() replaces them. */
   in: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
 }
 
-/** The initial state: no interest sent, no messages received. */
 export function newAccount(rules: SubjectRules): InboundAccount {
   return {
     mode: "Unknown",
@@ -43,22 +54,24 @@ export function newAccount(rules: SubjectRules): InboundAccount {
   };
 }
 
-/** Unknown: nothing was sent.
- *  Optimistic: the remote sends every subject for which we have not sent RS-.
- *  Transitioning: the snapshot of all interest is being sent.
- *  InterestOnly: the remote has all interest and receives every change. */
+/** - Unknown: we have sent the remote nothing about the account's plain (non-queue) interest.
+ *  - Optimistic: the remote sends every subject for which we have not sent RS-.
+ *  - Transitioning: we are sending the snapshot of all our interest.
+ *  - InterestOnly: the remote knows all our interest, and receives every change. */
 export type InboundMode = "Unknown" | "Optimistic" | "Transitioning" | "InterestOnly";
 
-/** Missed: a message came that no plain subscription matches.
- *  Full: like Missed, but we have already sent RS- for `interestOnlyThreshold` subjects.
- *  First/Last: the first plain subscription to a subject was added, or the last one removed.
- *  Switch: the account must become interest-only.
- *  Written: the last line of the snapshot is written. */
+/** - Missed: a message has arrived that matches no plain subscription.
+ *  - Full: like Missed, but we have already sent RS- for `interestOnlyThreshold` subjects.
+ *  - First, Last: a subject's first plain subscription was added, or its last was removed.
+ *  - Switch: switchAccount() has asked for interest-only mode.
+ *  - Written: the snapshot's last line has been written. */
 export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Written";
 
-/** addNoInterest: send RS- and remember it. removeNoInterest: send RS+ for the RS- subjects that the new
- *  subscription covers. add: send RS+. drop: send RS-. snapshot: send start and then every plain subject.
- *  finish: send complete. */
+/** - addNoInterest: send RS- for the message's subject, and remember that subject.
+ *  - removeNoInterest: send RS+ if the new subscription covers a remembered subject.
+ *  - add, drop: send RS+ or RS- for the subscription.
+ *  - snapshot: send the start command, and then all plain interest.
+ *  - finish: send the complete command. */
 export type InboundAction =
   | "none"
   | "addNoInterest"
@@ -94,7 +107,8 @@ export const INBOUND_TRANSITIONS = {
   },
 } as const satisfies Record<InboundMode, Row>;
 
-/** Returns the next mode and the action; null for an empty cell: the mode stays, and nothing is sent. */
+/** Returns the next mode and the action. Returns null if the table has no entry for the event, in which case
+ *  the mode stays the same and nothing is sent. */
 export function nextInbound(
   mode: InboundMode,
   what: InboundEvent,

@@ -1,6 +1,5 @@
-// The accounts of an inbound gateway connection. Their ids stay reserved until the connection is closed.
-// Otherwise the id of a removed account could be reused for another account, which would then get the wrong
-// rules.
+// The accounts of an inbound connection, by id. Their ids stay reserved until the connection is closed.
+// Otherwise a removed account's id could be reused for another account, which would get the wrong rules.
 
 import type { NameTable } from "../../lib/intern.ts";
 import type { InboundAccount } from "./inbound-account.ts";
@@ -18,7 +17,7 @@ export class InboundAccounts extends Map<number, InboundAccount> {
     super();
   }
 
-  /** @hot Returns the state of an account, and makes it if needed. */
+  /** @hot Returns an account's state, and creates it on first use. */
   state(account: number): InboundAccount {
     if (account === this.#recent && this.#recentState !== null) return this.#recentState;
     let state = this.get(account);

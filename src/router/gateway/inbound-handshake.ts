@@ -24,8 +24,8 @@ import { sharingRegionOf } from "./region-limits.ts";
 
 type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";
 
-/** A repeated CONNECT must be a valid login too, but the connection keeps the login of the first CONNECT.
- *  From the INFOs after the first one, we read only heartbeats and account identities (gateway.md §1.1). */
+/** A repeated CONNECT must also be a valid login, but the connection keeps its first login. In later INFOs,
+ *  we read only heartbeats and account identities (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
   AwaitingConnect: {
     ...BEFORE_LOGIN,

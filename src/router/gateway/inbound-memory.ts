@@ -1,4 +1,4 @@
-// The memory that an inbound gateway connection uses, which counts against its region's budget.
+// Tracks the memory that an inbound gateway connection uses, and charges it to the region's budget.
 
 import { Charge } from "../../access/budgets/allowance.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
@@ -9,7 +9,7 @@ import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { chargeName } from "./no-interest.ts";
 
-/** Estimates in bytes: an idle session, and its state for one account of this server. */
+/** Estimated memory in bytes of an idle session, and of its state for one local account. */
 const SESSION_BYTES = 32 * 1024;
 const ACCOUNT_BYTES = 400;
 
@@ -50,7 +50,7 @@ export class InboundMemory {
     return true;
   }
 
-  /** The connection has ended. */
+  /** Call it when the connection has ended. */
   clearTables(): void {
     this.#refused.clear();
     this.tables.clear();

@@ -1,5 +1,3 @@
-// Changes the rules of one account on an open inbound connection, and updates the interest that we have
-// advertised to the region.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { TransitionCause } from "../../connection/gateway/mode-history.ts";
@@ -12,8 +10,8 @@ import type { GatewayInbound } from "./inbound.ts";
  *  nats-server 2.8.4. */
 const KEEPS_OPTIMISTIC = bytesOf("$LDS.OPTIMISTIC");
 
-/** Messages are checked by `rules` from now on. The changes of our interest are sent in slices, as fast as
- *  the region reads them. */
+/** Replaces an account's rules on an open connection, and updates the interest that we have advertised. The
+ *  rules apply to messages immediately. The interest is sent in slices, as fast as the region reads it. */
 export function changeInboundRules(
   session: GatewayInbound,
   account: number,

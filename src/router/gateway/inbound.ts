@@ -1,5 +1,7 @@
-// An inbound gateway connection: receives messages and sends this cluster's interest. Source: gateway.md
-// §1.2, §3.4–§3.7.
+// An inbound gateway connection, which another region has opened to this server. It receives that region's
+// messages, and sends this cluster's interest back. This side also decides each account's interest mode;
+// inbound-account.ts has the state table and lists the causes of a switch. Source:
+// gateway.md §1.2, §3.4–§3.7.
 
 import { type RemoteRules, rulesOf } from "../../access/border/rules.ts";
 import type { GatewayLogin } from "../../connection/gateway/admission.ts";
@@ -43,8 +45,9 @@ export class GatewayInbound extends ProtocolSession {
   serverId = "";
   serverName = "";
   version = "";
+  /** The peer expects every account to be interest-only from the start (gateway_iom). */
   peerInterestOnly = false;
-  /** The peer is an Isthmus server. Only such a peer may be sent reports. */
+  /** The peer is an Isthmus server, and so can read our status reports. */
   readsReports = false;
   /** The peer sends the identities of its accounts. */
   sendsIdentities = false;
@@ -55,7 +58,7 @@ export class GatewayInbound extends ProtocolSession {
   rules: RemoteRules;
   memory: InboundMemory;
   readonly interestSender: GatewayInterestSender;
-  /** The accepted login; null before. */
+  /** The accepted login, or null until the peer has logged in. */
   login: GatewayLogin | null = null;
   isVerbose = false;
   readonly #handshake: InboundHandshake;
@@ -140,7 +143,8 @@ export class GatewayInbound extends ProtocolSession {
     this.log.info(line, { ...fields, peer: gateway });
   }
 
-  /** The first subscription to (account, subject[, queue]) was added, or the last one removed. */
+  /** Call it when the first subscription to a subject and queue group is added, or the last is removed.
+   *  `queue` is 0 for plain interest. */
   interestChanged(
     added: boolean,
     account: number,
@@ -167,7 +171,7 @@ export class GatewayInbound extends ProtocolSession {
 
   #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
     const state = this.accounts.state(account);
-    // An interest-only account receives every change.
+    // Changes of queue groups are sent in every mode, and all changes are sent in interest-only mode.
     if (queue !== 0 || state.mode === "InterestOnly")
       this.interestSender.write(added, account, subject, from, to, queue);
     else {
@@ -223,9 +227,13 @@ export class GatewayInbound extends ProtocolSession {
     if (this.memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
   }
 
-  /** Handles a message to buf[from, to) that no plain subscription matches. `isServed`: a queue group got it.
-   *  `isWanted`: a subscription matches, but its holder may not get the message or is closing. We send no RS-
-   *  then, because only a subject's first subscription triggers the RS+ that would cancel it. */
+  /** Handles a message on the subject buf[from, to) that was not delivered to any plain subscription. In
+   *  optimistic mode it sends RS- for the subject, or switches the account to interest-only mode once the
+   *  threshold is reached.
+   *
+   *  `isServed` means that a queue group received the message. `isWanted` means that a subscription matches,
+   *  but its owner is closing or may not receive the message. We send no RS- in that case, because only a
+   *  subject's first subscription triggers the RS+ that would cancel it. */
   noInterestFor(
     account: number,
     buf: Uint8Array,
@@ -257,7 +265,7 @@ export class GatewayInbound extends ProtocolSession {
     return rule >= 0;
   }
 
-  /** @hot Counts a message of an account. Returns false if a rule denies it. */
+  /** @hot Counts a received message in its account. Returns false if a rule denies the message. */
   accepts(account: number, buf: Uint8Array, from: number, to: number, size: number): boolean {
     const state = this.accounts.state(account);
     if (!state.in.passes(buf, from, to)) {
@@ -293,7 +301,8 @@ export class GatewayInbound extends ProtocolSession {
     this.interestSender.continueSlice();
   }
 
-  /** Sends our interest in tagged responses. It is not in the store, so snapshots do not include it. */
+  /** Sends our interest in responses that carry the region's reply tag. Snapshots do not include this
+   *  interest, because it is not in the store. */
   #sendResponsePatterns(account: number): void {
     if (!this.host.takesResponses(account)) return;
     for (const pattern of this.accounts.state(account).in.responsePatterns)
@@ -332,8 +341,8 @@ export class GatewayInbound extends ProtocolSession {
     if (later instanceof GatewayInbound) this.login = later.login;
   }
 
-  /** Sends queue groups first, then gossip, then the snapshots of accounts that are interest-only from the
-   *  start. Source: gateway.md §1.2, §3.4, §3.6. */
+  /** Sends what the peer needs after the handshake: our queue groups, then gossip, then a snapshot of each
+   *  account that is interest-only from the start. Source: gateway.md §1.2, §3.4, §3.6. */
   announceAll(): void {
     for (const account of this.core.ownAccounts) this.#addQueueGroups(account);
     this.interestSender.pump();

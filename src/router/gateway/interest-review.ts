@@ -1,12 +1,13 @@
-// Computes how the interest that we advertise to a region must change after a change of the rules. The
-// interest sender walks the account twice: first to advertise what the new rules allow, then to withdraw what
-// they no longer allow. In this order, a subject that stays allowed is covered at all times.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 
-/** Patterns are Latin-1 strings: one character for each byte. `queue` is 0 for plain interest. */
+/** Computes how the interest that we advertise to a region must change after the rules have changed. The
+ *  sender walks the account twice: first to advertise what the new rules allow, then to withdraw what they no
+ *  longer allow. In this order, a subject that stays allowed is covered at all times.
+ *
+ *  Patterns are Latin-1 strings, with one character per byte. `queue` is 0 for plain interest. */
 export class InterestReview {
   /** The earlier rules; the region may still have interest that we advertised under any of them. There are
    *  several if a reload interrupts a review. */
@@ -15,7 +16,7 @@ export class InterestReview {
    *  the earlier rules, so withdrawing them under those rules would reveal their subjects. */
   readonly #newer = new Set<string>();
 
-  /** `hasPlain`: the region has received plain interest, not only queue groups. */
+  /** `hasPlain` says whether the region has received plain interest as well as queue groups. */
   constructor(
     before: SubjectRules,
     private readonly current: SubjectRules,

@@ -1,5 +1,6 @@
-// The interest that a region gets: RS+ and RS- by account. Queue groups and plain interest are separate
-// snapshots, and WebAssembly writes the plain one. Source: gateway.md §3.5.
+// Sends this cluster's interest to a region, as RS+ and RS- lines on the region's inbound connection. Each
+// account has two snapshots: one of its queue groups, and one of its plain interest, which WebAssembly
+// writes. Source: gateway.md §3.5.
 
 import { AdvertisedParts } from "../../access/border/advertised-parts.ts";
 import type { SubjectRules } from "../../access/border/rules.ts";
@@ -16,9 +17,9 @@ import { InterestSender } from "../inter-server/interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
 import { InterestReview } from "./interest-review.ts";
 
-/** queues: the queue groups, sent when a connection is registered.
- *  plain: the interest without queue groups, sent between the start command and the complete command.
- *  allowed, denied: the two walks after a change of the rules; see InterestReview. */
+/** - queues: the queue groups, which are sent when a connection is registered.
+ *  - plain: the interest without queue groups, which is sent between the start and complete commands.
+ *  - allowed, denied: the two walks after a change of the rules; see InterestReview. */
 type SnapshotContent = "queues" | "plain" | "allowed" | "denied";
 
 interface GatewaySnapshot {
@@ -28,13 +29,13 @@ interface GatewaySnapshot {
   readonly review?: InterestReview;
 }
 
-/** The kinds of holders whose interest a region gets, as bits. */
+/** A bit set of the kinds of subscribers whose interest is advertised to a region. */
 const HOLDERS = RECEIVERS.region.interest;
 
 /** Length of `RS+ ` and of the space after the account. */
 const HEAD_BYTES = 5;
 
-/** For the work limit of a slice, this many rows searched by WebAssembly count as one subject. */
+/** WebAssembly searches this many rows for the cost of one subject in a slice's work limit. */
 const ROWS_PER_SUBJECT = 8;
 
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
@@ -63,7 +64,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   }
 
   /** Starts to update the region's view of our interest, after the account's rules have changed from
-   *  `before`. `hasPlain`: the region has received the account's plain interest, not only queue groups. */
+   *  `before`. `hasPlain` says whether the region has received plain interest as well as queue groups. */
   review(account: number, before: SubjectRules, hasPlain: boolean): void {
     const review = new InterestReview(before, this.rulesOf(account), hasPlain, this.#reviews.get(account));
     this.#reviews.set(account, review);
@@ -127,7 +128,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     this.#countSearch(account);
     const written = core.store.writeSnapshot(cursor, name, HOLDERS, room);
     if (rules.isOpen) return egress.bytes(written);
-    // A copy, because write() may use the store.
+    // Copy the lines, because write() may call the store, which would overwrite them.
     const lines = Buffer.from(written);
     for (let from = 0; from < lines.length; ) {
       const end = lines.indexOf(LF, from) + 1;
@@ -147,7 +148,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const { account, review } = snapshot;
     if (review !== undefined) return this.#reviewSubject(snapshot, review, node);
     const rules = this.rulesOf(account);
-    // A copy, because write() may call queuesAt() too.
+    // filter() makes a copy, which is needed because write() may call queuesAt() too.
     const queues = this.queuesAt(node, HOLDERS).filter((queue) => queue !== 0);
     if (queues.length === 0) return;
     const length = this.copySubject(node);
@@ -161,7 +162,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     if (content === "plain") this.onSnapshotSent(account);
   }
 
-  /** Writes the start or complete command of an account. */
+  /** Writes the start or complete command that encloses an account's snapshot. */
   command(writer: CommandWriter, account: number): void {
     const { egress } = this;
     const name = this.core.accounts.bytes(account);

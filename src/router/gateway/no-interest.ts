@@ -1,5 +1,5 @@
-// The set of subjects for which a gateway has sent "no interest" (RS-), used in optimistic mode. Source:
-// gateway.md §3.3, §3.4.
+// Maintains the set of subjects for which a gateway has sent "no interest" (RS-) in optimistic mode. Both
+// inbound and outbound connections use it. Source: gateway.md §3.3, §3.4.
 
 import type { Charge } from "../../access/budgets/allowance.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -25,7 +25,7 @@ interface NoInterestSet {
   noInterest: ReadonlySet<string>;
 }
 
-/** Adds a subject. Returns false if it is not stored. */
+/** Adds a subject. Returns false if the subject is too long or the budget has no room for it. */
 export function addNoInterest(state: NoInterestSet, tables: Charge, subject: string): boolean {
   if (state.noInterest.has(subject)) return true;
   if (!chargeName(tables, subject)) return false;

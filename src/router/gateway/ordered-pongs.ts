@@ -1,14 +1,14 @@
-// Answers a PING from an Isthmus server only after the messages that were already queued for that server, as
-// a nats-server does. A sidecar that has stood down relies on this order: without the PONG, it closes the
-// connection before it forwards again, because old messages may still arrive there. The delay does not trip
-// the peer's keepalive, because the messages count as activity.
+// Delays the PONG to an Isthmus server until the messages that were queued before its PING have been sent,
+// which is the order that a nats-server keeps. A sidecar that has become a standby takes this PONG as proof
+// that no old message can still arrive. Without it, that sidecar closes the connection before it forwards
+// again. The delay does not trip the peer's keepalive, because the messages count as activity.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 
-/** Maximum number of PINGs that wait for their PONG. Beyond it, the oldest is answered at once. An Isthmus
- *  server sends one for each `ping_interval`, and one for each time that it stands down. */
+/** The maximum number of PINGs that wait for their PONG. Above it, the oldest is answered immediately. An
+ *  Isthmus server sends one PING per `ping_interval`, and one each time it becomes a standby. */
 const WAITING_MAX = 64;
 
 export class OrderedPongs {

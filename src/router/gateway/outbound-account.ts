@@ -1,4 +1,6 @@
-// The state of one account on an outbound gateway connection: the interest received, and the messages sent.
+// Holds each account's state on an outbound gateway connection: the interest received, and the messages sent.
+// The remote decides the interest mode, and connection/gateway/outbound-modes.ts has the state table by which
+// we follow it.
 
 import type { RuleHits, SubjectRules } from "../../access/border/rules.ts";
 import { type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
@@ -6,7 +8,6 @@ import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";
 import type { InboundMode } from "./inbound-account.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
-/** The state of one account on an outbound connection. */
 export interface OutboundAccount {
   readonly account: number;
   mode: OutboundMode;
@@ -23,20 +24,19 @@ export interface OutboundAccount {
   bytes: number;
   /** Message bytes including their protocol lines, before compression and TLS. */
   wireBytes: number;
-  /** Messages not sent, because the remote has no interest. */
+  /** Messages that were not sent because the remote has no interest in them. */
   suppressed: number;
   /** Rules for messages to the remote. */
   out: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
-  /** Subjects of the remote's interest that a rule denied. */
+  /** The number of the remote's subscriptions that a rule denied. */
   deniedInterest: number;
-  /** Events for which the state table has no cell. */
+  /** The number of events for which the state table has no entry. */
   ignored: number;
   readonly transitions: Transitions;
 }
 
-/** The initial state: no interest received, no messages sent. */
 export function newAccount(account: number, optimistic: boolean, out: SubjectRules): OutboundAccount {
   return {
     account,
@@ -63,8 +63,8 @@ export function countDenied(state: OutboundAccount, buf: Uint8Array, from: numbe
   state.ruleHits = state.ruleHits.with(state.out.denyingRule(buf, from, to), 1);
 }
 
-/** Returns the name of the mode in /gatewayz. An account after A- is shown as Optimistic. Source: gateway.md
- *  §9.1. */
+/** Returns the mode's name in /gatewayz. An account for which A- was sent is shown as Optimistic. Source:
+ *  gateway.md §9.1. */
 export function shownMode(
   mode: OutboundMode | InboundMode,
 ): "Optimistic" | "Transitioning" | "Interest-Only" {

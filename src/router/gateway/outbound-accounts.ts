@@ -1,5 +1,3 @@
-// The accounts of an outbound gateway connection, in little memory. Most accounts become interest-only once
-// and then do not change for hours: they are stored as two numbers, and their state object is made on demand.
 
 import { changeOfSnapshot } from "../../connection/gateway/mode-history.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -11,12 +9,14 @@ import type { OutboundAccount } from "./outbound-account.ts";
  *  stored in this form. */
 const NUMBERS = 2;
 
+/** The accounts of an outbound connection. Most accounts become interest-only once and then do not change for
+ *  hours. To save memory, such an account is stored as two numbers, and gets a state object on demand. */
 export class OutboundAccounts {
   /** Accounts that need more than the two numbers. */
   readonly #kept = new Map<number, OutboundAccount>();
   #numbers = new Float64Array(0);
 
-  /** `blank` makes the initial state of an account. `added` is called for each new account. */
+  /** `blank` creates an account's initial state. `added` is called for each new account. */
   constructor(
     private readonly blank: (account: number) => OutboundAccount,
     private readonly added: (account: number) => void = () => {},
@@ -32,12 +32,12 @@ export class OutboundAccounts {
     return this.#kept.has(account) || this.#isNumbered(account);
   }
 
-  /** Returns the state for immediate reading. Do not change or keep it. */
+  /** Returns an account's state for reading. It may be a temporary object, so do not change or retain it. */
   get(account: number): OutboundAccount | undefined {
     return this.#kept.get(account) ?? (this.#isNumbered(account) ? this.#remade(account) : undefined);
   }
 
-  /** Returns the state for changes, and makes it if needed. */
+  /** Returns an account's state for changing, and creates it on first use. */
   state(account: number): OutboundAccount {
     const kept = this.#kept.get(account);
     if (kept !== undefined) return kept;

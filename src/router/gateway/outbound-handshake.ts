@@ -17,9 +17,10 @@ import type { GatewayOutbound } from "./outbound.ts";
 
 type OutboundStep = "AwaitingInfo" | "Connecting" | "AwaitingAnswer" | "Done";
 
-/** Greeted: an INFO in which the right cluster describes itself. Open: our CONNECT is written, and the
- *  resumable link has begun if there is one. Answered: the peer has sent any line other than -ERR. That
- *  counts as acceptance, because the protocol has no confirmation of a login. */
+/** - Greeted: the expected cluster has sent an INFO that describes itself.
+ *  - Open: our CONNECT is written, and the resumable link has begun if there is one.
+ *  - Answered: the peer has sent any line other than -ERR. That counts as acceptance, because the protocol
+ *    does not confirm a login. */
 type OutboundResult = "Greeted" | "Open" | "Answered";
 
 const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {

@@ -1,4 +1,4 @@
-// The memory that an outbound gateway connection uses, which counts against its region's budget.
+// Tracks the memory that an outbound gateway connection uses, and charges it to the region's budget.
 
 import { Charge } from "../../access/budgets/allowance.ts";
 import { InterestCharge } from "../../access/budgets/interest-charge.ts";
@@ -8,11 +8,11 @@ import type { GatewayOutbound } from "./outbound.ts";
 export class OutboundMemory {
   readonly interest: InterestCharge;
   readonly tables: Charge;
+  /** Pays for interest that the rules deny, which is retained in case a reload allows it. */
   readonly withheld: Charge;
-  /** The accounts in which denied interest was discarded instead of kept for a later change of the rules,
-   *  because `withheld` had no room for it. The id 0 means that there was no room even for the name of a
-   *  denied account. If the rules of such an account change, only a new connection brings the discarded
-   *  interest back. */
+  /** The accounts in which denied interest was discarded because `withheld` had no room for it. The id 0
+   *  means that there was no room even for a denied account's name. If such an account's rules change, only a
+   *  new connection brings the discarded interest back. */
   readonly forgotten = new Set<number>();
   /** The configuration keys of the limits that have refused interest. A peer sends its interest only once, so
    *  the refused interest stays missing until this connection ends. */
@@ -35,7 +35,8 @@ export class OutboundMemory {
     return reader.heldBytes + egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
   }
 
-  /** Reports interest that is not stored. `what` is a plural noun, such as "subscriptions". */
+  /** Reports interest that a limit has refused. `what` is a plural noun, such as "subscriptions", and `key`
+   *  is the limit's configuration key. */
   refuse(what: string, key: string): void {
     this.reachedKeys.add(key);
     this.budget.refuse(what, key, this.session.lastActivity);

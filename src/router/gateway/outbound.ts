@@ -1,5 +1,6 @@
-// An outbound gateway connection: sends messages and receives the remote cluster's interest. Source:
-// gateway.md §3.
+// An outbound gateway connection, which this server has opened to another region. It sends messages to that
+// region, and receives the region's interest. The remote decides each account's interest mode, and wants()
+// applies that mode to a message. Source: gateway.md §3.
 
 import { type RemoteRules, rulesOf } from "../../access/border/rules.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
@@ -47,7 +48,7 @@ export class GatewayOutbound extends ProtocolSession {
   sendsReports = false;
   /** We send the identities of our accounts. */
   sendsIdentities = false;
-  /** The last report of the peer; null before the first one. Only monitoring may read it. */
+  /** The peer's latest status report, or null if it has sent none. Only monitoring may read it. */
   report: Report | null = null;
   ready = false;
   /** The resumable link has been without a connection for so long that requests to this cluster fail at
@@ -64,11 +65,11 @@ export class GatewayOutbound extends ProtocolSession {
   confirmed = false;
   readonly memory: OutboundMemory;
   readonly #interest: RemoteInterest;
-  /** Kinds of names that exceeded a limit and are already in the log. */
+  /** The limits that have already been logged for this connection. */
   readonly #warned = new Set<string>();
   readonly #handshake = new OutboundHandshake(this);
   readonly #pongs = new OrderedPongs(this.egress);
-  /** Tasks that must finish before the next line is read, the oldest first; see finishLine(). */
+  /** Tasks that must finish before the next line is read, oldest first; see finishLine(). */
   readonly #unfinished: Generator<void, void>[] = [];
 
   constructor(
@@ -95,17 +96,17 @@ export class GatewayOutbound extends ProtocolSession {
     return this.#interest.accounts;
   }
 
-  /** Number of subjects with interest; queue groups count separately. */
+  /** The number of the remote's subscriptions. Each queue group on a subject counts separately. */
   get interestCount(): number {
     return this.#interest.rows.count;
   }
 
-  /** The mode changes of the accounts. */
+  /** The history of the accounts' interest modes. */
   get modes(): ModeHistory {
     return this.#interest.modes;
   }
 
-  /** Returns the state of an account, and makes it if needed. */
+  /** Returns an account's state, and creates it on first use. */
   state(account: number): OutboundAccount {
     return this.accounts.state(account);
   }
@@ -138,9 +139,9 @@ export class GatewayOutbound extends ProtocolSession {
     return this.#interest.lacksInterestFor(rules);
   }
 
-  /** Reports whether the remote wants a message of this account. `rowMatches` says whether its plain rows
-   *  match the subject. Until the snapshot is complete, an optimistic account stays optimistic. Source:
-   *  gateway.md §3.2, §3.5. */
+  /** Returns whether the remote wants a message in this account, according to the account's interest mode.
+   *  `rowMatches` says whether the remote's stored plain interest matches the subject. An optimistic account
+   *  stays optimistic until its snapshot is complete. Source: gateway.md §3.2, §3.5. */
   wants(account: number, subject: () => string, rowMatches: boolean): boolean {
     const state = this.accounts.get(account);
     switch (state?.mode ?? "Unknown") {
@@ -189,8 +190,8 @@ export class GatewayOutbound extends ProtocolSession {
     if (this.closing === null) this.enforcePendingMax();
   }
 
-  /** Does the work of a line or a reload in slices: `work` yields after each step. Later lines of this
-   *  connection wait for the work to finish; other connections do not. */
+  /** Queues long-running work that a line or a reload has caused. `work` yields after each step, so that
+   *  other connections can run in between. This connection reads no further line until the work is done. */
   finishLine(work: Generator<void, void>): void {
     this.#unfinished.push(work);
   }
@@ -320,7 +321,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.host.outboundPaused(this, why, now);
   }
 
-  /** Sets `isDoubted`, and sends a PING whose answer clears it. */
+  /** Marks the peer as suspect until it answers the PING that this method sends. */
   doubt(): void {
     this.isDoubted = true;
     this.sync();

@@ -1,6 +1,6 @@
-// Limits on the names, connections and URLs of other regions. A peer chooses its own name, so limits apply
-// per entry of `gateway.gateways`, not per name. Regions that are not listed share one login, and therefore
-// one set of limits.
+// Limits how many gateway names, connections and URLs other regions may use. A peer chooses its own name, so
+// limits apply per entry of `gateway.gateways`, not per name. Regions that are not listed share one login,
+// and therefore one set of limits.
 
 import { type GatewayOptions, limitsKeyOf } from "../../connection/gateway/options.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -18,7 +18,7 @@ import type { Log } from "../../lib/log.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import type { RegionUrls } from "./region-urls.ts";
 
-/** Minimum time between two log lines about the same limit of one entry. */
+/** The minimum time between two log lines about the same limit and entry. */
 const LOG_MILLIS: Millis = 60_000;
 
 const LISTED = { names: REGION_NAMES_MAX, connections: REGION_CONNECTIONS_MAX, urls: REGION_URL_MAX };
@@ -94,7 +94,8 @@ export class RegionLimits {
     return Math.max(0, Math.min(REGION_URL_MAX, this.#limitsOf(gateway).urls - used));
   }
 
-  /** Logs why a gateway is not used, unless this kind was logged recently. Returns false. */
+  /** Logs why a gateway is refused, unless the same kind of refusal was logged recently. Always returns
+   *  false. */
   refuse(kind: string, gateway: string, why: string, now: Millis): false {
     const key = `${kind} ${limitsKeyOf(this.usage.options, gateway)}`;
     if (now - (this.#loggedAt.get(key) ?? Number.NEGATIVE_INFINITY) < LOG_MILLIS) return false;
@@ -108,7 +109,7 @@ export class RegionLimits {
     return [...this.usage.inbounds].map(({ gateway }) => gateway).filter((name) => name !== "");
   }
 
-  /** Returns the names that have the same limits as the gateway. */
+  /** Returns those of `names` that count against the same limits as the gateway. */
   #sharing(gateway: string, names: readonly string[]): string[] {
     const { options } = this.usage;
     const key = limitsKeyOf(options, gateway);

@@ -1,4 +1,4 @@
-// The URLs of one region, grouped by who announced them. Source: gateway.md §5.2.
+// Stores one region's URLs, grouped by who announced them. Source: gateway.md §5.2.
 //
 // Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
 // it would outlive the configuration that listed it.
@@ -7,8 +7,8 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
 
-/** Who announced a URL. region: one of the region's own servers. gossip: any other server; gossip about a
- *  listed region is ignored. */
+/** Who announced a URL: one of the region's own servers ("region"), or any other server ("gossip"). Gossip
+ *  about a listed region is ignored. */
 export type UrlSource = "region" | "gossip";
 
 export class RegionUrls {
@@ -18,7 +18,7 @@ export class RegionUrls {
    *  only IP addresses while their certificates are for the host name. */
   #hostName: string | null = null;
 
-  /** Configured URLs first, without duplicates. */
+  /** All URLs without duplicates, starting with the configured URLs. */
   get all(): ServerUrl[] {
     return distinct([...this.configured, ...this.#learned.region, ...this.#learned.gossip]);
   }
@@ -27,8 +27,8 @@ export class RegionUrls {
     return this.#learned.region.length + this.#learned.gossip.length;
   }
 
-  /** Adds URLs as a peer sent them, up to `max` learned ones. Ignores unreadable ones. At the limit, URLs
-   *  from gossip are dropped in favour of those that the region announced itself. */
+  /** Adds the URLs that a peer has announced, and ignores any that cannot be parsed. At most `max` learned
+   *  URLs are stored. At that limit, gossiped URLs give way to those that the region announced itself. */
   add(source: UrlSource, texts: readonly string[], max: number): void {
     const learned = this.#learned;
     const known = new Set(learned[source].map(urlKey));
@@ -62,8 +62,8 @@ export class RegionUrls {
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 
-  /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. `listed`: all URLs of the
-   *  region's entry in `gateways`, including those of the region's other servers. */
+  /** Returns the server name for a TLS handshake with this URL. For an IP address, that is the region's host
+   *  name if one is known. `listed` has all URLs of the region's entry in `gateways`, for all its servers. */
   tlsNameOf({ host }: ServerUrl, listed: readonly ServerUrl[]): string {
     this.#hostName = [...this.all, ...listed].find((url) => !isAddress(url.host))?.host ?? this.#hostName;
     return isAddress(host) ? (this.#hostName ?? host) : host;

@@ -1,5 +1,6 @@
-// Handles the interest that a remote gateway sends over an outbound connection. It reads single lines, and
-// batches with WebAssembly. Source: gateway.md §3.
+// Reads the interest that a remote gateway sends on an outbound connection, and follows the interest mode
+// that the remote chooses for each account. WebAssembly parses most lines in batches, and the rest are
+// handled one by one. remote-rows.ts stores the result. Source: gateway.md §3.
 
 import type { RemoteRules, SubjectRules } from "../../access/border/rules.ts";
 import type { Charge } from "../../access/budgets/allowance.ts";
@@ -51,7 +52,8 @@ export class RemoteInterest {
   readonly switchLog = new ModeSwitchLog();
   /** The peer's format of the start and complete commands. */
   readonly shapes = new CommandShapes();
-  /** The account of the last line: the next one is probably for the same account. */
+  /** The account of the previous line, which is cached because the next line probably has the same
+   *  account. */
   #recent: OutboundAccount | null = null;
 
   constructor(
@@ -61,8 +63,8 @@ export class RemoteInterest {
     readonly rows: RemoteRows,
   ) {}
 
-  /** Messages are checked by these rules from now on; the stored interest is updated in slices. Returns the
-   *  accounts whose rules have changed. */
+  /** Applies new rules to messages immediately, and to the stored interest in slices. Returns the accounts
+   *  whose rules have changed. */
   setRules(rules: RemoteRules): Map<number, RulesChange> {
     const changes = new Map<number, RulesChange>();
     for (const account of [...this.accounts.keys()]) {
@@ -142,8 +144,8 @@ export class RemoteInterest {
     return null;
   }
 
-  /** Handles start (2) or complete (3) of an account and returns its state; null if the account is not
-   *  stored. */
+  /** Handles an account's start (2) or complete (3) command. Returns the account's state, or null if the
+   *  account is not stored. */
   command(account: number, command: number, now: Millis): OutboundAccount | null {
     const state = this.#select(account);
     if (state === null) return null;
@@ -183,7 +185,7 @@ export class RemoteInterest {
     if (action !== "add") generations.bump(state.account);
   }
 
-  /** Queue rows are kept in every mode. Source: gateway.md §3.3. */
+  /** Queue group interest is stored in every mode. Source: gateway.md §3.3. */
   #queueLine(added: boolean, state: OutboundAccount): void {
     const { frame, queues } = this.core;
     const { buf, queuesFrom, queuesTo } = frame;
@@ -211,7 +213,7 @@ export class RemoteInterest {
     else this.rows.add(state, queue);
   }
 
-  /** Handles a line that names an account. */
+  /** Handles the A+ or A- in the frame. */
   accountLine(what: "A+" | "A-", now: Millis): void {
     const { frame, generations } = this.core;
     const account = this.accountOf(frame.buf, frame.lineFrom, frame.lineTo);
@@ -224,7 +226,7 @@ export class RemoteInterest {
     generations.bump(account);
   }
 
-  /** Sets the account of the following lines and returns its state; null for the account 0, whose lines are
+  /** Makes this the current account, and returns its state. Returns null for the id 0, whose lines are
    *  ignored. */
   #select(account: number): OutboundAccount | null {
     if (account === 0) return null;
@@ -300,19 +302,20 @@ export class RemoteInterest {
   }
 }
 
-/** @hot Reports whether an interest line begins at `at`, or an INFO, which may be a start or complete. */
+/** @hot Whether the line at `at` may be an RS+, an RS-, or an INFO with a start or complete command. */
 function mayBeInterest(bytes: Uint8Array, at: number, length: number): boolean {
   return length >= SHORTEST_INTEREST && (bytes[at] === I || (bytes[at] === R && bytes[at + 1] === S));
 }
 
 const INFO = bytesOf("INFO ");
 const KEY = '"gateway_cmd_payload":"';
-/** Offset in bytes of the texts in a template. A template holds the text of a command before its account
- *  name, and the text after it. The lengths of these two texts come first. */
+/** The offset in bytes of a template's two texts, which follow their lengths as 32-bit integers. */
 const TEXTS = 8;
 
+/** Templates of the peer's start and complete commands, with which WebAssembly recognizes these INFO lines
+ *  without parsing JSON. A template consists of the text before the account's name and the text after it. */
 export class CommandShapes {
-  /** The templates in the layout of the WebAssembly code: start, then complete. */
+  /** The start template followed by the complete template, in the layout that WebAssembly reads. */
   readonly bytes = new Uint8Array(2 * TEMPLATE_BYTES);
   /** Increases with each learned template; 0 while there is none. */
   version = 0;

@@ -1,6 +1,8 @@
-// Stores a remote cluster's interest as rows of the interest store, from single lines or from batches. A
-// remote sends each line only once. So if the rules deny a line or replace its pattern, the original line is
-// kept as a *record*. When the rules change, the rows are made again from the records.
+// Stores a remote cluster's interest as rows of the interest store, from single lines or from batches.
+//
+// The rules may deny a line, or replace its pattern with narrower patterns, which are called its *parts*.
+// Because a remote sends each line only once, the original line is then retained as a *record*. When the
+// rules change, the rows are rebuilt from the records.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import { INTEREST_KEY } from "../../access/budgets/region-budget.ts";
@@ -13,21 +15,21 @@ import { hasWhiteSpace, isValidSubject } from "../../protocol/subject/subject.ts
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundMemory } from "./outbound-memory.ts";
 
-/** Each batch of a snapshot invalidates cached results. If the account has at most this many no-interest
- *  subjects, only their results are invalidated. If it has more, all results of the account are. */
+/** Each batch of a snapshot invalidates cached receivers. If the account has at most this many no-interest
+ *  subjects, only those subjects are invalidated. Otherwise the whole account is. */
 const NO_INTEREST_FEW = 32;
 const NOTHING = new Uint8Array(0);
-/** The tag of a row is a reference count. A record's *parts* are the rows that are stored in place of its
- *  line. Each record adds PART to the tags of its parts. ONLY_PART is added too if the remote has not sent
- *  the row's exact pattern in a line of its own. The batch reader gives its rows the tag 0. */
+/** A row's tag is a reference count: each record adds PART to the tags of its parts. ONLY_PART is added too
+ *  if the remote has not sent the row's exact pattern in a line of its own. Rows from a batch have the tag
+ *  0. */
 const ONLY_PART = 1;
 const PART = 2;
 /** An estimate of the memory for one record, without its text. */
 const RECORD_BYTES = 128;
 
-/** withheld: the line is denied, and has no rows.
- *  tagged: the line is interest in an inbox. The charge for its row with the reply tag covers the record too.
- *  wide: the line is stored as its allowed parts. The record is charged and counted like one more row. */
+/** - withheld: the line is denied, and has no rows.
+ *  - tagged: the line is interest in an inbox. The charge for its row with the reply tag covers the record.
+ *  - wide: the line is stored as its allowed parts. The record is charged and counted like one more row. */
 type RecordKind = "withheld" | "tagged" | "wide";
 
 /** The patterns that are stored in place of a line. */
@@ -56,18 +58,17 @@ export class RemoteRows {
     this.#interest = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder, owner, tag: 0, weight: 1 };
   }
 
-  /** Reports whether the account may have another row. */
   hasRoom(account: number): boolean {
     return this.core.store.hasRoom(account, this.core.hasAccount(account));
   }
 
-  /** Each account of this server has its own quota of queue group names in this region. The region's other
-   *  accounts share one quota, because the region chooses their names. */
+  /** Returns the id of the quota that limits this account's queue group names. Each local account has its own
+   *  quota per region. All unknown accounts share one, because the region can invent any number of them. */
   quotaOf(account: number): number {
     return this.memory.budget.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
   }
 
-  /** Adds the interest of the line in the frame, as far as the region's budget has room. */
+  /** Adds the interest of the line in the frame, if the region's budget has room for it. */
   add(state: OutboundAccount, queue: number): void {
     const line = this.#interestOf(state, queue);
     const parts = this.#partsOf(state.out, line);
@@ -76,7 +77,8 @@ export class RemoteRows {
     this.#addRecord(state, line, parts);
   }
 
-  /** Returns null if these rules store the line as it is. Under an allow list:
+  /** Returns the patterns to store in place of a line, or null if the line is stored unchanged. An allow list
+   *  causes two kinds of replacement:
    *  - A pattern that is wider than the list is stored as its allowed parts. Otherwise the cluster would see
    *    subscribers of other subjects, and give them a share of its queue groups.
    *  - Interest in an inbox is stored with the region's reply tag inserted. It then matches only the
@@ -210,7 +212,8 @@ export class RemoteRows {
   }
 
   /** Finds the rows that are stored as the remote sent them, and turns them into records where `rules`
-   *  require it. With `isWithheld`, it handles only the denied rows; without, only the allowed ones. */
+   *  require it. It handles only the denied rows if `isWithheld` is true, and only the allowed rows
+   *  otherwise. */
   *#reviewRows(state: OutboundAccount, rules: SubjectRules, isWithheld: boolean): Generator<void, void> {
     const { store } = this.core;
     using cursor = store.cursor(state.account);
@@ -292,7 +295,7 @@ export class RemoteRows {
     }
   }
 
-  /** Returns the row of this gateway in a group; 0 if there is no such row or group. */
+  /** Returns this gateway's row in a group, or 0 if there is no such row or group. */
   #rowIn(group: number): number {
     const { store } = this.core;
     let row = group === 0 ? 0 : store.groupFirstRow(group);
@@ -330,7 +333,8 @@ export class RemoteRows {
     return rows;
   }
 
-  /** @hot Lets the batch reader read, and charges what it has stored. Returns the number of bytes read. */
+  /** @hot Runs the batch reader, and charges the budget for the new rows. Returns the number of bytes
+   *  read. */
   #receive(): number {
     const { usual } = this.memory.interest;
     const read = this.core.interest.receiveInterest(this.owner, usual.allowance.room);
@@ -376,7 +380,7 @@ function partOf(line: Interest, pattern: Uint8Array): Interest {
   return { ...line, buf: pattern, from: 0, to: pattern.length };
 }
 
-/** `queue` is the name of the group; "" for plain interest. */
+/** `queue` is the queue group's name, or "" for plain interest. */
 function keyOf(pattern: string, queue: string): string {
   return queue === "" ? pattern : `${pattern} ${queue}`;
 }

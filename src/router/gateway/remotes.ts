@@ -1,8 +1,8 @@
-// The known gateways, configured or discovered, and when to dial each of them. One attempt is a round of all
-// its URLs in random order. Source: gateway.md §5.
+// Tracks the known gateways, configured or discovered, and decides when to dial each of them. One attempt is
+// a *round*, which tries all of a gateway's URLs in random order. Source: gateway.md §5.
 //
-// An entry `west` begins as one remote. When `west/1` answers at one of its URLs, that URL moves to a remote
-// `west/1`, and `west` goes on with the other URLs until it has none left.
+// A configured entry `west` begins as one remote. When the server `west/1` answers at one of its URLs, that
+// URL moves to a new remote `west/1`. The remote `west` keeps dialing the other URLs until it has none left.
 
 import type { RemotesContext } from "../../connection/dialing/remotes.ts";
 import {
@@ -26,8 +26,8 @@ import { RegionUrls, type UrlSource } from "./region-urls.ts";
 import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
 import { UrlOwners } from "./url-owners.ts";
 
-/** The short pause after losing a connection that had been stable. It applies to a discovered region (source:
- *  gateway.md §5.4), and when the peer no longer has our resumable link. */
+/** The short pause after losing a stable connection. It applies if the region was discovered (source:
+ *  gateway.md §5.4), or if the peer could not resume our link. */
 const REDIAL_SOON_MILLIS: Millis = 20;
 
 /** Pause between two rounds while a resumable link waits for its next connection. */
@@ -54,7 +54,7 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
 }
 
 export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRemote> {
-  /** By name. */
+  /** The remotes by gateway name. */
   readonly all = new Map<string, GatewayRemote>();
   protected readonly noun = "gateway";
   readonly #owners = new UrlOwners();
@@ -96,8 +96,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     return isHarmless || entry.urls.some((url) => urlKey(url) === urlKey(session.url));
   }
 
-  /** Gives each remote its configured URLs. A remote that has none left is forgotten, or counts as
-   *  discovered if it has a connection. */
+  /** Gives each remote its configured URLs. A remote that has none left is forgotten, unless it has a
+   *  connection, in which case it counts as discovered. */
   #assignUrls(): void {
     const groups = this.#owners.group(this.options);
     for (const name of groups.keys()) if (!this.all.has(name)) this.all.set(name, new GatewayRemote(name));
@@ -156,8 +156,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.tick(now);
   }
 
-  /** Adds URLs of a gateway; if the gateway is new, the next tick dials it. Ignores gossip about a listed or
-   *  connected gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
+  /** Adds URLs for a gateway. If the gateway is new, the next tick dials it. Gossip about a listed or
+   *  connected gateway is ignored, because such a gateway announces its URLs itself. Our own region is dialed
+   *  only at its configured URLs. */
   learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
     if (name === "" || regionOf(name) === regionOf(identity.gateway)) return;
@@ -186,7 +187,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.limits.refuse("gossip", name, why, now);
   }
 
-  /** The server of an outbound connection has sent all URLs of its gateway. */
+  /** Replaces a gateway's learned URLs with the complete list that its own server has sent. */
   announced({ gateway, url }: GatewayOutbound, texts: readonly string[]): void {
     this.all.get(gateway)?.urls.replace(texts, url, this.limits.urlsMaxOf(gateway));
   }
@@ -232,7 +233,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 
   protected dialNext(remote: GatewayRemote, now: Millis): void {
-    // Only the same server can continue a resumable link, so it is tried first.
+    // Only the same server can resume a link, so its URL is tried first.
     const first = remote.session && urlKey(remote.session.url);
     const rank = (url: ServerUrl): number => Number(urlKey(url) === first);
     remote.round = shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b));

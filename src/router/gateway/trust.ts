@@ -1,5 +1,5 @@
-// Which sources are trusted to announce a region's address. Whoever is at that address gets our login, and
-// the messages that the region's rules allow. Decision 36 has the reasons.
+// Decides which sources are trusted to announce a region's address. This matters because the server at that
+// address receives our login, and the messages that the region's rules allow. Decision 36 has the reasons.
 
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { entryOf, type GatewayOptions } from "../../connection/gateway/options.ts";
@@ -25,9 +25,9 @@ export function believesLogin(options: GatewayOptions, gateway: string): boolean
   return options.knownHosts !== null || configuredFor(options.logins, gateway) !== undefined;
 }
 
-/** Whether gossip to the gateway `to` may name the gateway `about`. A region with rules of its own is not
- *  told of other regions, and they are not told of it. Otherwise the nats-servers of those regions would
- *  connect to each other directly, and bypass the rules. */
+/** Whether gossip to the gateway `to` may name the gateway `about`. A region with rules of its own and the
+ *  other regions must not learn of each other. Otherwise their nats-servers would connect directly, and
+ *  bypass the rules. */
 export function mayGossip({ rules, identity }: GatewayOptions, to: string, about: string): boolean {
   if (isOwnRegion(identity.gateway, about) || regionOf(to) === regionOf(about)) return true;
   return [to, about].every((name) => configuredFor(rules.remotes, name) === undefined);

@@ -1,13 +1,13 @@
-// Which gateway answers at each configured URL. An entry `west` does not say whether its URLs lead to one
-// cluster `west` or to the servers `west/1` and `west/2`. A URL belongs to the entry's name until a server
-// answers there with a name of its own.
+// Remembers which gateway answers at each configured URL. An entry `west` does not say whether its URLs lead
+// to one cluster `west` or to the servers `west/1` and `west/2`. A URL belongs to the entry's name until a
+// server answers there with a name of its own.
 
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { type GatewayOptions, urlKey } from "../../connection/gateway/options.ts";
 import { regionOf } from "../../lib/region-name.ts";
 
 export class UrlOwners {
-  /** Gateway names by `keyOf`. Holds configured URLs only. */
+  /** The gateway name for each configured URL, keyed by keyOf(). */
   #owners = new Map<string, string>();
 
   set(url: ServerUrl, gateway: string): void {

@@ -38,8 +38,8 @@ export abstract class CompressibleSession extends ProtocolSession {
     this.close("Parse Error");
   }
 
-  /** Returns the mode to use if the peer announced `theirs`. If we do not know that mode, closes the
-   *  connection and returns null. */
+  /** Returns the mode to use, given the mode `theirs` that the peer has announced. If that mode is unknown,
+   *  closes the connection and returns null. */
   agreeOn(own: CompressionMode, theirs: string): AgreedMode | null {
     const agreed = negotiated(own, theirs);
     if (agreed === null) this.close("Protocol Violation", `unsupported route compression mode "${theirs}"`);
@@ -62,7 +62,7 @@ export abstract class CompressibleSession extends ProtocolSession {
     if (this.decoder !== null) this.decoder.blockMax = S2_BLOCK_BYTES_MAX;
   }
 
-  /** Handles PONG. With s2_auto, its round-trip time selects the level. */
+  /** Handles a PONG. With s2_auto, the measured round-trip time selects the compression level. */
   protected pong(now: Millis): void {
     if (!this.keepalive.pong(now) || this.encoder === null || this.#levels === null) return;
     this.encoder.level = levelFor(this.#levels, this.keepalive.rttMillis);

@@ -1,4 +1,4 @@
-// Chooses the S2 compression of a connection. Source: leafnode.md §9.1.
+// Chooses the S2 compression mode and level of a leaf node connection or route. Source: leafnode.md §9.1.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { S2Level } from "../../protocol/s2/s2-encoder.ts";
@@ -8,7 +8,7 @@ export type CompressionMode = "off" | "accept" | "not supported" | "s2_auto" | S
 
 export interface CompressionOptions {
   readonly mode: CompressionMode;
-  /** For s2_auto: the maximum round trip times of the first three levels. */
+  /** The longest round-trip times for which s2_auto selects s2_uncompressed, s2_fast and s2_better. */
   readonly rttThresholdsMillis: readonly [Millis, Millis, Millis];
 }
 
@@ -17,7 +17,7 @@ export type AgreedMode = "off" | "s2_auto" | S2Level;
 
 const LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 
-/** The mode to use if the peer announced `theirs`: a compression mode or "off"; null if `theirs` is
+/** Returns the mode to use, given the mode `theirs` that the peer has announced, or null if that is
  *  unknown. */
 export function negotiated(own: CompressionMode, theirs: string): AgreedMode | null {
   if (own === "off" || own === "not supported") return "off";
@@ -35,7 +35,7 @@ export function negotiated(own: CompressionMode, theirs: string): AgreedMode | n
   return own === "accept" ? (theirs as S2Level) : own;
 }
 
-/** The level for s2_auto: a longer round trip gives a stronger compression. */
+/** Returns the compression level. With s2_auto, a longer round trip selects stronger compression. */
 export function levelFor({ mode, rttThresholdsMillis }: CompressionOptions, rttMillis: Millis): S2Level {
   if (mode !== "s2_auto") return LEVELS.find((level) => level === mode) ?? "s2_uncompressed";
   const step = rttThresholdsMillis.findIndex((most) => rttMillis <= most);

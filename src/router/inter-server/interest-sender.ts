@@ -1,9 +1,10 @@
-// Sends our interest to a region, a leaf node or a route: first snapshots of whole accounts, then each
-// change. A snapshot goes out in slices, as the socket takes them, so a million lines neither fill memory nor
-// delay messages. Each protocol only says which lines its peer gets.
+// The base class that sends our interest to a region, a leaf node or a route. It sends a *snapshot* of each
+// account's whole interest, and then every change. A snapshot is written in bounded *slices*, as fast as the
+// socket accepts them, so a million lines neither fill memory nor delay messages. Each protocol's subclass
+// chooses the lines.
 //
-// A leaf node or route must not get the same line of plain interest (without a queue group) twice: a
-// nats-server would count the interest twice, and keep it in its cluster for ever. Source: leafnode.md §3.
+// A leaf node or route must not get the same line of *plain* interest (without a queue group) twice. A
+// nats-server would count the interest twice, and keep it in its cluster forever. Source: leafnode.md §3.
 
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
@@ -34,10 +35,10 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     protected readonly egress: Egress,
   ) {}
 
-  /** Writes the lines about one subject, a node of the interest store. */
+  /** Writes the lines for the subject at this node of the interest store. */
   protected abstract writeSubject(snapshot: Snapshot, node: number): void;
 
-  /** Writes the next part of a snapshot. Returns false if that was enough work for one slice. */
+  /** Writes the next part of a snapshot. Returns false to end the current slice. */
   protected writeNext(snapshot: Snapshot, cursor: Cursor): boolean {
     this.writeSubject(snapshot, cursor.next());
     return true;
@@ -69,7 +70,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     if (this.isIdle) this.close();
   }
 
-  /** Returns false if the slice ends here. */
+  /** Advances the snapshot by one step. Returns false if the slice ends here. */
   #step(snapshot: Snapshot): boolean {
     this.#cursor ??= this.core.store.cursor(snapshot.account);
     const cursor = this.#cursor;

@@ -1,5 +1,5 @@
-// The interest that one leaf node or route has sent, as rows of the interest store. The list lets a closed
-// connection remove its rows without a search. A row's tag in the store is its index in the list.
+// Lists the rows of the interest store that belong to one leaf node or route, so that a closed connection can
+// remove them without a search. A row's tag in the store is its index in this list.
 
 import type { Interest, SessionCore } from "../../connection/session/core.ts";
 import { grown } from "../../lib/grown.ts";
@@ -14,7 +14,7 @@ export class OwnedRows {
 
   constructor(private readonly core: SessionCore) {}
 
-  /** Adds a row, or changes the weight of a known one. `members` is the weight of a queue group, and is
+  /** Adds a row, or changes an existing row's weight. `members` is the weight of a queue group, and is
    *  ignored for plain interest. Returns "full" if the peer already has `countMax` rows, or if the account
    *  has no room for another row. */
   add(key: RowKey, members: number, countMax: number): "new" | "known" | "full" {

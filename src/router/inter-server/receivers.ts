@@ -1,15 +1,17 @@
-// The table of who gets messages from which kind of sender. A sender must know the interest of its receivers,
-// so the same table also says who gets whose interest: src/router/routing/receivers/resolve.ts reads it for
-// messages, and src/router/routing/propagate.ts for interest. Sources: gateway.md §7.10, leafnode.md §18,
-// route.md
-// §4, and docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
+// Defines which kinds of receivers get messages from each kind of sender. A sender must know its receivers'
+// interest, so the same table also says whose interest each peer is sent. routing/receivers/resolve.ts reads
+// the table for messages, and routing/propagate.ts reads it for interest.
+//
+// Sources: gateway.md §7.10, leafnode.md §18, route.md §4, and
+// docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import { InterestKind, Source } from "../../connection/session/kind.ts";
 
 /** Leaf nodes of another server of the cluster. The store files their interest under InterestKind.Route. */
 export const ROUTED_LEAF = 9;
 
-/** A set of interest holders: bit n stands for InterestKind n, or for ROUTED_LEAF. */
+/** A set of *holders*, the kinds of subscribers that can hold interest. Bit n stands for InterestKind n, or
+ *  for ROUTED_LEAF. */
 export type Holders = number;
 
 const { Client, Import, Internal, Spoke, Hub, Route, Gateway, Service, HubImport } = InterestKind;
@@ -29,10 +31,10 @@ export const COLUMNS = {
   hubImport: setOf(HubImport),
 } as const;
 
-/** yes: the receiver gets the sender's messages, and the sender gets the receiver's interest.
- *  hidden: the sender does not get the receiver's interest. If the sender sends a matching message for
- *  another reason, the receiver gets it too.
- *  no: the receiver gets no messages, and the sender gets no interest. */
+/** - yes: the receiver gets the sender's messages, and the sender gets the receiver's interest.
+ *  - hidden: the sender does not get the receiver's interest. If the sender sends a matching message for
+ *    another reason, the receiver gets it too.
+ *  - no: the receiver gets no messages, and the sender gets no interest. */
 type Cell = "yes" | "hidden" | "no";
 
 /** One row of the table. */

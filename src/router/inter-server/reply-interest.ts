@@ -1,6 +1,6 @@
-// Temporary interest in reply subjects, which makes a hub or another server of our cluster send responses
-// back over this connection. That server's clients see the reply subject of a forwarded request without its
-// gateway prefix, so without this interest their responses would not return. See
+// Advertises temporary interest in reply subjects, so that a hub or another server of our cluster sends
+// responses back over this connection. That server's clients see a forwarded request's reply subject without
+// its gateway prefix, so nothing else would route their responses here. See
 // docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import type { SessionCore } from "../../connection/session/core.ts";
@@ -18,7 +18,7 @@ interface Expected {
 }
 
 export class ReplyInterest {
-  /** By account and reply subject. */
+  /** The expected responses, keyed by account and reply subject. */
   readonly #expected = new AgedMap<string, Expected>(REPLY_MAPPING_MAX, (_key, { reply }) => reply.length);
 
   constructor(

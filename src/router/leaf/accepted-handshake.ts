@@ -24,7 +24,7 @@ type AcceptedStep =
   | "AwaitingResumable"
   | "Done";
 
-/** ResumableBegins is not raised if the connection continues the resumable link of an earlier session. */
+/** ResumableBegins is not raised if the connection resumes an earlier session's link. */
 type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsResumable" | "ResumableBegins";
 
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
@@ -45,7 +45,7 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
 };
 
 export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, AcceptedResult> {
-  /** The accepted login, until the session begins. */
+  /** The accepted login, which is held here until the session begins. */
   #admitted: readonly [LeafConnect, Login] | null = null;
 
   /** Sends our INFO. */

@@ -1,4 +1,5 @@
-// A leaf node that connected to us: its login, permissions and limits. Source: leafnode.md §2, §7, §8.
+// A leaf node connection that this server has accepted. It applies the permissions and limits of the leaf
+// node's login. Source: leafnode.md §2, §7, §8.
 
 import {
   ACCOUNT_FULL,
@@ -58,7 +59,8 @@ export class LeafAccepted extends LeafSession {
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = this.own.maxPayload;
     this.handshake = new AcceptedHandshake(this);
-    // TLS follows the first INFO. A WebSocket has its TLS already, or has none.
+    // TLS normally starts after the first INFO. A WebSocket connection has already settled whether it uses
+    // TLS.
     this.wantsTls = options.tlsRequired && !transport.secure && !transport.webSocket;
   }
 
@@ -136,7 +138,7 @@ export class LeafAccepted extends LeafSession {
     this.handshake.on("ResumableBegins", now);
   }
 
-  /** The login is accepted: applies it, and ends the handshake. */
+  /** Applies an accepted login, and completes the handshake. */
   begin(asked: LeafConnect, login: Login, now: Millis): void {
     if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
     this.user = login.user;

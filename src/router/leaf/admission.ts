@@ -1,5 +1,5 @@
-// Why a leaf node connection is refused during its handshake, apart from its login. Source: leafnode.md §2.2,
-// §7.
+// Checks whether a leaf node connection must be refused during its handshake, for reasons other than its
+// credentials. Source: leafnode.md §2.2, §7.
 
 import type { Login } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -12,7 +12,7 @@ import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 /** A close reason, and the text of the -ERR that the peer gets. */
 type LeafRefusal = readonly [reason: CloseReason, why: string];
 
-/** Checks the CONNECT of a leaf node. `own`: the name of our cluster. */
+/** Returns why a leaf node's CONNECT is refused, or null if it is acceptable. `own` is our cluster's name. */
 export function connectRefusal(
   { cluster, gateway, lang, version }: LeafConnect,
   own: string,
@@ -37,8 +37,8 @@ export function clusterNameRefusal(cluster: string): LeafRefusal | null {
   return cluster === "_" ? ["Protocol Violation", "cluster name is reserved"] : null;
 }
 
-/** Closes the connection for a fault before the login. The -ERR names the fault only if the peer exceeded a
- *  size limit; otherwise it says "Authorization Violation". */
+/** Closes the connection for a protocol error before the login. The -ERR names the error only if the peer
+ *  exceeded a size limit; otherwise it says "Authorization Violation". */
 export function closeForEarlyFault(session: ProtocolSession, fault: FaultName): void {
   if (fault === "line-too-long" || fault === "payload-too-large") return session.closeForFault(fault);
   // A session keeps its first close reason, so after this close, closeForFault() only logs the location.

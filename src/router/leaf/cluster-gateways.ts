@@ -1,5 +1,5 @@
 // Finds out which gateway connections the cluster's own nats-servers have, from their responses to GATEWAYZ.
-// Every server is asked, because a leaf node of one server sees nothing of the gateways of another server.
+// Every server is asked, because a leaf node connection to one server reveals nothing about the others.
 
 import type { Millis } from "../../lib/clock.ts";
 import { REGION_URL_MAX } from "../../lib/limits.ts";
@@ -20,7 +20,7 @@ export class ClusterGateways {
   #previous = new Map<string, readonly string[]>();
   #roundAt: Millis = 0;
 
-  /** By nats-server: the names of the gateways that it has dialed. Servers without any are left out. */
+  /** The names of the gateways that each nats-server has dialed. Servers without gateways are left out. */
   get all(): Map<string, readonly string[]> {
     const latest = new Map([...this.#previous, ...this.#current]);
     return new Map([...latest].filter(([, names]) => names.length > 0));
@@ -35,7 +35,7 @@ export class ClusterGateways {
     return true;
   }
 
-  /** Reads the response buf[from, to). One that is invalid, or from another cluster, is ignored. */
+  /** Reads the response in buf[from, to). It is ignored if it is invalid or comes from another cluster. */
   read(buf: Uint8Array, from: number, to: number, cluster: string): void {
     if (to - from > RESPONSE_BYTES_MAX || this.#current.size >= REGION_URL_MAX) return;
     const response = readObject(buf, from, to);

@@ -41,7 +41,6 @@ export class DisconnectedQueues {
     this.#weights.clear();
   }
 
-  /** Sets whether the peer is reachable, and invalidates all cached receivers. */
   #reaches(isReachable: boolean): void {
     this.isUnreachable = !isReachable;
     this.core.generations.moved();

@@ -1,6 +1,6 @@
-// Fencing: this server logs in at the cluster with the server name and cluster name of another server. The
-// hub treats that as a reconnect and closes the other server's connection. So no message arrives twice, even
-// if the other server was wrongly thought to have failed. Source: leafnode.md §7.
+// Fencing makes the cluster disconnect another server, so that no message arrives twice even if that server
+// was wrongly thought to have failed. This server logs in with the other server's name and cluster name. The
+// hub treats that as a reconnect, and closes the older connection. Source: leafnode.md §7.
 
 import type { DialFailure } from "../../connection/session/close.ts";
 
@@ -10,13 +10,13 @@ export interface HubLogin {
   readonly cluster: string;
 }
 
-/** A login at one server of the cluster. `hub` is that server's id. */
+/** A login at one particular server of the cluster. `hub` is that server's id. */
 export interface HubSeat extends HubLogin {
   readonly hub: string;
 }
 
 export interface FenceOrder {
-  /** `hub` is "" to log in at all hubs. */
+  /** The login to take over. If its `hub` is "", the fence logs in at every hub. */
   readonly seat: HubSeat;
   isNeeded(): boolean;
 }

@@ -12,7 +12,7 @@ import type { LeafIdentity, LeafLimits } from "./options.ts";
 import type { LeafRemotes } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
 
-/** What a new session gets from the server. Identity and limits stay as they were at that moment. */
+/** What a new session gets from the server. A later reload does not change its `identity` and `limits`. */
 export interface LeafContext {
   readonly core: SessionCore;
   readonly host: LeafHost;
@@ -28,7 +28,7 @@ export interface LeafHost {
   readonly resumableOptions: ResumableOptions;
   /** Whether a leaf node that connects now may use a resumable link. */
   readonly offersResumable: boolean;
-  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
   leafPaused(session: LeafSession, why: string, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
   leafResumed(session: LeafSession, now: Millis): void;
@@ -36,10 +36,10 @@ export interface LeafHost {
    *  loop. */
   loopSubject(account: number): Uint8Array;
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
-  /** Closes an older connection of the same leaf node with an error. */
+  /** Closes any older connection from the same leaf node. */
   replaceDuplicate(session: LeafAccepted): void;
-  /** The hub has accepted the login, and named its account. If that is the wrong account, returns a sentence
-   *  that says why; otherwise null. */
+  /** Checks the account that the hub has named for our login. Returns a sentence that explains why it is the
+   *  wrong account, or null if it is the right one. */
   checkAccount(session: HubSession): string | null;
   /** The handshake is done: the connection now sends and receives messages. */
   leafReady(session: LeafSession, now: Millis): void;
@@ -55,13 +55,13 @@ export interface LeafHost {
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
 }
 
-/** Events of hub connections for the failover, which decides when such a connection forwards messages. Used
- *  only on a server with gateways. */
+/** The events that hub connections report to the sidecar's failover, which decides when they forward
+ *  messages. Only a server with gateways uses them. */
 export interface HubEvents {
   loggedIn(session: HubSession, now: Millis): void;
   /** The hub has answered the PING of check(). */
   checked(session: HubSession, now: Millis): void;
-  /** The hub has added or removed interest below PRESENCE_PREFIX. */
+  /** The hub has added or removed a presence subscription, which is interest below PRESENCE_PREFIX. */
   onPresence(session: HubSession, subject: string, isThere: boolean): void;
   closing(session: HubSession): void;
 }

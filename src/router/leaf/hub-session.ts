@@ -1,6 +1,7 @@
-// A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
-// it sends no interest, keeps the hub's interest outside the store, and reads presence subscriptions.
-// src/router/sidecar/failover may then call startForwarding(), and later stopForwarding().
+// A connection to a hub, after its handshake. On a sidecar (a server with gateways), the connection begins as
+// a standby. It then sends no interest, keeps the hub's interest outside the store, and only reads the
+// presence subscriptions by which sidecars detect each other. sidecar/failover calls startForwarding() when
+// this server becomes active, and stopForwarding() when it becomes a standby again.
 
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
@@ -48,14 +49,16 @@ export abstract class HubSession extends LeafSession {
   readonly url: LeafUrl;
   /** The time limit for the hub's silence between CONNECT and the end of its snapshot of interest. */
   readonly snapshotMillis: Millis;
-  /** The session has logged in as a standby. Never true without gateways, or if we are the hub. */
+  /** The session has logged in as a standby. It is never true without gateways, or if we are the hub. */
   #isJoined = false;
-  /** The hub restricts our login. */
+  /** The hub has sent permissions that restrict our login. */
   hasPermissions = false;
   /** When the hub answered the first check(). That PONG follows the hub's whole snapshot of interest. */
   snapshotAt: Millis = NEVER;
   /** The sequence number of the PING that check() sent; 0 once it is answered. */
   #check = 0;
+  /** The hub's interest while the connection is a standby, and until that interest has moved into the
+   *  store. */
   readonly #kept = new KeptInterest();
   /** The subjects that must not cross this connection because of the cluster's imports. follow() changes
    *  it. */
@@ -114,7 +117,7 @@ export abstract class HubSession extends LeafSession {
     if (this.egress.pendingBytes === 0) this.#flushedMessages = this.counters[Count.OutMessages]!;
   }
 
-  /** The handshake is done. */
+  /** Call it when the handshake is done. */
   joined(now: Millis): void {
     if (!this.#isSidecar) return this.handshakeDone(now);
     this.#isJoined = true;
@@ -124,7 +127,8 @@ export abstract class HubSession extends LeafSession {
     this.host.failover.loggedIn(this, now);
   }
 
-  /** Call it when the hub has answered the login, has sent its snapshot, or is late with either. */
+  /** Records how long the login has taken so far. Call it when the hub's response or snapshot arrives, or
+   *  when either times out. */
   timeLogin(now: Millis): void {
     this.entry.loginMillis = now - this.startedAt;
   }

@@ -1,5 +1,4 @@
-// The URLs of one hub, configured and announced, in the order in which they are dialed. Source: leafnode.md
-// §10, §17.
+// A hub's configured and announced URLs, in dial order. Source: leafnode.md §10, §17.
 
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { REMOTE_URL_MAX } from "../../lib/limits.ts";
@@ -38,8 +37,8 @@ export class HubUrls {
     this.current = this.order[0] ?? null;
   }
 
-  /** Replaces the announced URLs, which come as `host:port`. Ignores unreadable ones, and those beyond
-   *  REMOTE_URL_MAX. Returns whether anything changed. */
+  /** Replaces the announced URLs, which have the form `host:port`. Ignores any that cannot be parsed or
+   *  exceed REMOTE_URL_MAX. Returns whether anything changed. */
   announced(texts: readonly string[]): boolean {
     const { options } = this;
     this.announcedCount = texts.length;

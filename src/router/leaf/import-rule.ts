@@ -1,7 +1,7 @@
-// The subjects that must not cross an account's leaf node connection, because the cluster imports them into
-// that account. A nats-server applies a stream import where the subscriber is, and a service import where the
-// publisher is. To the nats-server, a sidecar is both subscriber and publisher, so without this rule both
-// clusters would apply each import. See docs/develop/decisions/0029-imports-of-the-cluster.md.
+// Lists the subjects that must not cross an account's leaf node connection, because the cluster imports them
+// into that account. A nats-server applies a stream import where the subscriber is, and a service import
+// where the publisher is. To the nats-server, a sidecar is both subscriber and publisher, so without this
+// rule both clusters would apply each import. See docs/develop/decisions/0029-imports-of-the-cluster.md.
 
 import { SubjectList } from "../../access/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -12,7 +12,7 @@ const CROSSING_SERVICES = /^\$JS\.(?:FC|ACK)\./;
 
 export interface ClusterImport {
   readonly type: "stream" | "service";
-  /** The cluster's name of the exporting account; with an operator, its public key. */
+  /** The exporting account's name in the cluster. In operator mode, this is its public key. */
   readonly exporter: string;
   /** The subject in the importing account. */
   readonly subject: string;
@@ -37,7 +37,7 @@ export class ImportRule {
    *  consumers with equal names are kept apart. */
   readonly consumerList: SubjectList;
 
-  /** `imports`: the result of keptAtHome(). */
+  /** `imports` must be the result of keptAtHome(). */
   constructor(readonly imports: readonly ClusterImport[]) {
     const subjectsOf = (type: ClusterImport["type"]): string[] =>
       imports.filter((each) => each.type === type).map(({ subject }) => subject);
@@ -51,7 +51,7 @@ export class ImportRule {
     );
   }
 
-  /** The imports that keep a literal subject from crossing. */
+  /** Returns the imports that prevent a literal subject from crossing. */
   matching(subject: Uint8Array): ClusterImport[] {
     return this.imports.filter((each) => {
       if (passesForOwnConsumers(each)) return false;

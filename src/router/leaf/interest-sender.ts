@@ -1,4 +1,4 @@
-// The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
+// Sends our interest in the connection's account to a leaf node or hub, as LS+ and LS- lines. Source:
 // leafnode.md §3.
 
 import type { SessionCore } from "../../connection/session/core.ts";
@@ -25,7 +25,7 @@ interface LeafSnapshot {
   readonly account: number;
   /** What happens to the subjects that the peer is allowed to know of. */
   readonly allowed: "add" | "keep" | "withdraw";
-  /** Tells whether the peer already has the plain line of a subject, which must not be sent twice. Only a
+  /** Returns whether the peer already has a subject's plain line, which must not be sent twice. Only a
    *  repeated snapshot has this test; see again(). */
   readonly wasSent: SubjectTest | null;
 }
@@ -33,7 +33,7 @@ interface LeafSnapshot {
 type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
 
 export class LeafInterestSender extends InterestSender<LeafSnapshot> {
-  /** Whether snapshots also withdraw denied subjects, which the peer may have got before the permissions
+  /** Whether snapshots also withdraw denied subjects, which the peer may have received before the permissions
    *  changed. */
   #removesDenied = false;
 
@@ -69,8 +69,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     this.pump();
   }
 
-  /** The reverse of start(). Returns false if the withdrawal does not fit into one slice, or if a snapshot is
-   *  under way. The interest can then only be removed by closing the connection. */
+  /** Withdraws everything that start() has sent. Returns false if the withdrawal does not fit into one slice,
+   *  or if a snapshot is in progress. The interest can then only be removed by closing the connection. */
   withdraw(): boolean {
     if (!this.isIdle) return false;
     for (const subject of [...MAPPED_REPLIES, ...this.session.expectedReplies])

@@ -1,6 +1,3 @@
-// Interest of a hub that is kept outside the interest store, so that it attracts no messages and is not
-// advertised to any peer. A hub advertises its interest only once, so a standby keeps it here until it takes
-// over.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
@@ -9,6 +6,8 @@ import type { LeafInterestLine } from "./remote-interest.ts";
 /** Estimated memory of an entry in bytes, excluding its text. */
 const ENTRY_BYTES = 64;
 
+/** Holds a hub's interest outside the interest store, where it attracts no messages and is not advertised to
+ *  any peer. A hub advertises its interest only once, so a standby keeps it here until it takes over. */
 export class KeptInterest {
   /** The weight of each line, keyed by `subject queue`. */
   readonly #weights = new Map<string, number>();

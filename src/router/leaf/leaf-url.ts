@@ -1,4 +1,4 @@
-// URLs of hubs, as configured and as hubs announce them.
+// Parses and compares the URLs of hubs, both configured and announced.
 
 import { decoded } from "../../connection/dialing/server-url.ts";
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
@@ -51,7 +51,7 @@ function hostOf(place: string): string | null {
   return url === null ? null : url.hostname.slice(1, -1);
 }
 
-/** Returns the path without trailing slashes and without `/leafnode`, which is added again later. */
+/** Returns the path without trailing slashes and without `/leafnode`, which is appended when dialing. */
 function webPathOf(path: string): string {
   let end = path.length;
   while (path[end - 1] === "/") end--;
@@ -74,7 +74,8 @@ export function schemeOf({ urls, tlsRequired }: LeafRemoteOptions): LeafUrl["sch
   return secure ? "tls" : "nats";
 }
 
-/** A URL without a user gets the user of the first configured URL that has one. */
+/** Returns the URL with credentials. If it has none, it gets those of the first configured URL with a
+ *  user. */
 export function withCredentials(url: LeafUrl, { urls }: LeafRemoteOptions): LeafUrl {
   if (url.user !== null || url.password !== null) return url;
   const known = urls.find(({ user }) => user !== null);

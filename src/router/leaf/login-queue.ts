@@ -1,4 +1,4 @@
-// Limits the logins that are under way at each hub. A sidecar logs in once for each account, and again each
+// Limits the number of concurrent logins at each hub. A sidecar logs in once for each account, and again each
 // time it fences another server in an account (fence.ts). A thousand handshakes at once would all miss their
 // deadlines, and so would their retries.
 
@@ -46,7 +46,6 @@ export class LoginQueue {
     if (hub.running.size === 0) this.#hubs.delete(key);
   }
 
-  /** Forgets all requests. */
   clear(): void {
     this.#hubs.clear();
   }

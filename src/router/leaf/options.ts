@@ -1,4 +1,4 @@
-// Options of leaf node connections, accepted and solicited, as plain values.
+// Defines the options of accepted and solicited leaf node connections.
 
 import type { LeafDialOptions, LeafUrl } from "../../connection/dialing/targets.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -23,16 +23,17 @@ export interface LeafIdentity {
 export interface LeafUser {
   readonly user: string;
   readonly password: string;
-  /** The user's account. null: the account of the `authorization` block, or else the global account. */
+  /** The user's account. If it is null, the account of the `authorization` block or the global account
+   *  applies. */
   readonly account: string | null;
 }
 
 /** Logins that `leafnodes.authorization` accepts. Source: leafnode.md §7. */
 export interface LeafAuthorization {
   readonly users: readonly LeafUser[];
-  /** Public key of the only leaf node that may log in; null without one. */
+  /** The public key of the only leaf node that may log in, or null if none is configured. */
   readonly nkey: string | null;
-  /** The account of users that have none of their own; null: the global account. */
+  /** The account of users that have none of their own, or null for the global account. */
   readonly account: string | null;
 }
 
@@ -48,16 +49,17 @@ export interface LeafLimits {
 }
 
 export interface LeafListenOptions {
-  /** Shown in INFO. */
+  /** The host and port that INFO announces. */
   readonly host: string;
   readonly port: number;
-  /** `host:port` of each listener of this cluster for leaf nodes, sent as leafnode_urls; at least our own. */
+  /** The `host:port` of every leaf node listener in this cluster, including ours. It is sent as
+   *  leafnode_urls. */
   readonly urls: readonly string[];
   /** Like `urls`, for WebSocket listeners; empty without such a listener. */
   readonly webSocketUrls: readonly string[];
   readonly authTimeoutMillis: Millis;
   readonly compression: CompressionOptions;
-  /** The oldest version that a leaf node may have, as x.y.z; null: any version. */
+  /** The oldest version that a leaf node may have, as x.y.z, or null to accept any version. */
   readonly minVersion: string | null;
   /** No leaf node gets the interest of other leaf nodes. */
   readonly isolate: boolean;
@@ -67,7 +69,7 @@ export interface LeafListenOptions {
   readonly handshakeFirst: boolean | Millis;
   /** The user is taken from the leaf node's TLS certificate. */
   readonly verifyAndMap: boolean;
-  /** null: leaf nodes log in like clients. */
+  /** If it is null, leaf nodes log in like clients. */
   readonly authorization: LeafAuthorization | null;
 }
 
@@ -79,23 +81,23 @@ export interface LeafCredentials {
   readonly clusterAccount: string;
   /** When the user expires, in milliseconds since 1970; Infinity if the user does not expire. */
   readonly expiresAt: Millis;
-  /** The user's limit of a payload, in bytes; -1: none. */
+  /** The user's maximum payload in bytes, or -1 for no limit. */
   readonly payloadMax: number;
 }
 
 export interface LeafRemoteOptions extends LeafDialOptions {
   readonly urls: readonly LeafUrl[];
-  /** The local account of the connection; "" with `inspect`. */
+  /** The connection's local account. It is "" for a remote with `inspect`. */
   readonly account: string;
-  /** The hub's name for the account of the login; absent or null: not configured. */
+  /** The hub's name for the login's account, if it is configured. */
   readonly remoteAccount?: string | null;
   readonly credentials: LeafCredentials | null;
-  /** The file of the credentials; absent or null: none. */
+  /** The path of the credentials file, if there is one. */
   readonly credentialsFile?: string | null;
   readonly nkeySeed: string | null;
   readonly denyImports: readonly string[];
   readonly denyExports: readonly string[];
-  /** The connection only reads the imports of the cluster, and belongs to no account. Absent: false. */
+  /** The connection only reads the cluster's imports, and belongs to no account. The default is false. */
   readonly inspect?: boolean;
   /** This server is the hub although it connects to the remote. */
   readonly hub: boolean;
@@ -117,7 +119,7 @@ export interface LeafOptions {
   readonly limits: LeafLimits;
   /** The options of resumable links with other Isthmus servers. */
   readonly resumable: ResumableOptions;
-  /** null: leaf nodes are not accepted. */
+  /** It is null if this server accepts no leaf nodes. */
   readonly listen: LeafListenOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
   /** The configuration declares that the cluster has no imports. A sidecar without an `inspect` remote is

@@ -1,7 +1,7 @@
-// The maximum message size that the peer of a leaf node connection accepts. A server closes the connection
-// when it gets a larger message. Two kinds of peers do not announce their limit: a leaf node without a leaf
-// node listener, and a hub whose limit for our account or user is below its max_payload. Unless our own
-// configuration or credentials state the limit, it is learned from refused messages.
+// Tracks the maximum message size that a leaf node connection's peer accepts, because a server closes the
+// connection when it receives a larger message. Two kinds of peers do not announce their limit: a leaf node
+// without a leaf node listener, and a hub whose limit for our account or user is below its max_payload.
+// Unless our own configuration or credentials state the limit, it is learned from refused messages.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -90,7 +90,8 @@ export class RefusedSizes {
     if (this.#sizes.hasRoom(peer.length)) this.#sizes.set(peer, { size, until: now + REFUSED_SIZE_MILLIS });
   }
 
-  /** Limits messages to less than the size that the peer refused recently, and lists that as a problem. */
+  /** If the peer has recently refused a size, limits the session to smaller messages and reports a
+   *  problem. */
   apply(peer: string, session: LeafSession, now: Millis): void {
     const known = this.#sizes.get(peer);
     if (known === undefined || now >= known.until) return;

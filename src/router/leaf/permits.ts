@@ -1,15 +1,12 @@
-// Decides which messages may cross a leaf node connection, by permissions of both ends. Source: leafnode.md
-// §8.
 
 import { textOf } from "../../lib/bytes.ts";
 import { behindPrefixes, isJetStreamOwn, isServiceReply } from "../../protocol/subject/reserved.ts";
 import type { LeafSession } from "./session.ts";
 
 /** @hot Whether the peer may send us a message with this subject. `_R_.` passes unchecked, as in nats-server
- *  2.15.4 (leafnode.md §8). A routed reply is checked by the subject behind its prefixes. For a routed reply
- *  from a hub that we dialed, only our own deny_imports applies, because the message was already checked at
- *  its origin. That exception does not apply to a peer that connected to us and only claims to be a hub: it
- *  is held to the permissions of its login. */
+ *  2.15.4 (leafnode.md §8). A routed reply is checked by the subject after its prefixes. If it comes from a
+ *  hub that we dialed, only our own deny_imports applies, because the message was already checked at its
+ *  origin. A peer that connected to us and merely claims to be a hub is held to its login's permissions. */
 export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = behindPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;

@@ -17,7 +17,7 @@ import type { LeafSession } from "./session.ts";
 const BATCH_BYTES = 4_096;
 /** Maximum number of lines that are sent again at a time. */
 const RETRIED_MAX = 1_024;
-/** One refused line is sent again at this interval, because the hub's limit may have been raised. */
+/** One refused line is retried at this interval, because the hub's limit may have been raised. */
 const RETRY_MILLIS: Millis = 1_000;
 /** Estimated memory of a refused line in bytes, excluding its text. */
 const ENTRY_BYTES = 128;
@@ -35,7 +35,7 @@ export class RefusedInterest {
   #openPing = 0;
   #unconfirmed: Batch[] = [];
   #unconfirmedBytes = 0;
-  /** Errors since the last PONG. */
+  /** The number of errors since the last PONG. */
   #errors = 0;
   /** Refused lines by subject and queue group. Lines for subjects below `$LDS.` are sent again first, because
    *  the election needs them. */
@@ -78,8 +78,8 @@ export class RefusedInterest {
     if (this.#unconfirmed.length === 0) this.#confirm();
   }
 
-  /** The transport took bytes. While refused lines wait, each change is followed by a PING at once, to learn
-   *  early whether the hub has room. */
+  /** Call it after each flush. While there are refused lines, each change is followed by a PING immediately,
+   *  so that we learn early whether the hub has room. */
   flushed(): void {
     if (this.count > 0 && this.#unconfirmed.length === 0) this.#confirm();
   }

@@ -1,4 +1,5 @@
-// Receives the interest of a leaf node or hub: LS+ and LS-. Source: leafnode.md §3, §6, §8.
+// Applies the LS+ and LS- lines by which a leaf node or hub sends us its interest. Source:
+// leafnode.md §3, §6, §8.
 
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -13,7 +14,7 @@ import type { LeafSession } from "./session.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** What an LS+ or LS- says. */
+/** The fields of an LS+ or LS- line. */
 export type LeafInterestLine = Pick<
   Frame,
   "buf" | "subjectFrom" | "subjectTo" | "queuesFrom" | "queuesTo" | "weight"

@@ -1,4 +1,5 @@
-// The configured hubs, and when to dial each of them. One attempt tries one URL. Source: leafnode.md §10.
+// Tracks the configured hubs, and decides when to dial each of them. One attempt tries one URL. Source:
+// leafnode.md §10.
 
 import { pauseFactor } from "../../connection/dialing/outage.ts";
 import type { RemotesContext } from "../../connection/dialing/remotes.ts";
@@ -40,7 +41,8 @@ const PAUSE_MILLIS_MIN: Millis = 10;
  *  The pause keeps many leaf nodes from dialing that server at once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
-/** A standby's snapshot is twice that of the active server, and the hub may make two at once. */
+/** The longest expected stall, as a multiple of a login's duration. A standby's snapshot is twice as large as
+ *  the active server's, and the hub may build two snapshots at once. */
 const STALL_PER_LOGIN = 4;
 
 const NAMED_URLS_MAX = 3;
@@ -53,13 +55,13 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
   wasFenced = false;
   /** The cluster of the hub at the last connection; "" before the first one. */
   cluster = "";
-  /** The number of connections closed by loop detection: in total, and since the last close for another
-   *  reason. */
+  /** How many connections loop detection has closed, in total and consecutively. */
   loops = 0;
   loopsInRow = 0;
   /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
   addedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** How long the last login took with the hub's snapshot of interest, or was awaited in vain. */
+  /** How long the last login took, including the hub's interest snapshot, or how long it ran until it timed
+   *  out. */
   loginMillis: Millis = 0;
 
   constructor(
@@ -82,7 +84,7 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
     return Math.min(HUB_STALL_MILLIS_MAX, STALL_PER_LOGIN * this.loginMillis);
   }
 
-  /** Its URLs as `host:port`, or its position in the configuration if it has none. */
+  /** The remote's URLs as `host:port`, or its position in the configuration if it has none. */
   get name(): string {
     const { urls, index } = this.options;
     if (urls.length === 0) return `#${index}`;
@@ -92,7 +94,7 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
 }
 
 export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
-  /** In the order of the configuration. */
+  /** The remotes in the order of the configuration. */
   all: readonly LeafRemote[];
   /** The remotes that connect an account: all except the one with `inspect`. */
   ofAccounts: readonly LeafRemote[];
@@ -112,7 +114,8 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.ofAccounts = this.all.filter(connectsAccount);
   }
 
-  /** Applies new remotes; `isSame` decides which of the current ones stay. Returns the removed ones. */
+  /** Applies the new list of remotes, and keeps each current remote for which `isSame` finds a match. Returns
+   *  the removed remotes. */
   reconfigure(
     options: readonly LeafRemoteOptions[],
     isSame: (one: LeafRemoteOptions, other: LeafRemoteOptions) => boolean,
@@ -146,8 +149,8 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
-  /** Records that the connection is open as a standby, and forwards nothing. `why` is "" if the reason is the
-   *  election in our region. */
+  /** Records that the connection is open as a standby, and forwards nothing. `why` is "" if this server is a
+   *  standby only because of our region's election. */
   standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -162,9 +165,9 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.log.info(why === "" ? text : `${text}: ${why}`, fields);
   }
 
-  /** Makes the cluster close the connection of another server, in the account of the remote. We only know
-   *  which hub a URL leads to once we are connected. So the URL of an existing connection to the wanted hub
-   *  is tried first, and then all other URLs at once. */
+  /** Makes the cluster close another server's connection in the remote's account. We know which hub a URL
+   *  leads to only once we are connected. So the URL of an existing connection to the wanted hub is tried
+   *  first, and then all other URLs at once. */
   fence(remote: LeafRemote, order: FenceOrder, done: (hasLoggedIn: boolean) => void): void {
     const attempt = (urls: readonly LeafUrl[], then: typeof done): void => {
       const fence = new Fence(order, urls.length, then);
@@ -203,7 +206,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
 
   protected dialNext(remote: LeafRemote, now: Millis): void {
     const { urls, session, outage } = remote;
-    // Only the same server can continue a resumable link, so it is tried first.
+    // Only the same server can resume a link, so its URL is tried first.
     if (session !== null && outage.attempts === 0) urls.repeat();
     else urls.advance();
     this.attempt(remote, now);
@@ -303,8 +306,8 @@ function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolici
   return mayPass ? 0 : delayMillis;
 }
 
-/** Whether another server of the cluster can replace the lost one at once. Not if the lost connection was
- *  short-lived: the next one would probably close for the same reason. */
+/** Whether to dial another server of the cluster without the usual pause. It is false if the lost connection
+ *  was short-lived, because the next connection would probably close for the same reason. */
 function hasOtherHub({ urls, options }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
   const hasLasted = hasJoined(session) && now - session.startedAt > options.reconnectMillis;
   return urls.order.length > 1 && hasLasted;

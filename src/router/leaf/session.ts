@@ -1,5 +1,6 @@
-// A leaf node connection, the part that both ends share: interest and messages of one account. Source:
-// leafnode.md §3–§8.
+// The base class of all leaf node connections, which exchange the interest and messages of one account.
+// LeafAccepted extends it for connections that we accept, and HubSession and LeafSolicited for connections
+// that we dial. Source: leafnode.md §3–§8.
 
 import { allowsNamedSubjects } from "../../access/permissions/named-subjects.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
@@ -40,7 +41,7 @@ export abstract class LeafSession extends CompressibleSession {
   readonly label = "lid";
   /** The local account of the connection; 0 until it is known. */
   account = 0;
-  /** true: we are the hub and the peer is a spoke; false: the other way round. */
+  /** Whether this server is the hub and the peer is a spoke. */
   isHub: boolean;
   /** The peer does not get the interest of other leaf nodes. */
   isolated = false;
@@ -66,9 +67,9 @@ export abstract class LeafSession extends CompressibleSession {
   in = SubjectFilter.ALL;
   /** The part of `in` that our own deny_imports sets. */
   imports = SubjectFilter.ALL;
-  /** The subscribe permissions that name queue groups: they limit what may be sent to those groups. */
+  /** The subscribe permissions that name queue groups, which limit what may be sent to those groups. */
   groups = SubscribeFilter.ALL;
-  /** Replies that the peer may publish in addition to its permissions; null: none. */
+  /** The responses that the peer may publish in addition to its permissions (allow_responses), if any. */
   answers: ResponsePermissions | null = null;
   /** Maximum number of the peer's subscriptions. */
   interestMax = LEAF_INTEREST_MAX;
@@ -101,7 +102,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
   }
 
-  /** true for the end that connected. */
+  /** Whether this server dialed the connection. */
   abstract readonly solicited: boolean;
 
   /** Each end has its own table of transitions, and handles -ERR in its own way. */
@@ -181,13 +182,13 @@ export abstract class LeafSession extends CompressibleSession {
     return false;
   }
 
-  /** There is no room for the peer's LS+. */
+  /** Refuses an LS+ for which there is no room. */
   refuseInterest(): void {
     this.ignoredInterestCount++;
     this.egress.text("-ERR 'maximum subscriptions exceeded'\r\n");
   }
 
-  /** The kind of holder under which the store has the peer's interest. */
+  /** The kind of subscriber under which the peer's interest is stored. */
   get holder(): InterestKind {
     return this.isHub ? InterestKind.Spoke : InterestKind.Hub;
   }
@@ -305,7 +306,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.originKey = this.cluster === "" ? `#${own}` : this.cluster;
   }
 
-  /** The handshake is done: sends our interest, and accepts messages from now on. */
+  /** Completes the handshake by sending our interest. Messages are accepted from now on. */
   protected handshakeDone(now: Millis): void {
     this.setOrigin();
     this.ready = this.wasReady = true;
@@ -316,7 +317,7 @@ export abstract class LeafSession extends CompressibleSession {
     if (this.closing === null) this.interestSender.start();
   }
 
-  /** The reverse of handshakeDone(). Returns false if the connection must be closed instead. */
+  /** Undoes handshakeDone(). Returns false if the connection must be closed instead. */
   protected withdraw(): boolean {
     if (!this.interestSender.withdraw()) return false;
     this.#replyInterest.clear();

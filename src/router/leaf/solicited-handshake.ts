@@ -29,8 +29,8 @@ type SolicitedStep =
   | "AwaitingWelcome"
   | "Done";
 
-/** TransportReady: TLS is established or not needed. Welcomed: the hub has answered CONNECT with an INFO, or
- *  is too old to do so. */
+/** - TransportReady: TLS is established or not needed.
+ *  - Welcomed: the hub has answered CONNECT with an INFO, or is too old to do so. */
 type SolicitedResult = "NeedsTls" | "TransportReady" | "Plain" | "Compressed" | "Welcomed";
 
 const BEFORE_CONNECT = { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"] } as const;
@@ -57,7 +57,7 @@ const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHa
   Done: { INFO: ["Done", "update"] },
 };
 
-/** Extra time before the next connection after a loop. Source: leafnode.md §5.2. */
+/** The extra delay before reconnecting after a loop was detected. Source: leafnode.md §5.2. */
 export const LOOP_DELAY_MILLIS = 30_000;
 
 /** Timeout of a TLS handshake after INFO. Source: leafnode.md §10. */
@@ -66,7 +66,7 @@ const TLS_MILLIS = 2_000;
 export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, SolicitedResult> {
   /** The hub's last INFO. */
   #info: LeafInfo | null = null;
-  /** The error if the deadline passes. */
+  /** The error to report if the deadline passes. */
   #whyLate = "no INFO from the hub";
 
   constructor(session: LeafSolicited) {

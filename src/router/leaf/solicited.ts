@@ -1,4 +1,5 @@
-// A connection that we opened to a hub: the hub's permissions and errors. Source: leafnode.md §5.2, §8.
+// A leaf node connection that this server has dialed. It applies the hub's permissions and the import rule,
+// and handles the hub's errors. Source: leafnode.md §5.2, §8.
 
 import { type Permission, SubjectFilter } from "../../access/permissions/permission.ts";
 import { type CloseReason, closedEarly, reasonOfError } from "../../connection/session/close.ts";
@@ -18,7 +19,7 @@ import { RefusedInterest } from "./refused-interest.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 import { LOOP_DELAY_MILLIS, SolicitedHandshake } from "./solicited-handshake.ts";
 
-/** Extra time before the next connection, by the hub's reason to close. Source: leafnode.md §5.2. */
+/** The extra delay before reconnecting, for each reason that the hub may give. Source: leafnode.md §5.2. */
 const DELAYS: Partial<Record<CloseReason, Millis>> = {
   "Cluster Names Identical": LOOP_DELAY_MILLIS,
   "Loop Detected": LOOP_DELAY_MILLIS,
@@ -28,9 +29,9 @@ const DELAYS: Partial<Record<CloseReason, Millis>> = {
 const EVERYTHING: Permission = { allow: null, deny: [] };
 
 export class LeafSolicited extends HubSession {
-  /** Extra time before the next connection. Source: leafnode.md §10. */
+  /** The extra delay before the next connection. Source: leafnode.md §10. */
   delayMillis: Millis = 0;
-  /** The fence for which this connection only logs in; null for a normal connection. */
+  /** The fence whose login attempt this connection is, or null for a normal connection. */
   readonly fence: Fence | null;
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
@@ -74,7 +75,7 @@ export class LeafSolicited extends HubSession {
     return `${this.url.host}:${this.url.port}`;
   }
 
-  /** Logs why the hub cannot be used, and closes the connection. `answer`: the text of an -ERR. */
+  /** Logs why the hub cannot be used, and closes the connection. `answer` is the text of an optional -ERR. */
   fail(reason: CloseReason, why: string, answer: string | null = null): void {
     this.lastError = why;
     this.refuse(reason, `Leafnode connection to ${this.address}: ${why}`, answer);

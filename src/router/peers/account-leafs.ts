@@ -1,5 +1,5 @@
-// The leaf node connections of one account whose handshake is done. There may be thousands, so an operation
-// on one connection must not iterate over all of them.
+// An account's leaf node connections that have completed their handshake. There may be thousands, so an
+// operation on one connection must not iterate over all of them.
 
 import { type Holders, hasHolder, RECEIVERS } from "../inter-server/receivers.ts";
 import type { LeafSession } from "../leaf/session.ts";

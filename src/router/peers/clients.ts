@@ -1,4 +1,4 @@
-// The clients of the server, and the calls that their sessions make.
+// Keeps the server's client connections. It creates their sessions, and serves them as their ClientHost.
 
 import type { LoginAnswer } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -51,7 +51,7 @@ export class Clients implements ClientHost {
     return session;
   }
 
-  /** Gives the current options to new and connected clients. */
+  /** Applies the current options to connected and future clients. */
   renew(now: Millis): void {
     this.#tcpOptions = this.options(false);
     this.#webSocketOptions = this.options(true);

@@ -44,7 +44,7 @@ export class ClusterGossip {
     this.routes.remotes.learn({ ...url, ...login }, gossipMode, now);
   }
 
-  /** Where clients find the servers of this cluster; empty if they are not announced. */
+  /** Returns the client URLs of this cluster's servers. The list is empty if they are not advertised. */
   clientUrls(webSocket: boolean): readonly string[] {
     if (this.routes.options === null || this.routes.options.noAdvertise) return [];
     const own = this.#isLame ? [] : [this.routes.options.identity];
@@ -54,7 +54,8 @@ export class ClusterGossip {
     return [...new Set(all)];
   }
 
-  /** A server with these addresses joined or left: regions, leaf nodes and clients get new lists. */
+  /** Sends new URL lists to regions, leaf nodes and clients, after a server with these addresses joined or
+   *  left. */
   addressesChanged({ clients, webSocket, leafs, gateway }: ServerAddresses, now: Millis): void {
     if (gateway !== "") this.core.gateways?.announceUrls();
     if (leafs.length > 0) this.core.leafs?.announceUrls();
@@ -70,7 +71,7 @@ export class ClusterGossip {
     this.core.clients.renew(now);
   }
 
-  /** Another server is about to stop: clients no longer get its address. */
+  /** Stops advertising another server to clients, because that server is about to stop. */
   lameDuckReceived(session: RouteSession, now: Millis): void {
     // Only client URLs are removed: leaf nodes and gateways may still connect. A repeated INFO is harmless.
     const { clients, webSocket } = session.addresses;

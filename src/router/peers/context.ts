@@ -1,4 +1,5 @@
-// The context that Clients, Gateways, Leafs and Routes share. Each extends it with what else it needs.
+// Declares what Clients, Gateways, Leafs and Routes all need from the server. Each of them extends
+// PeerContext with its own needs.
 
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -22,8 +23,8 @@ export interface PeerContext extends SessionCore {
   readonly logins: Logins;
   readonly system: System;
   readonly cleanup: InterestCleanup;
-  /** Creates the id and output buffer of a new session. `link`: for a connection that sends messages to
-   *  another server. `namesAccounts`: each of these messages names its account. */
+  /** Creates a new session's id and output buffer. Pass `link` for a connection that sends messages to
+   *  another server, and `namesAccounts` if each of those messages names its account. */
   connection(socket: OpenSocket, pendingMax: number, link?: LinkOptions, namesAccounts?: boolean): Connection;
   /** Removes a closed connection and counts it. */
   ended(session: Session, reason: CloseReason, now: Millis): void;
@@ -36,10 +37,10 @@ export interface PeerWorld {
   dial(request: DialRequest): void;
   dialLeaf(request: LeafDialRequest): void;
   dialRoute(remote: RouteRemote): void;
-  /** Requests one extra call of `Core.tick` after this time. Absent: the driver ticks at each deadline
-   *  anyway. */
+  /** Requests one extra call of `Core.tick` after this time. A driver that ticks at every deadline omits
+   *  it. */
   wakeIn?(millis: Millis): void;
-  /** Input that arrived before this time has been read. Absent: all input is read at once. */
+  /** Returns the time up to which all input has been read. A driver that reads input immediately omits it. */
   readUntil?(): Millis;
 }
 

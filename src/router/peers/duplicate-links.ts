@@ -73,7 +73,7 @@ export class DuplicateLinks {
     this.regions.delete(session);
   }
 
-  /** Checks the next batch of connections: does another region have a connection to the same cluster? */
+  /** Checks for the next batch of connections whether another region is connected to the same cluster. */
   tick(now: Millis): void {
     if (now < this.#lookAt) return;
     this.#lookAt = now + CHECK_MILLIS;
@@ -102,7 +102,8 @@ export class DuplicateLinks {
     );
   }
 
-  /** The region that exchanges messages of the account with us and has a leaf node of the same cluster. */
+  /** Returns a region that exchanges the account's messages with us and has a leaf node from the same
+   *  cluster. */
   #regionWith(account: number, name: string): string | undefined {
     const { store, system, gateways } = this.core;
     return gateways?.outbounds.find(({ id, gateway, serverId }) => {
@@ -126,7 +127,7 @@ export class DuplicateLinks {
     return undefined;
   }
 
-  /** The result of find() for all connections to hubs, without comparing every pair. */
+  /** Returns the result of find() for all connections to hubs, without comparing every pair. */
   findAll(): Map<LeafSession, LeafSession> {
     const ready = this.remotes.all.filter(({ session }) => session?.ready === true);
     const byAccount = Map.groupBy(ready, ({ session }) => session!.account);

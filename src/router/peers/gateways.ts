@@ -1,4 +1,5 @@
-// The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
+// Keeps the server's inbound and outbound gateway connections. It creates their sessions, and serves them as
+// their GatewayHost.
 
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../connection/gateway/admission.ts";
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
@@ -41,7 +42,7 @@ import type { Routes } from "./routes.ts";
 /** The round trip time assumed for an unreachable gateway; longer than any real one. */
 const UNREACHABLE_DISTANCE: Millis = 1e9;
 
-/** An upper bound of the time from a leaf node's connection until interest is exchanged with it. */
+/** The longest time that a leaf node takes from connecting to exchanging interest. */
 const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
 
 const OVER_LIMIT: GatewayRefusal = {
@@ -75,9 +76,10 @@ export class Gateways implements GatewayHost {
   readonly #limits: RegionLimits;
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
-  /** Up to date after `countUsage`. */
+  /** The bytes sent to each region. Call countUsage() to bring it up to date. */
   readonly usage: WireUsage;
-  /** Cached INFO lines, with the options and routes they were built from. Both are replaced on a change. */
+  /** The cached INFO lines, with the options and routes from which they were built. A change replaces those
+   *  objects, so comparing their identity shows whether the cache is current. */
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
@@ -111,7 +113,7 @@ export class Gateways implements GatewayHost {
     return session;
   }
 
-  /** The connection is open, TLS handshake included. */
+  /** Creates the session for a dialed connection, after any TLS handshake. */
   dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
     const { core, options, remotes } = this;
     const link = optionsOf(options.links, name);
@@ -143,7 +145,8 @@ export class Gateways implements GatewayHost {
     this.core.pair?.stepSoon();
   }
 
-  /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
+  /** Adds what has been sent so far to `usage`, which starts a new day when due. Call `flushCounters`
+   *  first. */
   countUsage(): void {
     this.usage.countAll(
       [...this.outbounds, ...this.inbounds].map(sendingConnectionOf),
@@ -287,7 +290,7 @@ export class Gateways implements GatewayHost {
     session.confirmed = true;
     this.core.pair?.linked(session);
     this.remotes.ready(session, now);
-    // Regions that logged in before this gateway answered have not been told about it.
+    // Regions that logged in before this gateway answered have not received gossip about it yet.
     if (entryOf(this.options, session.gateway) !== undefined)
       for (const inbound of this.inbounds) inbound.announceGateways(session.gateway);
     this.core.world.log.info(
@@ -371,8 +374,8 @@ export class Gateways implements GatewayHost {
     session.accounts.clear();
   }
 
-  /** Called when a leaf node joins the account. Sends the account's whole interest to all gateways, and asks
-   *  for their interest in it. Source: leafnode.md §18. */
+  /** Called when a leaf node joins the account. Switches the account to interest-only mode on every inbound
+   *  connection, and asks every region to do the same for us. Source: leafnode.md §18. */
   leafJoined(account: number): void {
     for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
     for (const session of this.outbounds) session.askForInterest(account);

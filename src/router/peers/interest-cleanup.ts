@@ -17,8 +17,8 @@ const TURN_MILLIS = 2;
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
 
-/** Removes one row, or visits one entry that may have a row. Returns the work units it took; 0 when it is
- *  done. */
+/** Removes one row, or visits one entry that may have a row. Returns the work units spent, or 0 if the
+ *  removal is complete. */
 type PendingRemoval = () => number;
 
 export class InterestCleanup {
@@ -41,8 +41,8 @@ export class InterestCleanup {
     return this.#pending.length === 0 && this.#ofRegions.length === 0;
   }
 
-  /** Schedules the removal of all rows of this gateway in these accounts; `cleared` is called after each
-   *  account, and `done` after the last one. */
+  /** Schedules the removal of a gateway's rows in these accounts. `cleared` is called after each account, and
+   *  `done` after the last. */
   removeGateway(
     owner: number,
     accounts: Iterable<number>,
@@ -112,7 +112,7 @@ export class InterestCleanup {
     this.continueTurn();
   }
 
-  /** Begins a new turn and does its share of the work. Returns whether there is more. */
+  /** Begins a new turn and does one turn's work. Returns whether any work remains. */
   step(): boolean {
     this.#left = TURN_WORK;
     this.#leftMillis = TURN_MILLIS;

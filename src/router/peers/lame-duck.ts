@@ -13,7 +13,8 @@ import type { PeerWorld } from "./context.ts";
  *  lameDuckMode. */
 const GAP_MILLIS_MAX = 1_000;
 
-/** Time for closing all connections if the grace period takes up the whole duration. Source: as above. */
+/** The time for closing all connections if the grace period takes up the whole duration. Source:
+ *  lameDuckMode. */
 const SPREAD_MILLIS_MIN = 1_000;
 
 export interface LameDuckTimes {
@@ -22,7 +23,7 @@ export interface LameDuckTimes {
 }
 
 export class LameDuck {
-  /** Connections that are still to be closed; in reverse order. */
+  /** The connections that remain to be closed, in reverse order. */
   readonly #left: Session[];
   readonly #gapMillis: Millis;
   #next: Millis;

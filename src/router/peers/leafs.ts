@@ -1,4 +1,5 @@
-// The leaf node connections of the server, by account, and the calls that their sessions make.
+// Keeps the server's leaf node connections, by account. It creates their sessions, and serves them as their
+// LeafHost.
 
 import { isDeepStrictEqual } from "node:util";
 import type { LoginAnswer } from "../../access/accounts/login.ts";
@@ -113,9 +114,9 @@ export class Leafs implements LeafHost {
   }
 
   /** Returns the limits for a connection to a hub. If the hub is our own cluster and this server is not one
-   *  of a pair, the PING interval is capped: such a server detects a frozen cluster only by PINGs, whereas a
-   *  pair has its own checks. If this server has gateways, every remote counts as our own cluster. Otherwise
-   *  only a remote with `hub: true` counts, because any other remote may be behind a slow link. */
+   *  of a pair, the PING interval is capped, because only PINGs can then detect a frozen cluster. On a server
+   *  with gateways, every remote counts as our own cluster. Otherwise only a remote with `hub: true` does,
+   *  because any other remote may be behind a slow link. */
   #limitsOf({ hub }: LeafRemoteOptions): LeafLimits {
     const { limits } = this.options;
     const isCapped = this.core.pair === null && (this.core.hasGateways || hub);

@@ -61,7 +61,7 @@ export class PoolCheck {
     return inbox;
   }
 
-  /** Logs each of the `expected` accounts that exists here and has no route of its own to that server. */
+  /** Logs an error for each `expected` account that exists here but has no dedicated route to that server. */
   #compare({ serverId, serverName, fields }: RouteSession, expected: ReadonlySet<string>): void {
     const { accounts, ownAccounts, world } = this.core;
     const routes = this.routes.ready.filter((route) => route.serverId === serverId);

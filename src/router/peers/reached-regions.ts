@@ -1,6 +1,6 @@
-// Which regions exchange messages with this cluster, and through which of their servers. A server of another
-// region opens one connection to this cluster, at any of its servers, so the servers of this cluster share
-// their lists of inbound gateways.
+// Tracks which regions exchange messages with this cluster, and through which of their servers. A remote
+// server opens only one connection to this cluster, at any of our servers, so our servers share their lists
+// of inbound gateways.
 
 import { rulesOf } from "../../access/border/rules.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
@@ -46,14 +46,14 @@ export class ReachedRegions {
     return !rules.in(account).isClosed && this.connectsHere(cluster);
   }
 
-  /** Whether a server of this region has a connection to one of ours. */
+  /** Whether the gateway has an inbound connection to any server of our cluster. */
   connectsHere(cluster: string): boolean {
     return this.#accepted.includes(cluster);
   }
 
-  /** Returns the region hashes for a presence subscription: that of our region, and those of the configured
-   *  or connected regions that may exchange messages of the account with us. Returns an empty list if there
-   *  is no such region and our gateway name does not have the form `region/server`. */
+  /** Returns the region hashes for a presence subscription. They cover our own region, and each configured or
+   *  connected region that may exchange the account's messages with us. The list is empty if there is no such
+   *  region and our gateway name does not have the form `region/server`. */
   hashesOf(account: number): readonly string[] {
     const { options } = this.gateways;
     const own = options.identity.gateway;
@@ -104,7 +104,7 @@ export class ReachedRegions {
     return [...new Set(ready.map(({ gateway }) => gateway))];
   }
 
-  /** A server of a region connected here, or disconnected. */
+  /** Call it when a remote gateway has connected to this server, or has disconnected. */
   changed(): void {
     for (const route of this.core.routes.servers) this.advertise(route);
   }

@@ -1,5 +1,5 @@
-// Whether each other region can be reached, for monitoring and the log. A region needs only one of its
-// servers, so a stopped standby does not change its state.
+// Determines whether each other region is reachable, for monitoring and the log. A region needs only one of
+// its servers, so a stopped standby does not change its state.
 
 import type { Session } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -10,7 +10,7 @@ import type { GatewayState } from "./reached-regions.ts";
 import type { Routes } from "./routes.ts";
 
 export interface RegionState {
-  /** up: one of its gateways is connected in both directions, and makes progress. */
+  /** A region is "up" if one of its gateways is connected in both directions and makes progress. */
   readonly state: "up" | "one way" | "down";
   readonly configured: boolean;
   /** The names of its gateways, sorted. A configured URL that has not answered yet has no gateway name, and
@@ -47,8 +47,7 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   return states;
 }
 
-/** Returns the gateway names of these sessions, without resumable links that wait for their next connection
- *  and without links that make no progress. */
+/** Returns these sessions' gateway names, leaving out disconnected resumable links and stalled links. */
 function liveNames(sessions: readonly (Session & { readonly gateway: string })[]): Set<string> {
   const live = sessions.filter(
     ({ disconnectedAt, progress }) => disconnectedAt === NEVER && !progress.isStalled,
@@ -61,8 +60,8 @@ function liveNames(sessions: readonly (Session & { readonly gateway: string })[]
 export class RegionStateLog {
   /** The regions that were reached before. Only these can be lost. */
   readonly #reached = new Set<string>();
-  /** A region counts as lost only if more than one check finds it down. One such check alone may have seen
-   *  just a reconnect, as after a reload. */
+  /** A region counts as lost only if several checks find it down. A single check may have caught a brief
+   *  reconnect, such as after a reload. */
   readonly #lost = new Lasting<RegionState>();
   #checksAt: Millis = 0;
 

@@ -10,9 +10,10 @@ import type { LeafSession } from "../leaf/session.ts";
 
 const DUPLICATE = "Duplicate Remote LeafNode Connection";
 
-/** Closes the older connections of a leaf node that has connected again. `others`: the connections with the
- *  same name and account. As in nats-server, the same name is enough to close a plain connection. A resumable
- *  link holds messages, so it is closed only if the login is the same too. Source: leafnode.md §7. */
+/** Closes the older connections of a leaf node that has connected again. `others` are the connections with
+ *  the same name and account. As in nats-server, the same name is enough to close a plain connection. A
+ *  resumable link holds messages, so it is closed only if the login is the same too. Source:
+ *  leafnode.md §7. */
 export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
   const { remoteName, cluster, remoteAccount } = session;
   if (remoteAccount === "") return;
@@ -20,7 +21,7 @@ export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSess
     if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
     if (other.resumable !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
     if (other.disconnectedAt !== NEVER) {
-      // The leaf node has restarted, and does not continue the resumable link that it lost.
+      // The leaf node has restarted, so it will never resume its old link.
       other.close("Not Resumed", null, true);
       continue;
     }

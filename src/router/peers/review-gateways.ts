@@ -1,4 +1,4 @@
-// What a reload does to open gateway connections: they get the new limits and rules, and close or log in
+// Applies a reload to the open gateway connections. They get the new limits and rules, and close or log in
 // again if the new options require it.
 
 import { isDeepStrictEqual } from "node:util";
@@ -63,7 +63,7 @@ export function reviewGateways(
   }
 }
 
-/** Closes the connection if the current options refuse its login. `before`: the options that accepted it. */
+/** Closes the connection if the current options refuse its login, which the options `before` had accepted. */
 function reviewLogin(
   passwords: PasswordChecks,
   gateways: GatewayState,
@@ -125,9 +125,9 @@ export function reconnects(session: GatewaySession, change: OptionsChange): bool
  *  docs/develop/decisions/0057-rules-change-on-open-connections.md. */
 function canChangeRules(session: GatewaySession, { after }: OptionsChange): boolean {
   const { gateway, memory, core } = session;
-  // A connection keeps the budget that it began with, which may be the budget shared by all regions without
-  // an entry. `isUntrusted` is read from that budget. So the connection must reconnect if the new options
-  // give its region another `isUntrusted` than they give that budget.
+  // A connection keeps its original budget, which may be the budget that all unlisted regions share, and
+  // takes `isUntrusted` from it. So it must reconnect if that budget and its region now differ in
+  // `isUntrusted`.
   const { isUntrusted } = optionsOf(after.budgets, gateway);
   if (optionsOf(after.budgets, memory.budget.region).isUntrusted !== isUntrusted) return false;
   return !(session instanceof GatewayOutbound && session.lacksInterestFor(rulesOf(after, gateway, core)));

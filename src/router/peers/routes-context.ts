@@ -1,4 +1,5 @@
-// What routes use of the server: they pass on addresses and regions to Clients, Leafs and Gateways.
+// Declares what routes need from the server, including the Clients, Leafs and Gateways to which they pass on
+// addresses and regions.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { AccountVolumes } from "../account-volumes.ts";

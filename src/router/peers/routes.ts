@@ -1,4 +1,5 @@
-// The routes to the other servers of the cluster, and the calls that their sessions make.
+// Keeps the routes to the cluster's other servers. It creates their sessions, and serves them as their
+// RouteHost.
 
 import { isDeepStrictEqual } from "node:util";
 import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
@@ -38,7 +39,7 @@ export class Routes implements RouteHost, RouteTable {
 
   constructor(
     private readonly core: RoutesContext,
-    /** null: this server is alone in its cluster. */
+    /** It is null if this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {
     this.remotes = new RouteRemotes(core.world, options);
@@ -48,8 +49,8 @@ export class Routes implements RouteHost, RouteTable {
 
   // ---- called by the network driver ----
 
-  /** A connection is open, TLS handshake included. `remote` is null if the other server opened it. Only
-   *  called when routes are configured. */
+  /** Creates the session for a new connection, after any TLS handshake. `remote` is null if the other server
+   *  dialed. Call it only when routes are configured. */
   opened(remote: RouteRemote | null, address: Address, now: Millis): RouteSession {
     const { core, options } = this;
     const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_TRAFFIC_CLASS);
@@ -142,7 +143,7 @@ export class Routes implements RouteHost, RouteTable {
     return isRight === true ? user === wanted : isRight;
   }
 
-  /** Closes the connection if the new options would refuse its login. `known`: the configured password that
+  /** Closes the connection if the new options would refuse its login. `known` is the configured password that
    *  the login matched before. */
   #askAgain(session: RouteSession, known: string | null): void {
     const { login } = session;
@@ -241,7 +242,7 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   scheduleRemoval(session: RouteSession): void {
-    // A new list, because the old one may be iterated at this moment.
+    // Replace the list instead of changing it, because a caller may be iterating over it.
     this.ready = this.ready.filter((other) => other !== session);
     const { interest } = session;
     for (const account of interest.accounts) this.core.stale(account);

@@ -1,4 +1,4 @@
-// A digest of the rules, which the servers of a region compare to find out whether their rules differ.
+// Computes a digest of the rules, which a region's servers compare to find out whether their rules differ.
 
 import type { DirectionRules } from "../../access/border/rules.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
@@ -10,7 +10,7 @@ import type { Pair } from "../sidecar/failover/failover.ts";
 export class RulesDigest {
   #last: { readonly options: GatewayOptions; readonly digest: string } | null = null;
 
-  /** Computed once for each configuration. */
+  /** Returns the digest, which is computed once per configuration. */
   of(options: GatewayOptions): string {
     if (this.#last?.options !== options) this.#last = { options, digest: digestOfRules(options) };
     return this.#last.digest;

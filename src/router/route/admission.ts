@@ -26,8 +26,9 @@ export function clusterRefusal(name: string, own: string): RouteRefusal | null {
   return answered("Cluster Name Conflict", `${what} ${why}`);
 }
 
-/** Checks the other server's INFO. `url` is the URL that this server dialed; null if the other server dialed.
- *  An INFO from this server itself is not refused here, because the configured URLs may include our own. */
+/** Returns why the other server's INFO is refused, or null if it is acceptable. `url` is the URL that we
+ *  dialed, or null if the other server dialed. Our own INFO is not refused here, because the configured URLs
+ *  may include our own. */
 export function serverRefusal(
   info: RouteInfo,
   isClientPort: boolean,

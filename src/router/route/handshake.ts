@@ -1,5 +1,5 @@
-// The handshake of a route. The end that dials sends CONNECT, gets the other end's INFO and answers with its
-// own. With compression both send INFO twice. Source: route.md §1, §2, §6.
+// The handshake of a route. The dialing end sends CONNECT, receives the other end's INFO, and answers with
+// its own. With compression, each end sends INFO twice. Source: route.md §1, §2, §6.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
 import {
@@ -122,7 +122,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     this.#register(info, now);
   }
 
-  /** Returns the INFO in the frame; null if it made us close the connection. */
+  /** Parses and checks the INFO in the frame. Returns null if the connection was closed because of it. */
   #checkedInfo(): RouteInfo | null {
     const { session } = this;
     const { options, solicited, host } = session;

@@ -18,12 +18,12 @@ export interface RouteHost {
   readonly prefixed: RoutedReplies;
   /** The other server has interest in an account that does not exist here. */
   accountMissing(account: number): void;
-  /** Returns a source with a new id. The id is the owner of the source's rows in the interest store, and is
-   *  valid until sourceGone(). */
+  /** Creates an interest source. Its id owns the source's rows in the interest store, and is valid until
+   *  sourceGone(). */
   newSource(session: RouteSession, origin: string): InterestSource;
   sourceGone(source: InterestSource): void;
-  /** Whether another server may connect with these credentials. After "waits", `from` is resumed when the
-   *  result is known. */
+  /** Whether another server may connect with these credentials. "waits" means that the password check is
+   *  still running, and that `from` is resumed when it finishes. */
   admits(login: RouteLogin, from: RouteSession): boolean | "waits";
   /** Whether there is a route to this server that both ends use. */
   hasRoute(serverId: string): boolean;

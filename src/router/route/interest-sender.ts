@@ -1,4 +1,4 @@
-// The interest that another server of the cluster gets: RS+ and RS- for our clients, LS+ and LS- for each
+// Sends our interest to another server of the cluster: RS+ and RS- for our clients, and LS+ and LS- for each
 // cluster of leaf nodes. Source: route.md §3.
 
 import type { SessionCore } from "../../connection/session/core.ts";
@@ -35,9 +35,9 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
     }
   }
 
-  /** Writes one line about subject[0, length); a weight of 0 removes the interest. `origin`: the cluster of
-   *  leaf nodes, or null for clients. Writes nothing if another connection carries the account, or if
-   *  permissions keep the subject out. */
+  /** Writes one line for subject[0, length). A weight of 0 withdraws the interest. `origin` is the leaf
+   *  nodes' cluster, or null for clients. Nothing is written if another connection carries the account, or if
+   *  the permissions deny the subject. */
   write(
     account: number,
     subject: Uint8Array,

@@ -1,4 +1,4 @@
-// Options of routes, the connections between the servers of this cluster, as plain values.
+// Defines the options of routes, which connect the servers of this cluster.
 
 import type { Permission } from "../../access/permissions/permission.ts";
 import { parseServerUrl, type ServerUrl } from "../../connection/dialing/server-url.ts";
@@ -10,9 +10,9 @@ export interface RouteOptions {
   readonly identity: RouteIdentity;
   /** The configured servers. The other servers of the cluster are learned from them. */
   readonly urls: readonly ServerUrl[];
-  /** `poolSize`: the number of connections to each nats-server that also uses a pool; 0: one connection
-   *  carries all accounts. `dedicated`: the accounts that get a connection of their own to such a server,
-   *  including the system account. */
+  /** `poolSize` is the number of connections to each nats-server that also uses a pool. If it is 0, one
+   *  connection carries all accounts. `dedicated` has the accounts that get a connection of their own to such
+   *  a server, including the system account. */
   readonly poolSize: number;
   readonly dedicated: ReadonlySet<string>;
   /** Credentials that other servers must present. We also send them when we dial a discovered server. The
@@ -27,7 +27,7 @@ export interface RouteOptions {
   readonly authTimeoutMillis: Millis;
   readonly pingMillis: Millis;
   readonly pingMax: number;
-  /** Failed dials after which a learned server is forgotten. */
+  /** The number of retries after which a learned server is forgotten. */
   readonly connectRetries: number;
   readonly connectBackoff: boolean;
   /** Maximum pending bytes of one route; further messages are dropped and counted. */

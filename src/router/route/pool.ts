@@ -1,6 +1,6 @@
-// The connections between two servers that both have a pool: each carries some of the accounts. We must
-// support pools because of responses from regions. A nats-server with a pool passes such a response to the
-// addressed server only over a pooled connection. Source: route.md §2.
+// Decides which accounts each connection in a route pool carries. We must support pools because of responses
+// from other regions: a nats-server with a pool passes such a response to the addressed server only over a
+// pooled connection. Source: route.md §2.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
@@ -16,8 +16,8 @@ export class PoolShare {
     private readonly accounts: NameTable,
     /** Accounts with a connection of their own. */
     private readonly dedicated: ReadonlySet<string>,
-    /** The size of the other server's pool: the accounts that are not dedicated are spread over this many
-     *  connections. 0: there is no pool, and this connection carries all accounts. */
+    /** The size of the other server's pool, over which the accounts without a dedicated route are spread. If
+     *  it is 0, there is no pool, and this connection carries all accounts. */
     public size: number,
     public slot: PoolSlot,
   ) {}

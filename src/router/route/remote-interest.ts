@@ -1,6 +1,6 @@
-// The interest of another server of the cluster, as rows of the interest store. Interest of its leaf nodes is
-// stored separately for each of their clusters, because a message from a leaf node must not go back to that
-// leaf node's cluster.
+// Stores the interest that another server of the cluster sends over a route. The interest of its leaf nodes
+// is stored separately for each of their clusters, because a message from a leaf node must not go back to
+// that leaf node's cluster.
 
 import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
@@ -10,7 +10,7 @@ import { OwnedRows } from "../inter-server/owned-rows.ts";
 import type { RouteHost } from "./host.ts";
 import type { RouteSession } from "./session.ts";
 
-/** The owner of rows: the clients of another server, or leaf nodes of one cluster behind it. */
+/** An owner of interest rows: either another server's clients, or its leaf nodes from one cluster. */
 export interface InterestSource {
   readonly id: number;
   readonly session: RouteSession;
@@ -22,7 +22,7 @@ export interface InterestSource {
 /** The origin of leaf nodes without a cluster name. No cluster can have this name. */
 export const UNNAMED = "_";
 
-/** Maximum number of leaf node clusters behind one server. Interest of further ones is ignored. */
+/** The maximum number of leaf node clusters behind one server. Any further cluster's interest is ignored. */
 const SOURCES_MAX = 65_536;
 /** Maximum length of the name of a leaf node cluster. Interest of clusters with longer names is ignored. */
 const ORIGIN_LENGTH_MAX = 1_024;
@@ -46,8 +46,8 @@ export class RouteInterest {
     return this.#rows.count;
   }
 
-  /** Adds the interest of the line in the frame, or changes its weight. Returns null on success; otherwise
-   *  the kind of item whose limit is reached. */
+  /** Adds the interest of the line in the frame, or changes its weight. Returns null on success, and
+   *  otherwise the name of the limit that was reached. */
   add(): "accounts" | "queue groups" | "leaf node clusters" | "subjects" | null {
     const { frame, accounts, queues } = this.core;
     const { buf, queuesFrom, queuesTo } = frame;

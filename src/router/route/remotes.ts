@@ -1,5 +1,5 @@
-// The other servers of this cluster, configured or learned, and when to dial each of them. There is one route
-// to each server, or one pool of routes, whichever end opened it. Source: route.md §5, §7.
+// Tracks the cluster's other servers, configured or learned, and decides when to dial each of them. There is
+// one route or one pool of routes to each server, whichever end opened it. Source: route.md §5, §7.
 
 import { Remote, Remotes, type RemotesContext } from "../../connection/dialing/remotes.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
@@ -25,7 +25,7 @@ export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> imple
   readonly name: string;
   /** The host name for verifying the server's certificate. */
   tlsName = "";
-  /** The id of the server that answered last; "" before. */
+  /** The id of the server that answered last, or "" if none has answered. */
   serverId = "";
   /** The IP addresses of the URL's host name that lead to our own server. Its other addresses may lead to the
    *  rest of the cluster. */
@@ -47,7 +47,7 @@ type DialOptions = Pick<RouteOptions, "urls" | "dedicated" | "connectRetries" | 
 const ALONE: DialOptions = { urls: [], dedicated: new Set(), connectRetries: 0, connectBackoff: false };
 
 export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
-  /** By name. */
+  /** The remotes by name. */
   readonly all = new Map<string, RouteRemote>();
   #options = ALONE;
 
@@ -91,7 +91,8 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     this.#addPool(remote, session.share.size);
   }
 
-  /** A route has ended, whichever end opened it. `isServed`: another route to the same server replaces it. */
+  /** Call it when a route has ended, whichever end opened it. `isServed` means that another route to the same
+   *  server replaces it. */
   ended(session: RouteSession, reason: CloseReason, isServed: boolean, now: Millis): void {
     const { serverId, share, ready, lastError } = session;
     const remote = this.#remoteOf(session);

@@ -62,7 +62,7 @@ export class RouteSession extends CompressibleSession {
   isIsthmus = false;
   /** Where the other server's clients, leaf nodes and gateways connect. */
   addresses: ServerAddresses = NO_ADDRESSES;
-  /** The servers of regions that are connected to the other server, with the names of their clusters. */
+  /** The names of the remote gateways that have an inbound connection to the other server. */
   regionServers: readonly string[] = [];
   /** The hash of the other server's id, which identifies it in routed replies. */
   hash: Uint8Array = NOTHING;
@@ -80,7 +80,7 @@ export class RouteSession extends CompressibleSession {
   readonly interest: RouteInterest;
   readonly interestSender: RouteInterestSender;
   readonly #replyInterest: ReplyInterest;
-  /** Kinds of names that exceeded a limit and are already in the log. */
+  /** The limits that have already been logged for this connection. */
   readonly #warned = new Set<string>();
   readonly #handshake: RouteHandshake;
   /** The origin cluster of the last message from a leaf node. It is cached because the next message probably
@@ -213,7 +213,8 @@ export class RouteSession extends CompressibleSession {
     return originKey === "" ? null : this.originFor(originKey);
   }
 
-  /** The weight of this server's interest in subject[0, length) changed; 0: there is none any more. */
+  /** Advertises the new weight of our interest in subject[0, length). A weight of 0 withdraws the
+   *  interest. */
   interestChanged(
     account: number,
     subject: Uint8Array,
