@@ -7,8 +7,11 @@ import { timeText } from "../../lib/go-time.ts";
 import type { GatewayInbound } from "../../router/gateway/inbound.ts";
 import type { InboundAccount } from "../../router/gateway/inbound-account.ts";
 import { GatewayOutbound } from "../../router/gateway/outbound.ts";
-import { type OutboundAccount, shownMode } from "../../router/gateway/outbound-account.ts";
-import type { OutboundAccounts } from "../../router/gateway/outbound-accounts.ts";
+import {
+  type OutboundAccount,
+  type OutboundAccounts,
+  shownMode,
+} from "../../router/gateway/outbound-account.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { GatewayAccount } from "../../server/statistics/region-connection.ts";

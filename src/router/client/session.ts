@@ -9,6 +9,7 @@ import {
   type Login,
 } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
+import { allowsDestination } from "../../access/permissions/named-subjects.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
 import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
@@ -18,23 +19,24 @@ import { Kind } from "../../connection/session/kind.ts";
 import { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import type { CertificateNames } from "../../connection/session/transport.ts";
+import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { parseDecimal } from "../../lib/decimal.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
 import { errorLine, FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import { isPublishable } from "../../protocol/subject/subject.ts";
+import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
+import { isPublishable, isSubscribable, tokenCount } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
 import type { ClientHost } from "./host.ts";
 import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported } from "./info.ts";
 import { type ClientOptions, limitsOf } from "./options.ts";
-import { violationOf } from "./permits.ts";
 import { SidTable } from "./sid-table.ts";
-import { removeDenied, SUBSCRIPTIONS_FULL, subscribe, unsubscribe } from "./subscribe.ts";
-import type { Subscription } from "./subscriptions.ts";
+import { inQueue, type Subscription } from "./subscriptions.ts";
 
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
@@ -354,5 +356,111 @@ export class ClientSession extends ProtocolSession {
 
   protected onEnd(reason: CloseReason, now: Millis): void {
     this.host.clientEnded(this, reason, now);
+  }
+}
+
+/** @hot Checks the message in the frame against the client's permissions and the subjects reserved for
+ *  servers. Returns null if it is allowed. Otherwise returns the denied action, as the -ERR words it, and the
+ *  subject. */
+function violationOf(
+  from: ClientSession,
+  frame: Frame,
+  isInSystemAccount: boolean,
+): readonly [what: string, subject: string] | null {
+  const { buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
+  const isServers =
+    forbiddenSubject(buf, subjectFrom, subjectTo) ||
+    (!isInSystemAccount && isRaftSubject(buf, subjectFrom, subjectTo));
+  if (isServers || !mayPublish(from, buf, subjectFrom, subjectTo)) {
+    // Allocates only for a refusal.
+    return ["Publish to", textOf(buf, subjectFrom, subjectTo)];
+  }
+  if (replyTo > replyFrom && forbiddenReply(buf, replyFrom, replyTo)) {
+    // Allocates only for a refusal.
+    return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
+  }
+  return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
+}
+
+/** A client needs permission to publish to each trace destination in the headers. As in nats-server, it needs
+ *  no permission for the subjects in the headers of a message schedule. */
+function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, string] | null {
+  const { count, bounds, traceBits, isTraced, isOverLimit } = frame.subjectHeaders();
+  for (let i = 0; i < count; i++) {
+    const [start, end] = [bounds[2 * i]!, bounds[2 * i + 1]!];
+    // An invalid value may contain a line end, which must not get into the -ERR.
+    if (traceBits & (1 << i) && !allowsDestination(from.in, frame.buf, start, end))
+      return ["Publish to", textOf(frame.buf, start, end).replaceAll(/\p{Cc}/gu, " ")];
+  }
+  if (!isTraced || !isOverLimit) return null;
+  return [
+    "Publish with too many or too long trace headers to",
+    textOf(frame.buf, frame.subjectFrom, frame.subjectTo),
+  ];
+}
+
+/** Acknowledgements need permission like all messages: nats-server makes no exception for `$JS.ACK.`. */
+function mayPublish({ in: own, answers }: ClientSession, buf: Uint8Array, from: number, to: number): boolean {
+  if (own.isOpen || own.allows(buf, from, to)) return true;
+  return answers?.use(textOf(buf, from, to)) ?? false;
+}
+
+const SUBSCRIPTIONS_FULL = "maximum subscriptions exceeded";
+
+/** Handles the SUB in the frame. */
+function subscribe(session: ClientSession, now: Millis): void {
+  const { buf, tokens, tokenCount: count } = session.core.frame;
+  const from = tokens[0]!;
+  const to = tokens[1]!;
+  const hasQueue = count === 3;
+  const sidAt = hasQueue ? 4 : 2;
+  const group = hasQueue ? buf.slice(tokens[2]!, tokens[3]!) : null;
+  const queueValid = group === null || isSubscribable(group, 0, group.length);
+  if (!isSubscribable(buf, from, to) || !queueValid) return session.egress.text("-ERR 'Invalid Subject'\r\n");
+  const { maxSubjectTokens } = session.options;
+  const { subscriptions } = session;
+  const sidFrom = tokens[sidAt]!;
+  const sidTo = tokens[sidAt + 1]!;
+  if (subscriptions.find(buf, sidFrom, sidTo) !== undefined) return session.acknowledge();
+  if (!session.out.isOpen && !session.out.allowsSubscription(buf, from, to, group)) {
+    return session.denied("Subscription to", textOf(buf, from, to), inQueue(group));
+  }
+  if (maxSubjectTokens > 0 && tokenCount(buf, from, to) > maxSubjectTokens) {
+    return session.denied("Subscription to", textOf(buf, from, to), ", too many tokens");
+  }
+  const isRoom =
+    subscriptions.size < session.limits.subscriptionsMax && session.core.store.hasRoom(session.account);
+  const queue = group === null ? 0 : session.groupId(session.account, group, 0, group.length);
+  const subscription = subscriptions.make(session, buf, sidFrom, sidTo, queue);
+  if (!isRoom || (hasQueue && queue === 0) || !session.host.subscribed(subscription, buf, from, to, now)) {
+    return session.egress.text(`-ERR '${SUBSCRIPTIONS_FULL}'\r\n`);
+  }
+  subscriptions.add(subscription);
+  session.acknowledge();
+}
+
+/** Handles the UNSUB in the frame. */
+function unsubscribe(session: ClientSession): void {
+  const { buf, tokens, tokenCount: count } = session.core.frame;
+  const subscription = session.subscriptions.find(buf, tokens[0]!, tokens[1]!);
+  // As in nats-server, a maximum that is not a number of at most nine digits ends the subscription
+  // immediately.
+  const max = count === 2 ? parseDecimal(buf, tokens[2]!, tokens[3]!) : 0;
+  if (subscription !== undefined) {
+    if (max > 0) session.core.fastPath?.onMaxMessages(subscription);
+    if (max > 0 && subscription.delivered < max) subscription.max = max;
+    else session.expire(subscription);
+  }
+  session.acknowledge();
+}
+
+/** Removes subscriptions that are no longer allowed, and sends an -ERR for each. */
+function removeDenied(session: ClientSession): void {
+  for (const subscription of session.subscriptions.values()) {
+    const subject = session.host.subscriptions.subject(subscription);
+    const queue = subscription.queue === 0 ? null : session.core.queues.bytes(subscription.queue);
+    if (session.out.allowsSubscription(subject, 0, subject.length, queue)) continue;
+    session.denied("Subscription to", textOf(subject), `${inQueue(queue)} (sid "${subscription.name}")`);
+    session.expire(subscription);
   }
 }

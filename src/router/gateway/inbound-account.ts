@@ -14,7 +14,10 @@
 // The sending side follows our decision; see wants() in outbound.ts. Source: gateway.md §3.4–§3.7.
 
 import type { RuleHits, SubjectRules } from "../../access/border/rules.ts";
-import { type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
+import { type ModeChange, type TransitionCause, Transitions } from "../../connection/gateway/mode-history.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import type { GatewayInbound } from "./inbound.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
 /** One account on an inbound connection: the interest that we have sent, and the messages received. */
@@ -115,4 +118,78 @@ export function nextInbound(
 ): readonly [InboundMode, InboundAction] | null {
   const row: Row = INBOUND_TRANSITIONS[mode];
   return row[what] ?? null;
+}
+
+/** The accounts of an inbound connection, by id. Their ids stay reserved until the connection is closed.
+ *  Otherwise a removed account's id could be reused for another account, which would get the wrong rules. */
+export class InboundAccounts extends Map<number, InboundAccount> {
+  /** The last account that was used: the next message is probably for the same one. */
+  #recent = 0;
+  #recentState: InboundAccount | null = null;
+
+  /** `make` returns the initial state of an account. */
+  constructor(
+    private readonly names: Pick<NameTable, "hold" | "release">,
+    private readonly make: (account: number) => InboundAccount,
+  ) {
+    super();
+  }
+
+  /** @hot Returns an account's state, and creates it on first use. */
+  state(account: number): InboundAccount {
+    if (account === this.#recent && this.#recentState !== null) return this.#recentState;
+    let state = this.get(account);
+    if (state === undefined) {
+      state = this.make(account);
+      this.set(account, state);
+      this.names.hold(account);
+    }
+    this.#recent = account;
+    this.#recentState = state;
+    return state;
+  }
+
+  /** Removes all accounts. Call it after the connection has closed and its counts were added to the
+   *  totals. */
+  override clear(): void {
+    for (const account of this.keys()) this.names.release(account);
+    super.clear();
+    this.#recentState = null;
+  }
+}
+
+/** An unused subject, for which we send an RS- before a snapshot. A nats-server before 2.9 stays optimistic
+ *  during a snapshot only if it has already received an RS- or a queue group for the account. Otherwise it
+ *  drops each message until the RS+ for that message's subject arrives. Source: gatewayAllSubsReceiveStart of
+ *  nats-server 2.8.4. */
+const KEEPS_OPTIMISTIC = bytesOf("$LDS.OPTIMISTIC");
+
+/** Replaces an account's rules on an open connection, and updates the interest that we have advertised. The
+ *  rules apply to messages immediately. The interest is sent in slices, as fast as the region reads it. */
+export function changeInboundRules(
+  session: GatewayInbound,
+  account: number,
+  rules: SubjectRules,
+  cause: TransitionCause,
+): void {
+  const { interestSender, core, host } = session;
+  const state = session.accounts.state(account);
+  const before = state.in;
+  state.in = rules;
+  state.ruleHits = state.ruleHits.under(rules);
+  if (!session.ready || session.closing !== null || rules.isLike(before)) return;
+  const hasSnapshot = state.mode === "Transitioning" || state.mode === "InterestOnly";
+  if (hasSnapshot && before.hasAllowList !== rules.hasAllowList && host.takesResponses(account)) {
+    for (const pattern of (rules.hasAllowList ? rules : before).responsePatterns)
+      interestSender.writeLine(rules.hasAllowList, account, pattern, 0, pattern.length, 0);
+  }
+  const staysOpen = !before.isClosed && !rules.isClosed && core.hasAccount(account);
+  if (staysOpen && state.mode === "Unknown" && !session.peerInterestOnly)
+    interestSender.writeLine(false, account, KEEPS_OPTIMISTIC, 0, KEEPS_OPTIMISTIC.length, 0);
+  // Switch to interest-only. The snapshot cancels every RS- and A- that the region got in optimistic mode.
+  if (core.hasAccount(account)) session.switchAccount(account, cause);
+  // A review sends the region the difference between the old and the new rules. A newly added account that
+  // the old rules denied needs no review, because its queue groups are sent along with the snapshot.
+  const isNew = cause === "account-added" && !hasSnapshot;
+  if (!before.isClosed || !isNew) interestSender.review(account, before, hasSnapshot);
 }

@@ -23,12 +23,12 @@ import { GATEWAY } from "../../protocol/verbs.ts";
 import type { GatewayHost } from "./host.ts";
 import {
   type InboundAccount,
+  InboundAccounts,
   type InboundAction,
   type InboundEvent,
   newAccount,
   nextInbound,
 } from "./inbound-account.ts";
-import { InboundAccounts } from "./inbound-accounts.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
 import { InboundMemory } from "./inbound-memory.ts";
 import { GatewayInterestSender } from "./interest-sender.ts";

@@ -3,8 +3,10 @@
 // we follow it.
 
 import type { RuleHits, SubjectRules } from "../../access/border/rules.ts";
-import { type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
+import { changeOfSnapshot, type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
 import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { grown } from "../../lib/grown.ts";
 import type { InboundMode } from "./inbound-account.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
@@ -70,4 +72,96 @@ export function shownMode(
 ): "Optimistic" | "Transitioning" | "Interest-Only" {
   if (mode === "InterestOnly") return "Interest-Only";
   return mode === "Transitioning" ? "Transitioning" : "Optimistic";
+}
+
+/** `#numbers` has two numbers for each account id. The first is the account's row count plus one, and the
+ *  second is the time when its snapshot was received. A first number of 0 means that the account is not
+ *  stored in this form. */
+const NUMBERS = 2;
+
+/** The accounts of an outbound connection. Most accounts become interest-only once and then do not change for
+ *  hours. To save memory, such an account is stored as two numbers, and gets a state object on demand. */
+export class OutboundAccounts {
+  /** Accounts that need more than the two numbers. */
+  readonly #kept = new Map<number, OutboundAccount>();
+  #numbers = new Float64Array(0);
+
+  /** `blank` creates an account's initial state. `added` is called for each new account. */
+  constructor(
+    private readonly blank: (account: number) => OutboundAccount,
+    private readonly added: (account: number) => void = () => {},
+  ) {}
+
+  /** The accounts that have a state object. They include all accounts with messages that were sent,
+   *  suppressed or denied. */
+  get kept(): ReadonlyMap<number, OutboundAccount> {
+    return this.#kept;
+  }
+
+  has(account: number): boolean {
+    return this.#kept.has(account) || this.#isNumbered(account);
+  }
+
+  /** Returns an account's state for reading. It may be a temporary object, so do not change or retain it. */
+  get(account: number): OutboundAccount | undefined {
+    return this.#kept.get(account) ?? (this.#isNumbered(account) ? this.#remade(account) : undefined);
+  }
+
+  /** Returns an account's state for changing, and creates it on first use. */
+  state(account: number): OutboundAccount {
+    const kept = this.#kept.get(account);
+    if (kept !== undefined) return kept;
+    const state = this.get(account) ?? this.blank(account);
+    if (this.#isNumbered(account)) this.#numbers[account * NUMBERS] = 0;
+    else this.added(account);
+    this.#kept.set(account, state);
+    return state;
+  }
+
+  /** Stores a new account as interest-only: its complete snapshot was received in one batch, with `rows`
+   *  subjects. */
+  snapshotReceived(account: number, rows: number, at: Millis): void {
+    const place = account * NUMBERS;
+    if (place >= this.#numbers.length) this.#numbers = grown(this.#numbers, place + NUMBERS);
+    if (!this.has(account)) this.added(account);
+    this.#numbers[place] = rows + 1;
+    this.#numbers[place + 1] = at;
+  }
+
+  /** Removes all accounts. Call it after the connection has closed and its counts were added to the
+   *  totals. */
+  clear(): void {
+    this.#kept.clear();
+    this.#numbers = new Float64Array(0);
+  }
+
+  *keys(): IterableIterator<number> {
+    yield* this.#kept.keys();
+    const count = this.#numbers.length / NUMBERS;
+    for (let account = 0; account < count; account++) if (this.#isNumbered(account)) yield account;
+  }
+
+  *values(): IterableIterator<OutboundAccount> {
+    for (const account of this.keys()) yield this.get(account)!;
+  }
+
+  *[Symbol.iterator](): IterableIterator<[number, OutboundAccount]> {
+    for (const account of this.keys()) yield [account, this.get(account)!];
+  }
+
+  #isNumbered(account: number): boolean {
+    const place = account * NUMBERS;
+    return place < this.#numbers.length && this.#numbers[place] !== 0;
+  }
+
+  #remade(account: number): OutboundAccount {
+    const state = this.blank(account);
+    const at = this.#numbers[account * NUMBERS + 1]!;
+    state.mode = "InterestOnly";
+    state.changed = changeOfSnapshot(account, at);
+    state.plainRows = this.#numbers[account * NUMBERS]! - 1;
+    state.transitions.began("first", at);
+    state.transitions.ended(at);
+    return state;
+  }
 }

@@ -22,8 +22,7 @@ import { NO_INTEREST_COUNT_MAX } from "../../lib/limits.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOutbound } from "./outbound.ts";
-import { newAccount, type OutboundAccount } from "./outbound-account.ts";
-import { OutboundAccounts } from "./outbound-accounts.ts";
+import { newAccount, type OutboundAccount, OutboundAccounts } from "./outbound-account.ts";
 import type { RemoteRows } from "./remote-rows.ts";
 
 const R = 0x52;

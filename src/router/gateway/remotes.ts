@@ -24,7 +24,6 @@ import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
 import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
-import { UrlOwners } from "./url-owners.ts";
 
 /** The short pause after losing a stable connection. It applies if the region was discovered (source:
  *  gateway.md §5.4), or if the peer could not resume our link. */
@@ -322,4 +321,39 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
 function note({ history, outage }: GatewayRemote, event: RemoteEvent): void {
   const last = history.toArray().findLast(({ what }) => what === event.what);
   if (outage.attempts <= 1 || last?.why !== event.why) history.pushOver(event);
+}
+
+/** Remembers which gateway answers at each configured URL. An entry `west` does not say whether its URLs lead
+ *  to one cluster `west` or to the servers `west/1` and `west/2`. A URL belongs to the entry's name until a
+ *  server answers there with a name of its own. */
+class UrlOwners {
+  /** The gateway name for each configured URL, keyed by keyOf(). */
+  #owners = new Map<string, string>();
+
+  set(url: ServerUrl, gateway: string): void {
+    this.#owners.set(keyOf(regionOf(gateway), url), gateway);
+  }
+
+  /** Returns the configured URLs by gateway name, without those of this server. Forgets removed URLs. */
+  group({ remotes, identity }: GatewayOptions): Map<string, ServerUrl[]> {
+    const before = this.#owners;
+    this.#owners = new Map();
+    const groups = new Map<string, ServerUrl[]>();
+    for (const { name, urls } of remotes) {
+      for (const url of urls) {
+        // Skip our own URL without dialing it: behind NAT, a server may be unable to reach the address that
+        // it advertises.
+        if (name === regionOf(identity.gateway) && urlKey(url) === identity.url) continue;
+        const owner = before.get(keyOf(name, url)) ?? name;
+        this.#owners.set(keyOf(name, url), owner);
+        groups.set(owner, [...(groups.get(owner) ?? []), url]);
+      }
+    }
+    groups.delete(identity.gateway);
+    return groups;
+  }
+}
+
+function keyOf(entry: string, url: ServerUrl): string {
+  return `${entry} ${urlKey(url)}`;
 }

@@ -6,10 +6,10 @@
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
 import type { Connection } from "../../connection/session/session.ts";
-import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
+import { HUB_SNAPSHOT_MILLIS, KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import {
@@ -22,7 +22,6 @@ import { COLUMNS } from "../inter-server/receivers.ts";
 import type { HubSeat } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
-import { KeptInterest } from "./kept-interest.ts";
 import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
@@ -299,4 +298,61 @@ export abstract class HubSession extends LeafSession {
     this.host.inspector.remove(this);
     this.host.failover.closing(this);
   }
+}
+
+/** Estimated memory of an entry in bytes, excluding its text. */
+const ENTRY_BYTES = 64;
+
+/** Holds a hub's interest outside the interest store, where it attracts no messages and is not advertised to
+ *  any peer. A hub advertises its interest only once, so a standby keeps it here until it takes over. */
+class KeptInterest {
+  /** The weight of each line, keyed by `subject queue`. */
+  readonly #weights = new Map<string, number>();
+  #bytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#weights.size === 0;
+  }
+
+  has(line: LeafInterestLine): boolean {
+    return this.#weights.has(keyOf(line));
+  }
+
+  /** Returns false if there is no room. */
+  add(line: LeafInterestLine): boolean {
+    const key = keyOf(line);
+    if (!this.#weights.has(key)) {
+      if (this.#bytes >= KEPT_INTEREST_BYTES_MAX) return false;
+      this.#bytes += key.length + ENTRY_BYTES;
+    }
+    this.#weights.set(key, line.weight);
+    return true;
+  }
+
+  remove(line: LeafInterestLine): void {
+    if (!this.isEmpty) this.#delete(keyOf(line));
+  }
+
+  /** Removes and yields the lines one by one. Other lines may be removed between two steps. */
+  *take(): Generator<LeafInterestLine, void> {
+    for (const [key, weight] of this.#weights) {
+      this.#delete(key);
+      const subjectTo = key.indexOf(" ");
+      const buf = Buffer.from(key, "latin1");
+      yield { buf, subjectFrom: 0, subjectTo, queuesFrom: subjectTo + 1, queuesTo: key.length, weight };
+    }
+  }
+
+  clear(): void {
+    this.#weights.clear();
+    this.#bytes = 0;
+  }
+
+  #delete(key: string): void {
+    if (this.#weights.delete(key)) this.#bytes -= key.length + ENTRY_BYTES;
+  }
+}
+
+function keyOf({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine): string {
+  return `${latin1TextOf(buf, subjectFrom, subjectTo)} ${latin1TextOf(buf, queuesFrom, queuesTo)}`;
 }

@@ -7,6 +7,7 @@ import { SubjectFilter } from "../../access/permissions/permission.ts";
 import type { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
 import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
+import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind, Kind } from "../../connection/session/kind.ts";
 import type { WayBack } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
@@ -20,17 +21,17 @@ import {
   isJetStreamOwn,
   isLoopSubject,
   isServersOwn,
+  isServiceReply,
 } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { OwnedRows } from "../inter-server/owned-rows.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
-import { DisconnectedQueues } from "./disconnected-queues.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadBound } from "./payload-bound.ts";
-import { mayReceive, maySend } from "./permits.ts";
 import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
 
@@ -334,5 +335,70 @@ export abstract class LeafSession extends CompressibleSession {
 
   protected onEnd(reason: CloseReason, now: Millis): void {
     this.host.leafEnded(this, reason, now);
+  }
+}
+
+/** @hot Whether the peer may send us a message with this subject. `_R_.` passes unchecked, as in nats-server
+ *  2.15.4 (leafnode.md §8). A routed reply is checked by the subject after its prefixes. If it comes from a
+ *  hub that we dialed, only our own deny_imports applies, because the message was already checked at its
+ *  origin. A peer that connected to us and merely claims to be a hub is held to its login's permissions. */
+function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
+  const from = behindPrefixes(buf, start, to);
+  if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
+  if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
+  // Allocates only with allow_responses.
+  return link.answers?.use(textOf(buf, start, to)) ?? false;
+}
+
+/** Whether a message with this literal subject may be sent to the peer. Routed replies are checked too,
+ *  because the peer may close the connection for a denied one. */
+function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
+  const from = behindPrefixes(buf, start, to);
+  if (isJetStreamOwn(buf, from, to)) return false;
+  if (link.out.isOpen) return true;
+  return link.out.allows(buf, from, to) || isServiceReply(buf, from, to);
+}
+
+/** Suspends the queue groups of a peer whose resumable link has lost its connection. After a second, their
+ *  messages go to other members, here and on other servers. Requests that only this peer could answer
+ *  fail. */
+class DisconnectedQueues {
+  deadline: Millis = NEVER;
+  isUnreachable = false;
+  /** The original number of members of each interest row, saved while its weight in the store is 0. */
+  readonly #weights = new Map<number, number>();
+
+  constructor(
+    private readonly core: SessionCore,
+    /** The peer's interest, which does not change while it is disconnected. */
+    private readonly rows: OwnedRows,
+  ) {}
+
+  paused(disconnectedAt: Millis): void {
+    if (!this.isUnreachable) this.deadline = disconnectedAt + UNREACHABLE_MILLIS;
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.deadline = NEVER;
+    this.#reaches(false);
+    const { store, interest } = this.core;
+    for (const row of this.rows) {
+      if (store.groupQueue(store.rowGroup(row)) === 0) continue;
+      this.#weights.set(row, store.rowWeight(row));
+      interest.changeWeight(row, 0);
+    }
+  }
+
+  resumed(): void {
+    this.deadline = NEVER;
+    if (this.isUnreachable) this.#reaches(true);
+    for (const [row, weight] of this.#weights) this.core.interest.changeWeight(row, weight);
+    this.#weights.clear();
+  }
+
+  #reaches(isReachable: boolean): void {
+    this.isUnreachable = !isReachable;
+    this.core.generations.moved();
   }
 }

@@ -11,8 +11,8 @@ import { base62 } from "../../lib/random.ts";
 import { gatewayOf } from "../../lib/region-name.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
-import type { AccountsOptions } from "../auth/options.ts";
-import { boundsOf } from "../auth/options.ts";
+import { type AccountsOptions, boundsOf } from "../auth/options.ts";
+import { type Holders, hasHolder, RECEIVERS } from "../inter-server/receivers.ts";
 import { LeafAccepted } from "../leaf/accepted.ts";
 import type { LeafHost } from "../leaf/host.ts";
 import type { HubSession } from "../leaf/hub-session.ts";
@@ -26,7 +26,6 @@ import { wrongAccount } from "../sidecar/cluster-account.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
 import { InspectSession } from "../sidecar/inspector/inspect-session.ts";
 import type { Inspector } from "../sidecar/inspector/inspector.ts";
-import { AccountLeafs } from "./account-leafs.ts";
 import type { OpenSocket, PeerContext } from "./context.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 import type { Gateways } from "./gateways.ts";
@@ -351,4 +350,42 @@ export class Leafs implements LeafHost {
 /** Whether two remotes have the same options apart from their index, so that a connection can stay open. */
 export function isSameRemote(one: LeafRemoteOptions, other: LeafRemoteOptions): boolean {
   return isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
+}
+
+const PASS_ISOLATION: Holders = RECEIVERS.isolatedSpoke.interest | RECEIVERS.isolatedHub.interest;
+
+/** An account's leaf node connections that have completed their handshake. There may be thousands, so an
+ *  operation on one connection must not iterate over all of them. */
+class AccountLeafs {
+  readonly all = new Set<LeafSession>();
+  /** The leaf nodes whose resumable link is waiting for a new connection. */
+  readonly disconnected = new Set<LeafSession>();
+  readonly #unisolated = new Set<LeafSession>();
+  /** The accepted connections, by server name. The lists are replaced rather than changed, because a member
+   *  may close while its list is being iterated. */
+  readonly #byName = new Map<string, readonly LeafSession[]>();
+
+  add(session: LeafSession): void {
+    const { isolated, solicited, remoteName } = session;
+    this.all.add(session);
+    if (!isolated) this.#unisolated.add(session);
+    if (!solicited) this.#byName.set(remoteName, [...this.named(remoteName), session]);
+  }
+
+  remove(session: LeafSession): void {
+    for (const set of [this.all, this.disconnected, this.#unisolated]) set.delete(session);
+    const namesakes = this.named(session.remoteName).filter((other) => other !== session);
+    if (namesakes.length === 0) this.#byName.delete(session.remoteName);
+    else this.#byName.set(session.remoteName, namesakes);
+  }
+
+  /** The accepted connections with this server name. */
+  named(name: string): readonly LeafSession[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  /** The connections to which interest may be advertised if it comes from this kind of peer (`holder`). */
+  interestedIn(holder: number): ReadonlySet<LeafSession> {
+    return hasHolder(PASS_ISOLATION, holder) ? this.all : this.#unisolated;
+  }
 }

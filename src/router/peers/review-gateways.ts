@@ -19,7 +19,7 @@ import type { PasswordChecks } from "../../connection/session/password-checks.ts
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { GatewayInbound } from "../gateway/inbound.ts";
-import { changeInboundRules } from "../gateway/inbound-rules.ts";
+import { changeInboundRules } from "../gateway/inbound-account.ts";
 import { GatewayOutbound } from "../gateway/outbound.ts";
 import type { GatewayRemote } from "../gateway/remotes.ts";
 import { withLogin } from "../gateway/trust.ts";

@@ -22,7 +22,7 @@ import {
 } from "../../protocol/account-identity.ts";
 import type { IdentityEvents } from "../gateway/host.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
-import { changeInboundRules } from "../gateway/inbound-rules.ts";
+import { changeInboundRules } from "../gateway/inbound-account.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
 import type { LeafRemoteOptions } from "../leaf/options.ts";
 import type { LeafRemote } from "../leaf/remotes.ts";
