@@ -40,7 +40,7 @@ export function unsupported({ protocol, noResponders, headers }: Connect): strin
 /** Sends INFOs after the first one: only to clients whose protocol supports that, and not before their first
  *  PING was answered. Source: client-and-auth.md §1.2. */
 export class AsyncInfo {
-  #isKnown = false;
+  #isSupported = false;
   #isDue = false;
   #more: object = {};
 
@@ -49,7 +49,7 @@ export class AsyncInfo {
 
   /** Call it when CONNECT arrives, with the client's protocol version. */
   connected(protocol: number): void {
-    this.#isKnown = protocol === 1;
+    this.#isSupported = protocol === 1;
     this.#isDue = true;
   }
 
@@ -58,14 +58,14 @@ export class AsyncInfo {
   pinged(client: () => object): void {
     if (!this.#isDue) return;
     this.#isDue = false;
-    if (this.#isKnown) this.send({ ...client(), ...this.#more });
+    if (this.#isSupported) this.send({ ...client(), ...this.#more });
   }
 
   /** Sends an INFO because the server's fields have changed, if the client's protocol supports that. Before
    *  the client's first PING is answered, `more` is only stored for the INFO that pinged() sends. */
   changed(more: object): void {
     this.#more = more;
-    if (this.#isKnown && !this.#isDue) this.send(more);
+    if (this.#isSupported && !this.#isDue) this.send(more);
   }
 }
 

@@ -305,8 +305,8 @@ export class ClientSession extends ProtocolSession {
 
   /** Applies new limits and timeouts. Clients that support later INFOs receive a changed max_payload. */
   reconfigure(options: ClientOptions, now: Millis): void {
-    const told = ({ maxPayload, connectUrls }: ClientOptions): string => `${maxPayload} ${connectUrls}`;
-    const isOther = told(options) !== told(this.options);
+    const advertised = ({ maxPayload, connectUrls }: ClientOptions): string => `${maxPayload} ${connectUrls}`;
+    const isOther = advertised(options) !== advertised(this.options);
     this.options = options;
     this.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
     if (this.#connected) this.reader.lineMax = options.maxControlLine;

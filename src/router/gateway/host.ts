@@ -90,7 +90,7 @@ export interface GatewayHost {
   outboundConfirmed(session: GatewayOutbound, now: Millis): void;
   /** The remote sent the URLs of `gateway`, which is either the remote itself or a third cluster. */
   urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
-  /** A round-trip time was measured, or a session's `isOverdue` or `isDoubted` has changed. */
+  /** A round-trip time was measured, or a session's `isOverdue` or `isSuspect` has changed. */
   distanceMeasured(): void;
   outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
 }

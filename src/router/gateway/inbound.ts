@@ -347,9 +347,9 @@ export class GatewayInbound extends ProtocolSession {
     for (const account of this.core.ownAccounts) this.#addQueueGroups(account);
     this.interestSender.pump();
     this.announceGateways();
-    const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
+    const startsOptimistic = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
     for (const account of this.core.ownAccounts) {
-      if (!waits || this.core.isSystem(account)) this.switchAccount(account, "handshake");
+      if (!startsOptimistic || this.core.isSystem(account)) this.switchAccount(account, "handshake");
     }
   }
 

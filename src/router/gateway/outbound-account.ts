@@ -99,12 +99,12 @@ export class OutboundAccounts {
   }
 
   has(account: number): boolean {
-    return this.#kept.has(account) || this.#isNumbered(account);
+    return this.#kept.has(account) || this.#isCompact(account);
   }
 
   /** Returns an account's state for reading. It may be a temporary object, so do not change or retain it. */
   get(account: number): OutboundAccount | undefined {
-    return this.#kept.get(account) ?? (this.#isNumbered(account) ? this.#remade(account) : undefined);
+    return this.#kept.get(account) ?? (this.#isCompact(account) ? this.#expand(account) : undefined);
   }
 
   /** Returns an account's state for changing, and creates it on first use. */
@@ -112,7 +112,7 @@ export class OutboundAccounts {
     const kept = this.#kept.get(account);
     if (kept !== undefined) return kept;
     const state = this.get(account) ?? this.blank(account);
-    if (this.#isNumbered(account)) this.#numbers[account * NUMBERS] = 0;
+    if (this.#isCompact(account)) this.#numbers[account * NUMBERS] = 0;
     else this.added(account);
     this.#kept.set(account, state);
     return state;
@@ -138,7 +138,7 @@ export class OutboundAccounts {
   *keys(): IterableIterator<number> {
     yield* this.#kept.keys();
     const count = this.#numbers.length / NUMBERS;
-    for (let account = 0; account < count; account++) if (this.#isNumbered(account)) yield account;
+    for (let account = 0; account < count; account++) if (this.#isCompact(account)) yield account;
   }
 
   *values(): IterableIterator<OutboundAccount> {
@@ -149,12 +149,12 @@ export class OutboundAccounts {
     for (const account of this.keys()) yield [account, this.get(account)!];
   }
 
-  #isNumbered(account: number): boolean {
+  #isCompact(account: number): boolean {
     const place = account * NUMBERS;
     return place < this.#numbers.length && this.#numbers[place] !== 0;
   }
 
-  #remade(account: number): OutboundAccount {
+  #expand(account: number): OutboundAccount {
     const state = this.blank(account);
     const at = this.#numbers[account * NUMBERS + 1]!;
     state.mode = "InterestOnly";

@@ -57,7 +57,7 @@ export class GatewayOutbound extends ProtocolSession {
   isOverdue = false;
   /** Another server of the peer's region has become active, and the peer has not answered a PING since. Until
    *  it does, queue groups prefer other remotes. */
-  isDoubted = false;
+  isSuspect = false;
   /** The connection leads to another server of our own region, and carries only heartbeats. */
   readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
@@ -223,7 +223,7 @@ export class GatewayOutbound extends ProtocolSession {
     else if (this.ready) {
       this.#logSwitches(now);
       this.checkHeartbeat(now);
-      if (!this.isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#reaches(false);
+      if (!this.isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#setReachable(false);
     }
   }
 
@@ -306,7 +306,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 
-  #reaches(isReachable: boolean): void {
+  #setReachable(isReachable: boolean): void {
     this.isUnreachable = !isReachable;
     this.host.reachabilityChanged();
   }
@@ -321,15 +321,15 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   /** Marks the peer as suspect until it answers the PING that this method sends. */
-  doubt(): void {
-    this.isDoubted = true;
+  suspect(): void {
+    this.isSuspect = true;
     this.sync();
     this.host.distanceMeasured();
   }
 
   #pong(now: Millis): void {
-    const isNews = this.keepalive.pong(now) || this.isDoubted;
-    this.isDoubted &&= !this.isSynced;
+    const isNews = this.keepalive.pong(now) || this.isSuspect;
+    this.isSuspect &&= !this.isSynced;
     if (isNews) this.host.distanceMeasured();
   }
 
@@ -345,7 +345,7 @@ export class GatewayOutbound extends ProtocolSession {
   override linkResumed(now: Millis): void {
     this.host.outboundResumed(this, now);
     super.linkResumed(now);
-    if (this.isUnreachable) this.#reaches(true);
+    if (this.isUnreachable) this.#setReachable(true);
   }
 
   protected onClosing(): void {

@@ -50,7 +50,7 @@ export class RemoteInterest {
   readonly modes = new ModeHistory();
   readonly switchLog = new ModeSwitchLog();
   /** The peer's format of the start and complete commands. */
-  readonly shapes = new CommandShapes();
+  readonly shapes = new CommandTemplates();
   /** The account of the previous line, which is cached because the next line probably has the same
    *  account. */
   #recent: OutboundAccount | null = null;
@@ -313,7 +313,7 @@ const TEXTS = 8;
 
 /** Templates of the peer's start and complete commands, with which WebAssembly recognizes these INFO lines
  *  without parsing JSON. A template consists of the text before the account's name and the text after it. */
-export class CommandShapes {
+export class CommandTemplates {
   /** The start template followed by the complete template, in the layout that WebAssembly reads. */
   readonly bytes = new Uint8Array(2 * TEMPLATE_BYTES);
   /** Increases with each learned template; 0 while there is none. */

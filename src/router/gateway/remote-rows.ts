@@ -140,7 +140,7 @@ export class RemoteRows {
       if (isPart) store.setRowTag(added, PART | ONLY_PART);
       return true;
     }
-    if (hasRoom) this.#give(interest);
+    if (hasRoom) this.#release(interest);
     // Nothing was added: either the row exists already, or the budget or the limit on match cost refused it.
     const row = store.find(interest);
     if (row !== 0) store.setRowTag(row, isPart ? store.rowTag(row) + PART : store.rowTag(row) & ~ONLY_PART);
@@ -178,7 +178,7 @@ export class RemoteRows {
     if (row === 0) return;
     const tag = isPart ? store.rowTag(row) - PART : store.rowTag(row) | ONLY_PART;
     if (tag !== ONLY_PART) return store.setRowTag(row, tag);
-    this.#give(interest);
+    this.#release(interest);
     this.core.interest.remove(row);
     this.#counted(state, interest.queue, -1);
   }
@@ -282,7 +282,7 @@ export class RemoteRows {
       const node = cursor.next();
       const row = this.#rowIn(store.groupOf(node, 0, InterestKind.Gateway));
       if (row === 0) continue;
-      this.#give(this.#lineOf(state, this.#patternOf(node), 0));
+      this.#release(this.#lineOf(state, this.#patternOf(node), 0));
       interest.remove(row);
       this.#counted(state, 0, -1);
     }
@@ -359,7 +359,7 @@ export class RemoteRows {
     return this.memory.interest.take(buf, from, to, this.core.queues.length(queue));
   }
 
-  #give({ buf, from, to, queue }: Interest): void {
+  #release({ buf, from, to, queue }: Interest): void {
     this.memory.interest.give(buf, from, to, this.core.queues.length(queue));
   }
 

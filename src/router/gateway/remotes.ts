@@ -23,7 +23,7 @@ import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
-import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
+import { distinguishesRegions, trustsLogin, withLogin } from "./trust.ts";
 
 /** The short pause after losing a stable connection. It applies if the region was discovered (source:
  *  gateway.md §5.4), or if the peer could not resume our link. */
@@ -38,8 +38,8 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   readonly urls = new RegionUrls();
   /** The URLs that remain in this round. The last one is being tried. */
   round: ServerUrl[] = [];
-  /** When an inbound connection from the region last made us dial it early; see prompted(). */
-  promptedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When an inbound connection from the region last made us dial it early; see dialEarly(). */
+  dialedEarlyAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(readonly name: string) {
     super();
@@ -165,7 +165,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     if (isListed ? source === "gossip" : rejectUnknown) return;
     const known = this.all.get(name);
     if (known === undefined && isListed && this.#claimsUrl(name, texts)) return;
-    if (!believesLogin(this.options, name)) {
+    if (!trustsLogin(this.options, name)) {
       const why = "it has no login of its own; list its URL in gateway.gateways, or give that entry a login";
       if (known === undefined && !this.all.has(regionOf(name))) this.limits.refuse("login", name, why, now);
     } else if (known === undefined) this.#discover(name, texts, now, source);
@@ -217,10 +217,10 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   /** Dials a region at once because it has just connected to us, and so is probably reachable. This happens
    *  at most once a second: two regions that close each other's connections would otherwise redial without
    *  any pause. */
-  prompted(name: string, now: Millis): void {
+  dialEarly(name: string, now: Millis): void {
     for (const remote of [this.all.get(name), this.all.get(regionOf(name))]) {
-      if (remote?.state === "waiting" && now - remote.promptedAt >= REDIAL_MILLIS)
-        remote.nextAt = remote.promptedAt = now;
+      if (remote?.state === "waiting" && now - remote.dialedEarlyAt >= REDIAL_MILLIS)
+        remote.nextAt = remote.dialedEarlyAt = now;
     }
     this.tick(now);
   }
@@ -275,8 +275,11 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     remote.failed(this.log, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
     const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
-    const isCut = session !== null && session.disconnectedAt !== NEVER && !isRefused;
-    this.wait(remote, now + (isCut ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)));
+    const isDisconnected = session !== null && session.disconnectedAt !== NEVER && !isRefused;
+    this.wait(
+      remote,
+      now + (isDisconnected ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)),
+    );
   }
 
   protected override closed(

@@ -20,7 +20,7 @@ export function distinguishesRegions({
 
 /** Whether to trust the URLs that a gateway announces when it logs in. A login that several regions share
  *  does not prove that the gateway is the listed region it claims to be. */
-export function believesLogin(options: GatewayOptions, gateway: string): boolean {
+export function trustsLogin(options: GatewayOptions, gateway: string): boolean {
   if (entryOf(options, gateway) === undefined || !distinguishesRegions(options)) return true;
   return options.knownHosts !== null || configuredFor(options.logins, gateway) !== undefined;
 }

@@ -45,7 +45,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   }
 
   /** Called when the last line of a snapshot is written. */
-  protected finished(_list: Snapshot): void {}
+  protected finished(_snapshot: Snapshot): void {}
 
   /** Whether all snapshots are written. */
   get isIdle(): boolean {

@@ -66,7 +66,7 @@ export class ReplyInterest {
   /** Call it when plain interest in buf[from, to) begins or ends. Returns false if the new interest must not
    *  be sent, because the subject is already advertised as a reply. nats-server would count the interest
    *  twice, and its other peers would then keep it for ever. */
-  isNews(account: number, buf: Uint8Array, from: number, to: number, isAdded: boolean): boolean {
+  shouldSend(account: number, buf: Uint8Array, from: number, to: number, isAdded: boolean): boolean {
     if (this.#expected.size === 0) return true;
     const key = keyOf(account, buf, from, to);
     if (!isAdded) this.#expected.delete(key);

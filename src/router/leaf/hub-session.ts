@@ -245,7 +245,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   #keeps(line: LeafInterestLine): boolean {
-    if (this.ready && !this.#isImportedService(line) && !this.#mayBeOfRegions(line)) return false;
+    if (this.ready && !this.#isImportedService(line) && !this.#mayBeEcho(line)) return false;
     const kept = this.ready ? this.#withheld : this.#kept;
     if (!kept.add(line)) this.refuseInterest();
     return true;
@@ -255,7 +255,7 @@ export abstract class HubSession extends LeafSession {
     return this.rule.serviceList.covers(buf, from, to) && !isServersOwn(buf, from, to, false);
   }
 
-  #mayBeOfRegions({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
+  #mayBeEcho({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
     const withholds = (echo: number): boolean => (this.#echoes & echo) !== 0;
     if (withholds(Echo.Api) && isOtherDomainApi(buf, from, to, this.ownApi)) return true;
     const { queues, store } = this.core;

@@ -37,7 +37,7 @@ export class ImportRule {
    *  consumers with equal names are kept apart. */
   readonly consumerList: SubjectList;
 
-  /** `imports` must be the result of keptAtHome(). */
+  /** `imports` must be the result of importsToBlock(). */
   constructor(readonly imports: readonly ClusterImport[]) {
     const subjectsOf = (type: ClusterImport["type"]): string[] =>
       imports.filter((each) => each.type === type).map(({ subject }) => subject);
@@ -70,7 +70,7 @@ export function passesForOwnConsumers({ type, subject }: Omit<ClusterImport, "ex
 /** Selects the imports to which the rule applies. A stream import is left out if the exporting account does
  *  not cross, because its messages must then cross in the importing account. A service import is always
  *  selected: otherwise the service would run once in each region. */
-export function keptAtHome(
+export function importsToBlock(
   imports: readonly ClusterImport[],
   crosses: (exporter: string) => boolean,
 ): ClusterImport[] {

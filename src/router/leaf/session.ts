@@ -31,7 +31,7 @@ import { ReplyInterest } from "../inter-server/reply-interest.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
-import { PayloadBound } from "./payload-bound.ts";
+import { PayloadLimit } from "./payload-limit.ts";
 import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
 
@@ -58,7 +58,7 @@ export abstract class LeafSession extends CompressibleSession {
   headers = false;
   /** The subject prefix of the JetStream API in the peer's domain; empty if the peer has no domain. */
   ownApi: Uint8Array = NOTHING;
-  readonly payload = new PayloadBound();
+  readonly payload = new PayloadLimit();
   /** `ready`: the connection sends and receives messages now. `wasReady`: it has done so at some time. They
    *  differ after it has become a standby again. */
   ready = false;
@@ -216,7 +216,7 @@ export abstract class LeafSession extends CompressibleSession {
    *  the new number of members; 0 if the last member has left. */
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
-    if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
+    if (queue === 0 && !this.#replyInterest.shouldSend(this.account, subject, from, to, weight > 0)) return;
     this.interestSender.write(subject, from, to, queue, weight);
     this.enforcePendingMax();
   }
@@ -381,7 +381,7 @@ class DisconnectedQueues {
   tick(now: Millis): void {
     if (now < this.deadline) return;
     this.deadline = NEVER;
-    this.#reaches(false);
+    this.#setReachable(false);
     const { store, interest } = this.core;
     for (const row of this.rows) {
       if (store.groupQueue(store.rowGroup(row)) === 0) continue;
@@ -392,12 +392,12 @@ class DisconnectedQueues {
 
   resumed(): void {
     this.deadline = NEVER;
-    if (this.isUnreachable) this.#reaches(true);
+    if (this.isUnreachable) this.#setReachable(true);
     for (const [row, weight] of this.#weights) this.core.interest.changeWeight(row, weight);
     this.#weights.clear();
   }
 
-  #reaches(isReachable: boolean): void {
+  #setReachable(isReachable: boolean): void {
     this.isUnreachable = !isReachable;
     this.core.generations.moved();
   }

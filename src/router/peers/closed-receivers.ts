@@ -10,7 +10,7 @@ import type { InterestCleanup } from "./interest-cleanup.ts";
 /** All connections that close within this time share one search of the caches. */
 const DELAY_MILLIS: Millis = 5_000;
 
-interface Parts {
+interface Dependencies {
   readonly forwarder: Pick<Forwarder, "fastPath" | "releaseClosed">;
   readonly cleanup: Pick<InterestCleanup, "inSlices">;
 }
@@ -18,7 +18,7 @@ interface Parts {
 export class ClosedReceivers {
   #releaseAt: Millis = NEVER;
 
-  constructor(private readonly core: Parts) {}
+  constructor(private readonly core: Dependencies) {}
 
   add(session: Session, now: Millis): void {
     this.core.forwarder.fastPath?.sessionEnded(session);

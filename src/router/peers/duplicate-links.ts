@@ -44,7 +44,7 @@ export class DuplicateLinks {
   readonly #advertised = new Map<LeafSession, Advertisement>();
   /** The position of the incremental scan over `#advertised`. */
   #round = this.#advertised.entries();
-  #lookAt: Millis = 0;
+  #checkAt: Millis = 0;
 
   constructor(
     private readonly core: DuplicatesContext,
@@ -75,19 +75,19 @@ export class DuplicateLinks {
 
   /** Checks for the next batch of connections whether another region is connected to the same cluster. */
   tick(now: Millis): void {
-    if (now < this.#lookAt) return;
-    this.#lookAt = now + CHECK_MILLIS;
+    if (now < this.#checkAt) return;
+    this.#checkAt = now + CHECK_MILLIS;
     for (let i = 0; i < CHECKED_MAX; i++) {
       const { done, value } = this.#round.next();
       if (done === true) {
         this.#round = this.#advertised.entries();
         return;
       }
-      this.#look(value[0], this.#regionWith(value[0].account, value[1].name));
+      this.#setRegion(value[0], this.#regionWith(value[0].account, value[1].name));
     }
   }
 
-  #look(session: LeafSession, region: string | undefined): void {
+  #setRegion(session: LeafSession, region: string | undefined): void {
     if (region === this.regions.get(session)) return;
     if (region === undefined) {
       this.regions.delete(session);

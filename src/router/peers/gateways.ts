@@ -158,7 +158,7 @@ export class Gateways implements GatewayHost {
   tick(): void {
     this.#stateLog.tick(this.core.now());
     this.budgets.tick(this.core.now());
-    this.regions.doubtReplaced();
+    this.regions.suspectReplacedServers();
     if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
     this.core.forwarder.flushCounters();
     this.countUsage();
@@ -251,13 +251,13 @@ export class Gateways implements GatewayHost {
     closeOlderInbounds(session, this.inbounds);
     this.core.pair?.linked(session);
     this.remotes.learn(info.gateway, info.urls, now, "region");
-    this.remotes.prompted(info.gateway, now);
+    this.remotes.dialEarly(info.gateway, now);
     this.regions.changed();
     this.core.leafs?.gatewayJoined(session.gateway);
   }
 
   inboundResumed({ gateway }: GatewayInbound, now: Millis): void {
-    this.remotes.prompted(gateway, now);
+    this.remotes.dialEarly(gateway, now);
   }
 
   /** Returns the gateways to announce to the gateway `to`; null stands for a server of this cluster. */
@@ -394,6 +394,6 @@ function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
 
 /** The distance by which queue groups choose a cluster. A cluster that does not answer counts as farthest, so
  *  it is chosen only as a last resort. */
-function distanceOf({ keepalive, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
-  return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
+function distanceOf({ keepalive, isUnreachable, isOverdue, isSuspect }: GatewayOutbound): Millis {
+  return isUnreachable || isOverdue || isSuspect ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
 }

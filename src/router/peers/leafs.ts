@@ -17,7 +17,7 @@ import { LeafAccepted } from "../leaf/accepted.ts";
 import type { LeafHost } from "../leaf/host.ts";
 import type { HubSession } from "../leaf/hub-session.ts";
 import type { LeafLimits, LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../leaf/options.ts";
-import { RefusedSizes } from "../leaf/payload-bound.ts";
+import { RefusedSizes } from "../leaf/payload-limit.ts";
 import { type LeafDialRequest, LeafRemotes } from "../leaf/remotes.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import { LeafSolicited } from "../leaf/solicited.ts";

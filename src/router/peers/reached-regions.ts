@@ -69,7 +69,7 @@ export class ReachedRegions {
   /** Call it at each tick. When a server of another region becomes active, the reason may be that the
    *  previously active server of that region has failed. On an idle link we would not notice that failure. So
    *  the previously active server must answer a PING before it is preferred for queue groups again. */
-  doubtReplaced(): void {
+  suspectReplacedServers(): void {
     const before = this.#forwarding;
     this.#forwarding = this.gateways.outbounds.filter(
       (one) => namesServer(one.gateway) && this.wantsMessages(one),
@@ -78,7 +78,7 @@ export class ReachedRegions {
       .filter((one) => !before.includes(one))
       .map((one) => regionOf(one.gateway));
     for (const one of this.#forwarding)
-      if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
+      if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.suspect();
   }
 
   /** Whether the remote server has interest outside the system account. A standby has none. */

@@ -84,7 +84,7 @@ export class Routes implements RouteHost, RouteTable {
       if (options === null || isOther) session.close("Configuration Changed");
       else {
         session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
-        this.#askAgain(session, known);
+        this.#recheckLogin(session, known);
       }
     }
   }
@@ -92,7 +92,7 @@ export class Routes implements RouteHost, RouteTable {
   /** Resumes each waiting duplicate connection once the route that it duplicates has closed. */
   tick(now: Millis): void {
     for (const session of this.#waiting) {
-      if (this.#inPlaceOf(session) === undefined) session.resume(now);
+      if (this.#duplicateOf(session) === undefined) session.resume(now);
     }
     this.#poolCheck.tick(now);
   }
@@ -145,7 +145,7 @@ export class Routes implements RouteHost, RouteTable {
 
   /** Closes the connection if the new options would refuse its login. `known` is the configured password that
    *  the login matched before. */
-  #askAgain(session: RouteSession, known: string | null): void {
+  #recheckLogin(session: RouteSession, known: string | null): void {
     const { login } = session;
     if (login === null) return;
     this.core.logins.passwords.repeat(session, known, (check) => {
@@ -161,8 +161,8 @@ export class Routes implements RouteHost, RouteTable {
 
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits" {
     const { serverId, serverName, name, fields } = session;
-    const other = this.#inPlaceOf(session);
-    const stays = other === undefined ? session : this.#staying(other, session);
+    const other = this.#duplicateOf(session);
+    const stays = other === undefined ? session : this.#routeToKeep(other, session);
     if (stays === other) return "duplicate";
     if (stays === null) {
       // Let only one duplicate wait: each may hold megabytes of input until the decision.
@@ -194,14 +194,14 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   /** Returns the ready connection that carries the same accounts to the same server. */
-  #inPlaceOf(session: RouteSession): RouteSession | undefined {
+  #duplicateOf(session: RouteSession): RouteSession | undefined {
     return this.ready.find((other) => isSame(other, session));
   }
 
   /** Returns which of two connections to the same server stays; null if the other end decides. If two servers
    *  dial each other, both must keep the same connection. A nats-server keeps the one whose INFO it reads
    *  first, which we cannot know, so we leave the decision to it. */
-  #staying(one: RouteSession, other: RouteSession): RouteSession | null {
+  #routeToKeep(one: RouteSession, other: RouteSession): RouteSession | null {
     if (!other.isIsthmus) return null;
     const isOurs = one.solicited !== null;
     if (isOurs === (other.solicited !== null)) return isOurs ? one : null;

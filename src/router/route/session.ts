@@ -225,7 +225,7 @@ export class RouteSession extends CompressibleSession {
   ): void {
     if (!this.ready || this.closing !== null) return;
     const isPlain = queue === 0 && origin === null;
-    if (isPlain && !this.#replyInterest.isNews(account, subject, 0, length, weight > 0)) return;
+    if (isPlain && !this.#replyInterest.shouldSend(account, subject, 0, length, weight > 0)) return;
     this.interestSender.write(account, subject, length, queue, origin, weight);
     this.enforcePendingMax();
   }

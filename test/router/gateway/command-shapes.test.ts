@@ -3,15 +3,15 @@ import fc from "fast-check";
 import { InterestStore } from "../../../src/interest/store.ts";
 import { NameTable } from "../../../src/lib/intern.ts";
 import { commandLine } from "../../../src/protocol/gateway-writer.ts";
-import { CommandShapes } from "../../../src/router/gateway/remote-interest.ts";
+import { CommandTemplates } from "../../../src/router/gateway/remote-interest.ts";
 import { bytes } from "../../support/bytes.ts";
 
 const { batchReader } = new InterestStore(1);
 const names = new NameTable(1, 1_000_000);
 
 /** The formats of gateway B's start and complete commands, learned from those of account FIRST. */
-function taught(): CommandShapes {
-  const shapes = new CommandShapes();
+function taught(): CommandTemplates {
+  const shapes = new CommandTemplates();
   for (const command of [2, 3] as const) {
     const line = bytes(commandLine("B", command, "FIRST"));
     shapes.learn(line, 5, line.length - 2, command, btoa("FIRST"));
@@ -20,7 +20,7 @@ function taught(): CommandShapes {
 }
 
 /** The result for a line that is followed by another one. */
-function seen(shapes: CommandShapes, line: string): string | null {
+function seen(shapes: CommandTemplates, line: string): string | null {
   const buf = bytes(`${line}PING\r\n`);
   batchReader.expect(shapes);
   batchReader.feed(buf, 0, buf.length);
@@ -74,7 +74,7 @@ test("an incomplete line is not recognised", () => {
 });
 
 test("a command with two payload fields is not used as a format", () => {
-  const commands = new CommandShapes();
+  const commands = new CommandTemplates();
   const line = commandLine("B", 2, "ACC").replace("}\r\n", `,"GATEWAY_CMD_PAYLOAD":"${btoa("ACC")}"}\r\n`);
   const buf = bytes(line);
   commands.learn(buf, 5, buf.length - 2, 2, btoa("ACC"));

@@ -75,7 +75,7 @@ describe("queue groups", () => {
     expect(counts()).toEqual([0, 1]);
     // The old server was only slow.
     old.send("PONG");
-    expect(server.core.outbounds.map(({ isDoubted }) => isDoubted)).toEqual([false, false]);
+    expect(server.core.outbounds.map(({ isSuspect }) => isSuspect)).toEqual([false, false]);
   });
 
   test("are served once if several wildcard subscriptions match", () => {

@@ -54,6 +54,6 @@ export function silentSince({ disconnectedAt, progress }: Session): Millis {
   return Math.min(disconnectedAt, progress.stalledSince);
 }
 
-function hasFailed({ ended, disconnectedAt, isDoubted }: GatewayOutbound): boolean {
-  return ended || disconnectedAt !== NEVER || isDoubted;
+function hasFailed({ ended, disconnectedAt, isSuspect }: GatewayOutbound): boolean {
+  return ended || disconnectedAt !== NEVER || isSuspect;
 }

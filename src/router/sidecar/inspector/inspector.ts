@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import type { NameTable } from "../../../lib/intern.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
-import { ImportRule, keptAtHome } from "../../leaf/import-rule.ts";
+import { ImportRule, importsToBlock } from "../../leaf/import-rule.ts";
 import type { LeafRemote, LeafRemotes } from "../../leaf/remotes.ts";
 import type { AccountDetails } from "./account-details.ts";
 import { InspectSession } from "./inspect-session.ts";
@@ -236,7 +236,7 @@ export class Inspector {
 
   #apply({ session, details }: InspectedAccount): void {
     if (session === null) return;
-    const imports = keptAtHome(details?.imports ?? [], (exporter) =>
+    const imports = importsToBlock(details?.imports ?? [], (exporter) =>
       this.#crosses(exporter, session.cluster),
     );
     if (!isDeepStrictEqual(imports, session.rule.imports)) session.follow(new ImportRule(imports));

@@ -19,7 +19,7 @@ interface Refusal {
 const NO_REFUSAL: Refusal = { size: Number.POSITIVE_INFINITY, until: NEVER };
 
 /** The limit of one connection. Sizes are in bytes and include headers. */
-export class PayloadBound {
+export class PayloadLimit {
   /** The largest message that may be sent. */
   max = ANY_SIZE;
   #announced = ANY_SIZE;
@@ -84,7 +84,7 @@ export class PayloadBound {
 export class RefusedSizes {
   readonly #sizes = new AgedMap<string, Refusal>(REFUSED_SIZES_MAX, (peer) => peer.length);
 
-  add(peer: string, { refused: size }: PayloadBound, now: Millis): void {
+  add(peer: string, { refused: size }: PayloadLimit, now: Millis): void {
     if (size === 0) return;
     this.#sizes.dropWhile(() => !this.#sizes.hasRoom(peer.length));
     if (this.#sizes.hasRoom(peer.length)) this.#sizes.set(peer, { size, until: now + REFUSED_SIZE_MILLIS });
