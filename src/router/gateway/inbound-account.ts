@@ -9,6 +9,7 @@
 // - "threshold": we have sent RS- for `interestOnlyThreshold` subjects, and a message arrives on yet another
 //   unwanted subject. See noInterestFor() in inbound.ts.
 // - "leaf-joined" and "account-added": see leafJoined() and accountAdded() in peers/gateways.ts.
+//   sidecar/account-identities.ts also raises "account-added", after it has compared account identities.
 // - "rules-changed": see changeInboundRules() below.
 //
 // The sending side follows our decision; see wants() in outbound.ts. Source: gateway.md §3.4–§3.7.
