@@ -7,8 +7,7 @@ import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
-import { linkOf } from "../../src/config/blocks/link.ts";
-import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
+import { linkOf, resumableOf } from "../../src/config/blocks/link.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { withPorts } from "../../src/config/running.ts";
 

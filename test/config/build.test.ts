@@ -2,8 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
-import { linkOf } from "../../src/config/blocks/link.ts";
-import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
+import { linkOf, resumableOf } from "../../src/config/blocks/link.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { configuration, diagnostics } from "./support.ts";
 

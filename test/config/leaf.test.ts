@@ -2,8 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { linkOf } from "../../src/config/blocks/link.ts";
-import { resumableOf } from "../../src/config/blocks/link-resumable.ts";
+import { linkOf, resumableOf } from "../../src/config/blocks/link.ts";
 import { configuration, diagnostics } from "./support.ts";
 
 const AUTO = { mode: "s2_auto", rttThresholdsMillis: [10, 50, 100] } as const;

@@ -25,8 +25,7 @@ import {
   urlsOf,
 } from "./gateway-remotes.ts";
 import { buildTunnel, checkTunnel, TUNNEL } from "./gateway-tunnel.ts";
-import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
-import { resumableOf } from "./link-resumable.ts";
+import { checkLink, GATEWAY_LINK, linkOf, resumableOf } from "./link.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import type { SettingsWith } from "./other-blocks.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";

@@ -1,26 +1,28 @@
 // The `remotes` of `leafnodes`: hubs that this server connects to.
 
 import { isSeed } from "../../access/jwt/nkey.ts";
-import type { LeafUrl } from "../../connection/dialing/targets.ts";
-import { isWebSocket, type Parsed, parseLeafUrl } from "../schema/address.ts";
+import type { LeafProxy, LeafUrl } from "../../connection/dialing/targets.ts";
+import { isSecure, isWebSocket, type Parsed, parseLeafUrl, parseProxyUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, text } from "../schema/kinds.ts";
 import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
-import { buildProxy, checkProxy, PROXY } from "./leaf-proxy.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
   COMMON,
+  callerTls,
   FILE,
   FIRST,
   HANDSHAKE_TIME,
   handshakeFirst,
   KNOWN_URLS,
+  TIME,
+  UNSUPPORTED_CALLER_TLS,
   UNSUPPORTED_CERTIFICATES,
 } from "./tls.ts";
-import { checkChoices } from "./tls-choices.ts";
+import { CHOICES, checkChoices } from "./tls-choices.ts";
 import { GLOBAL_ACCOUNT, isCredentialsFolder } from "./users.ts";
 
 function leafUrl() {
@@ -69,6 +71,33 @@ const LEAF_REMOTE_TLS = block(
     verify_cert_and_check_known_urls: KNOWN_URLS,
   },
 );
+
+function proxyUrl() {
+  const note = { wants: "the URL of a proxy", example: "http://host:3128", secret: "in URL" } as const;
+  return scalar(["string"], note, (value): Parsed<string> => parseProxyUrl(value));
+}
+
+const PROXY_TLS = block(
+  { ...callerTls("proxy"), ...TIME, ...CHOICES },
+  {
+    ...UNSUPPORTED_CALLER_TLS,
+    pinned_certs: { what: "pinned_certs for a proxy (nats-server has none either)" },
+  },
+);
+
+export const WAIT = { min: 1, max: 3_600_000 };
+
+const PROXY = block({
+  url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required.", {
+    required: "a proxy needs a URL; write url: http://host:3128",
+  }),
+  username: key(text("a user name", "proxy"), "User name for the proxy.", { needs: "password" }),
+  password: key(secret("a password in quotes"), "Password for the proxy.", { needs: "username" }),
+  timeout: key(duration(WAIT), "Time limit for the proxy to connect to the hub (default: dial_timeout)."),
+  tls: key(PROXY_TLS, "TLS settings for a proxy with an https:// URL."),
+});
+
+type ProxySettings = ValueOf<typeof PROXY>;
 
 const HUB = {
   url: key(
@@ -316,6 +345,14 @@ function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locat
   locations.onKey([...path, "compression"], message, "warning");
 }
 
+function checkProxy(proxy: ProxySettings | undefined, path: Path, locations: Locations): void {
+  if (proxy?.tls === undefined) return;
+  const here = [...path, "proxy"];
+  checkChoices(proxy.tls, [...here, "tls"], locations);
+  if (proxy.url === undefined || isSecure(proxy.url)) return;
+  locations.onKey([...here, "tls"], "needs a proxy whose URL is https://");
+}
+
 /**
  * Returns every URL of a remote, `url` first. URLs without credentials get the remote's `user` and
  * `password`, or its `token`.
@@ -364,4 +401,10 @@ export function buildRemote(leaf: DialSettings, remote: LeafRemoteSettings, inde
     proxy: buildProxy(remote.proxy, dialTimeoutMillis),
     proxyTls: remote.proxy?.tls === undefined ? null : buildTls(remote.proxy.tls),
   };
+}
+
+function buildProxy(proxy: ProxySettings | undefined, timeoutMillis: number): LeafProxy | null {
+  if (proxy?.url === undefined) return null;
+  const { url, username = null, password = null, timeout } = proxy;
+  return { url, user: username, password, timeoutMillis: timeout ?? timeoutMillis };
 }

@@ -1,6 +1,7 @@
 // The `link` block of gateways and leaf nodes: how a link to another server is used when messages arrive
 // faster than it can send them.
 
+import type { LinkCompression, ResumableOptions } from "../../wan/options.ts";
 import {
   DEFAULT_TRAFFIC_CLASS,
   type LinkOptions,
@@ -10,8 +11,7 @@ import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
-import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
-import { RESUMABLE_KEYS } from "./link-resumable.ts";
+import { block, choice, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { OtherBlocks } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
 import { isOperated, knownAccounts } from "./users.ts";
@@ -91,6 +91,50 @@ function price() {
     return value >= 0 && value <= PRICE_MAX ? { value } : { problem: `must be from 0 to ${PRICE_MAX}` };
   });
 }
+
+const GIB = 1_024 ** 3;
+/**
+ * The minimum of `resume.max_bytes`, the buffer for unacknowledged bytes. The peer sends an acknowledgement
+ * each time it has received half this many bytes. With a smaller buffer, the link would stall while it waits
+ * for acknowledgements.
+ */
+const CONFIRMED_BYTES = 256 * 1_024;
+/** The highest zstd level that may be configured. The levels above it need much more memory. */
+const LEVEL_MAX = 19;
+
+function compression() {
+  const wants = "auto, off, or a level of zstd from 1 to 19";
+  const note = { wants, example: "auto", values: ["auto", "off"] };
+  return scalar(["string", "number", "boolean"], note, (value): Parsed<LinkCompression> => {
+    if (value === "auto" || value === true) return { value: "auto" };
+    if (value === "off" || value === false) return { value: "off" };
+    const level = Number(value);
+    const isLevel = Number.isInteger(level) && level >= 1 && level <= LEVEL_MAX;
+    return isLevel ? { value: level } : { problem: `write ${wants}` };
+  });
+}
+
+const RESUME = block({
+  max_time: key(
+    duration({ min: 100, max: HOUR_MILLIS }),
+    "Time for which messages wait for the next connection (default: 30s).",
+  ),
+  max_bytes: key(
+    size({ min: CONFIRMED_BYTES, max: GIB }),
+    "Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).",
+  ),
+});
+
+const RESUMABLE_KEYS = {
+  compression: key(
+    compression(),
+    "Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.",
+  ),
+  resume: key(
+    choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
+    "Resumable links: two Isthmus servers reconnect without losing messages.",
+  ),
+};
 
 /**
  * The `link` block of leaf nodes. It has no keys for accounts, because such a link carries only one account.
@@ -209,4 +253,20 @@ export function linkOf(written: LinkSettings | undefined): LinkOptions {
     rateMax,
     pricePerGb,
   };
+}
+
+interface ResumableSettings {
+  readonly price_per_gb?: number | undefined;
+  readonly compression?: LinkCompression | undefined;
+  readonly resume?: ValueOf<typeof RESUMABLE_KEYS.resume.kind> | undefined;
+}
+
+const RESUME_MILLIS = 30_000;
+const RESUME_BYTES = 64 * 1_024 ** 2;
+
+export function resumableOf(written: ResumableSettings = {}): ResumableOptions {
+  const { compression = "auto", resume = true, price_per_gb: price = 0 } = written;
+  const { max_time = RESUME_MILLIS, max_bytes = RESUME_BYTES } = typeof resume === "object" ? resume : {};
+  const resumeMillisMax = resume === false ? 0 : max_time;
+  return { resumeMillisMax, unacknowledgedBytesMax: max_bytes, compression, isMetered: price > 0 };
 }

@@ -12,11 +12,10 @@ import {
   Locations,
   type Path,
 } from "../schema/diagnostic.ts";
-import { knownKey, reportOtherKey, unsupportedKey } from "../schema/key-names.ts";
+import { knownKey, reportOtherKey, unsupportedKey } from "../schema/reader.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
 import type { EnvironmentVariables } from "../schema/written.ts";
 import { valueOfVariable } from "../schema/yaml.ts";
-import { restrictsAccess } from "./guards.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { Commented, ConfEntry, ConfList, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
 import { entriesOf, plainOf, writtenConf } from "./written.ts";
@@ -61,6 +60,39 @@ const ANY = scalar(["string", "number", "boolean"], { wants: "a value", example:
 
 const KEPT =
   "it may restrict access, so the line is kept and the server does not start with it; remove it if nothing needs it";
+
+/** Unsupported keys that restrict who may connect, or what may be read or sent. */
+const GUARDS: ReadonlySet<string> = new Set([
+  ...["auth_callout", "auth_hook", "proxy_required", "authorization", "authentication"],
+  ...["user", "username", "password", "pass", "token"],
+  ...[
+    "permissions",
+    "default_permission",
+    "default_permissions",
+    "allow_responses",
+    "publish_allow_responses",
+  ],
+  ...["min_version", "cipher_suites", "curve_preferences", "ocsp_peer", "pinned_certs"],
+  ...["verify_and_map", "verify_cert_and_check_known_urls"],
+  // With ocsp, a nats-server also refuses routes and gateways whose certificate is revoked.
+  ...["account_token_position", "ocsp"],
+]);
+
+/** Blocks that restrict access, so that any of their keys may do so. */
+const GUARDED: ReadonlySet<string | number> = new Set([
+  ...["authorization", "users", "permissions", "default_permissions", "publish", "subscribe", "tls"],
+  "exports",
+]);
+
+/**
+ * Reports whether omitting this key might allow more than nats-server does. An unknown key counts if its
+ * block restricts access.
+ */
+function restrictsAccess(key: string, block: Path, isUnknown: boolean): boolean {
+  if (block[0] === "resolver") return true;
+  const around = block.findLast((step) => typeof step === "string") ?? "";
+  return isUnknown ? GUARDED.has(around) : GUARDS.has(key.toLowerCase());
+}
 
 class YamlPrinter {
   /** The entries of each map that Isthmus understands, by the path of the map. */

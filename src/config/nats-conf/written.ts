@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { SETTINGS } from "../blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { knownKey } from "../schema/key-names.ts";
+import { knownKey } from "../schema/reader.ts";
 import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { parseNatsConf } from "./parser.ts";

@@ -4,17 +4,20 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { FileLocation, Locations, Path } from "./diagnostic.ts";
-import { type KnownKey, knownKey, reportOtherKey } from "./key-names.ts";
-import { nameProblem } from "./kinds.ts";
+import { flag, nameProblem, text } from "./kinds.ts";
+import { nearest } from "./nearest.ts";
 import {
+  accepts,
   alternative,
   type BlockKind,
   defaultOf,
   OTHER_KIND,
   readScalar,
   type ScalarKind,
+  type Unsupported,
   type ValueKind,
 } from "./schema.ts";
+import { withoutSecrets } from "./secrets.ts";
 import type {
   EnvironmentVariables,
   FileText,
@@ -23,7 +26,6 @@ import type {
   WrittenEntry,
   WrittenValue,
 } from "./written.ts";
-import { wrongValue } from "./wrong-value.ts";
 
 /** `${NAME}` within a URL. */
 const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
@@ -200,4 +202,148 @@ export class SettingsReader {
     if (value === "" || /[\r\n]/.test(value)) return fail(`${file} must hold the secret in a single line`);
     return { is: "scalar", value, source: file, origin: file };
   }
+}
+
+/** The end of a key that names the file of a secret: `password_file` instead of `password`. */
+const FILE_SUFFIX = "_file";
+
+const SECRET_FILE = text("the name of a file", "/run/secrets/password");
+
+interface KnownKey {
+  /** The name in the schema. */
+  readonly name: string;
+  /** The kind of the written value. */
+  readonly kind: ValueKind;
+  /** The written value names a file, which holds the value of the key. */
+  readonly isInFile: boolean;
+}
+
+/** Accepts aliases, any case, and `_file` after the name of a secret. Null: the block has no such key. */
+export function knownKey({ keys, names }: BlockKind, written: string): KnownKey | null {
+  const lower = written.toLowerCase();
+  const name = names.get(lower);
+  if (name !== undefined) return { name, kind: keys[name]!.kind, isInFile: false };
+  const secret = lower.endsWith(FILE_SUFFIX) ? names.get(lower.slice(0, -FILE_SUFFIX.length)) : undefined;
+  if (secret === undefined || keys[secret]!.kind.secret !== true) return null;
+  return { name: secret, kind: SECRET_FILE, isInFile: true };
+}
+
+/** Returns the description of an unsupported key; null if the block lists no such key. */
+export function unsupportedKey({ unsupported }: BlockKind, written: string): Unsupported | null {
+  const lower = written.toLowerCase();
+  return Object.hasOwn(unsupported, lower) ? unsupported[lower]! : null;
+}
+
+/**
+ * Records a diagnostic for an unknown or unsupported key of the block at `path`, unless its value selects the
+ * behaviour that Isthmus has anyway, as `syslog: false` does. Returns whether the diagnostic is an error.
+ */
+export function reportOtherKey(
+  block: BlockKind,
+  entry: WrittenEntry,
+  path: Path,
+  locations: Locations,
+): boolean {
+  const here = [...path, entry.key];
+  const unsupported = unsupportedKey(block, entry.key);
+  if (unsupported === null) {
+    reportUnknown(block, entry, here, locations);
+    return true;
+  }
+  const { what, advice, isIgnored, off = [] } = unsupported;
+  const opened = off.length === 0 ? null : entry.value.open(flag(), here);
+  if (opened?.is === "scalar" && off.includes(opened.value)) return false;
+  if (isIgnored || (opened?.is === "map" && opened.entries.some((inner) => disables(inner, here)))) {
+    locations.at(
+      entry.location,
+      here,
+      `without effect: ${isIgnored ? what : `${what} is disabled`}`,
+      "warning",
+    );
+    return false;
+  }
+  locations.at(
+    entry.location,
+    here,
+    `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`,
+  );
+  return true;
+}
+
+/** Recognizes the entry that turns its block off, as in `jetstream { enabled: false }`. */
+function disables({ key, value }: WrittenEntry, path: Path): boolean {
+  const opened = /^enabled?$/i.test(key) ? value.open(flag(), [...path, key]) : null;
+  return opened?.is === "scalar" && opened.value === false;
+}
+
+function reportUnknown(
+  block: BlockKind,
+  { key, location }: WrittenEntry,
+  path: Path,
+  locations: Locations,
+): void {
+  // Skip the slow search for a similar key if the diagnostic will only be counted, not shown.
+  if (locations.isFull) return locations.at(location, path, "unknown key");
+  const allowed = Object.keys(block.keys);
+  const lower = key.toLowerCase();
+  const near =
+    nearest(lower, [...block.names.keys(), ...Object.keys(block.unsupported)]) ?? withoutPrefix(block, lower);
+  if (near === null) locations.at(location, path, "unknown key", "error", { allowed });
+  else
+    locations.at(location, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
+}
+
+/** Returns the key without its first word if the block has such a key, such as token for other_token. */
+function withoutPrefix(block: BlockKind, key: string): string | null {
+  const rest = key.slice(key.indexOf("_") + 1);
+  return knownKey(block, rest) === null ? null : rest;
+}
+
+/** Maximum length of a value quoted in a diagnostic. Unit: characters. */
+const SHOWN_MAX = 60;
+
+/** Matches a URL that holds only a scheme, a host and a port; anything more may contain a password. */
+const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]+:\d{4,5}$/i;
+
+/** Returns the message of the diagnostic. `problem` is the error that the kind's parser returned. */
+function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
+  if (opened.is !== "scalar") {
+    const got = opened.is === "list" ? "a list" : "a block of keys";
+    return `expected ${kind.wants}, got ${got}; write ${kind.example}`;
+  }
+  const from = opened.origin === null ? "" : ` (from ${opened.origin})`;
+  const got = quoted(kind, opened);
+  if (problem === OTHER_KIND) {
+    return `expected ${kind.wants}, got ${described(opened, got)}${from}; write ${instead(kind, opened)}`;
+  }
+  const [what, ...advice] = problem.split("; ");
+  const isSaid = got === null || [`not ${got}`, `"${got}"`].some((text) => problem.includes(text));
+  return [isSaid ? what : `${what}, got ${got}`, ...advice].join("; ") + from;
+}
+
+function described({ value }: OpenedScalar, got: string | null): string {
+  if (value === null) return "nothing";
+  const type = typeof value === "string" ? "text" : typeof value;
+  return got === null ? `a ${type}` : `the ${type} ${got}`;
+}
+
+/** Returns a value as quoted in diagnostics, or null if it is or may contain a secret. */
+function quoted({ secret = false }: ValueKind, { value, source, origin }: OpenedScalar): string | null {
+  const isUrl = secret === "in URL" && typeof value === "string" && PLAIN_URL.test(value);
+  if ((secret && !isUrl) || origin !== null) return null;
+  const text = typeof value === "string" ? JSON.stringify(value) : source;
+  if (withoutSecrets(text) !== text) return null;
+  return text.length <= SHOWN_MAX ? text : `${text.slice(0, SHOWN_MAX)}..."`;
+}
+
+/** Suggests what to write: the corrected value if it is known and no secret, else an example. */
+function instead(kind: ValueKind, opened: OpenedScalar): string {
+  const { value, source } = opened;
+  if (kind.secret || value === null || quoted(kind, opened) === null) return kind.example;
+  if (typeof value !== "string") return accepts(kind, "text") ? JSON.stringify(source) : kind.example;
+  if (/^(yes|on|y|no|off|n|true|false)$/i.test(value) && accepts(kind, true)) {
+    return `${/^(yes|on|y|true)$/i.test(value)} (YAML has no yes, no, on and off)`;
+  }
+  if (accepts(kind, Number(value))) return value;
+  return kind.is === "list" ? `[${JSON.stringify(value)}]` : kind.example;
 }
