@@ -1,6 +1,6 @@
-// `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an
-// .rpm; the container image, the Helm chart, the values for NATS's chart, a list of components with their
-// licences, and checksums. Arguments name the platforms to build for, and --to another folder.
+// `bun run build` writes all files of a release to dist/. Each platform gets an executable, a .deb and an
+// .rpm. The release also has a container image, a Helm chart, values for the NATS chart, a list of components
+// with their licences, and checksums. Arguments select the platforms, and --to selects another folder.
 
 import { cpSync, linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -60,7 +60,7 @@ async function main(): Promise<void> {
     executables.set(architecture, join(folder, name));
     files.push(name, ...(await writePackages(join(folder, name), architecture, folder)));
     if (platform !== HERE) continue;
-    // The documents call the executable for this machine dist/isthmus.
+    // The documentation refers to the native executable as dist/isthmus.
     rmSync(join(folder, "isthmus"), { force: true });
     linkSync(join(folder, name), join(folder, "isthmus"));
   }

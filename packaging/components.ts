@@ -1,5 +1,5 @@
-// The components of a release and their licences, as a CycloneDX document, which scanners read.
-// Source: https://cyclonedx.org/docs/1.6/json/
+// Lists a release's components and their licences as a CycloneDX software bill of materials. Source:
+// https://cyclonedx.org/docs/1.6/json/
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -21,8 +21,7 @@ interface Component {
   readonly licenses: readonly object[];
 }
 
-/** Bun contains JavaScriptCore, whose licence has its own conditions, and other libraries, which Bun
- *  lists. */
+/** Bun's licence page. It also covers JavaScriptCore and the other libraries that Bun bundles. */
 const BUN_LICENSES = "https://github.com/oven-sh/bun/blob/main/LICENSE.md";
 
 const read = (folder: string): Package =>
@@ -46,7 +45,7 @@ export function componentList(): object {
   };
 }
 
-/** All packages that `of` needs when it runs. */
+/** Returns a package's direct and transitive runtime dependencies. */
 function dependenciesOf(of: Package, seen = new Set<string>()): Component[] {
   return Object.keys(of.dependencies ?? {}).flatMap((name) => {
     if (seen.has(name)) return [];

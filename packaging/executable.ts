@@ -12,11 +12,10 @@ const ROOT = join(import.meta.dir, "..");
 const ENTRY_POINTS = ["src/main.ts", "src/config/load-worker.ts"];
 const SNAPPY = "@napi-rs/snappy";
 
-/** The settings of bunfig.toml for `bun src/main.ts`: an executable reads neither that file nor a .env file
- *  in the working directory. */
+/** Repeats the settings in bunfig.toml, because the executable is built to ignore that file. */
 const EXEC_ARGV = ["--smol"];
 
-/** Embeds the dashboard in the executable as built files. */
+/** Builds the dashboard at compile time and embeds the resulting files. */
 const dashboard: BunPlugin = {
   name: "dashboard",
   async setup(build) {
@@ -28,8 +27,8 @@ const dashboard: BunPlugin = {
   },
 };
 
-/** Embeds the native module of snappy for this platform. Its package looks for the module at run time, which
- *  the bundler cannot follow. */
+/** Embeds snappy's native module for the target platform. The package normally locates the module at run
+ *  time, where the bundler cannot see it. */
 function snappy(system: string, cpu: string, scratch: string): BunPlugin {
   const platform = system === "linux" ? `linux-${cpu}-gnu` : `${system}-${cpu}`;
   const module = `node_modules/${SNAPPY}-${platform}/snappy.${platform}.node`;
@@ -41,7 +40,7 @@ function snappy(system: string, cpu: string, scratch: string): BunPlugin {
   };
 }
 
-/** Installs the packages for another platform into `folder`, with the checksums of the lock file. */
+/** Installs snappy for another platform into `folder`, verified against the lock file's checksums. */
 function installSnappy(system: string, cpu: string, folder: string): string {
   const dependencies = { [SNAPPY]: manifest.dependencies[SNAPPY] };
   writeFileSync(join(folder, "package.json"), JSON.stringify({ dependencies }));
@@ -52,8 +51,8 @@ function installSnappy(system: string, cpu: string, folder: string): string {
   return folder;
 }
 
-/** Without a `target`, the executable is for this machine. It contains the Bun that compiles it, so this
- *  throws for an untested Bun, as well as for the compiler's errors. */
+/** Compiles for `target`, which defaults to this machine. Throws if compilation fails, or if the running Bun
+ *  is an untested version, because the executable embeds it. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
 ): Promise<void> {
@@ -63,11 +62,11 @@ export async function compileExecutable(
   try {
     const built = await Bun.build({
       entrypoints: ENTRY_POINTS.map((file) => join(ROOT, file)),
-      // All are in one folder, where `new URL("./…", import.meta.url)` finds them.
+      // Keep all outputs in one folder, where `new URL("./…", import.meta.url)` finds them.
       naming: "[name].[ext]",
       compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
       format: "esm",
-      // Both save memory at rest: no source is parsed, and what is imported on demand is not loaded before.
+      // Both options reduce idle memory: bytecode needs no parsing, and splitting defers dynamic imports.
       bytecode: true,
       splitting: true,
       plugins: [dashboard, snappy(system, cpu, scratch)],

@@ -1,5 +1,5 @@
-// The container image for all platforms, as one archive. It needs no container engine and no base image: its
-// one layer has the executable and Debian's C library. Source: OCI Image Format 1.1, image-layout.md.
+// Builds the multi-platform container image as one archive, without a container engine or a base image. Its
+// only layer holds the executable and Debian's C library. Source: OCI Image Format 1.1, image-layout.md.
 
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ const PROGRAM = "/usr/bin/isthmus";
 const CONFIGURATION = "/etc/isthmus/appliance.yaml";
 const STATE = "/var/lib/isthmus";
 
-/** Docker's name of a processor, which is also Debian's, and the path of the executable for it. */
+/** The executables' paths by architecture. Docker and Debian use the same architecture names. */
 type Executables = ReadonlyMap<string, string>;
 
 const SETTINGS = {
@@ -33,12 +33,12 @@ const SETTINGS = {
   },
 };
 
-/** Lists the packages where vulnerability scanners look for them in an image without dpkg. */
+/** A shell hook that records the installed packages where vulnerability scanners look if dpkg is absent. */
 const LIST_PACKAGES = `mkdir -p "$1/var/lib/dpkg/status.d" && for deb in "$1"/var/cache/apt/archives/*.deb; do
   dpkg-deb -f "$deb" >"$1/var/lib/dpkg/status.d/$(dpkg-deb -f "$deb" Package)"; done`;
 
-/** Writes the archive into `folder`, and returns its name; without mmdebstrap, warns and returns none. Throws
- *  the errors of the tools. */
+/** Writes the archive into `folder` and returns its file name in a list. If mmdebstrap is not installed, it
+ *  prints a warning and returns an empty list. Throws if a tool fails. */
 export async function writeImage(executables: Executables, folder: string): Promise<string[]> {
   if (Bun.which("mmdebstrap") === null) {
     console.error("build: the image is left out, because mmdebstrap is not installed");
@@ -57,7 +57,7 @@ export async function writeImage(executables: Executables, folder: string): Prom
     }
     const annotations = {
       "org.opencontainers.image.ref.name": `isthmus:${PRODUCT_VERSION}`,
-      // The same name in full. Without it, Kubernetes cannot start an image that containerd has imported.
+      // Kubernetes needs the fully qualified name to start an image that containerd has imported.
       "io.containerd.image.name": `docker.io/library/isthmus:${PRODUCT_VERSION}`,
     };
     const image = { ...addDocument(layout, "index", { manifests }), annotations };
@@ -72,12 +72,13 @@ export async function writeImage(executables: Executables, folder: string): Prom
   }
 }
 
-/** mmdebstrap checks Debian's signatures, and only unpacks, so it needs neither root nor an emulator. */
+/** Creates the image's root file system. mmdebstrap verifies Debian's signatures and only unpacks the
+ *  packages, so it needs neither root nor an emulator. */
 async function writeTree(tree: string, architecture: string, executable: string): Promise<void> {
   const options = ["--variant=extract", "--mode=chrootless", "--skip=check/qemu,check/chrootless"];
   const content = [`--architectures=${architecture}`, "--include=libc6,libgcc-s1"];
   await $`mmdebstrap ${options} ${content} --extract-hook=${LIST_PACKAGES} bookworm ${tree}`.quiet();
-  // The sources of apt would name the machine that built the image. Nothing uses the character sets.
+  // Remove apt's configuration, which would reveal the build machine's mirror, and the unused character sets.
   await $`sh -c ${"rm -rf dev/* etc/* usr/lib/*/gconv var/cache var/log var/lib/apt var/lib/dpkg/status"}`.cwd(
     tree,
   );

@@ -1,4 +1,4 @@
-// The .deb and the .rpm: copies their files into a tree, which dpkg-deb or rpmbuild packs.
+// Builds the .deb and .rpm packages. It copies their files into a tree and runs dpkg-deb or rpmbuild on it.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,11 +11,11 @@ const ROOT = join(import.meta.dir, "..");
 const DOC = "usr/share/doc/isthmus";
 const SHARE = "usr/share/isthmus";
 
-/** Debian's name of each processor, and RPM's. */
+/** Maps Debian's architecture names to RPM's. */
 const ARCHITECTURES = { amd64: "x86_64", arm64: "aarch64" } as const;
 export type Architecture = keyof typeof ARCHITECTURES;
 
-/** The source in the repository, by the path in the package. */
+/** Maps each path in the package to its source in the repository. */
 type Files = Readonly<Record<string, string>>;
 
 const DOCUMENTS = ["README.md", "guide", "images", "operate", "reference"].map((name) => `docs/${name}`);
@@ -64,8 +64,8 @@ const FORMATS: readonly Format[] = [
   },
 ];
 
-/** Writes the packages of an executable into `folder`, and returns their names. Leaves out, with a warning,
- *  a format whose tool is not installed. Throws the errors of the tools. */
+/** Writes the packages for one executable into `folder` and returns their file names. A format whose tool is
+ *  not installed is skipped with a warning. Throws if a tool fails. */
 export async function writePackages(
   executable: string,
   architecture: Architecture,
@@ -94,7 +94,7 @@ async function writeTree(tree: string, files: Files): Promise<void> {
   for (const [path, source] of Object.entries(files))
     cpSync(resolve(ROOT, source), join(tree, path), { recursive: true });
   writeFileSync(join(tree, DOC, "isthmus.cdx.json"), JSON.stringify(componentList(), null, 2));
-  // The links of the documents lead here.
+  // The documentation's relative links point to these two paths.
   symlinkSync("../../isthmus", join(tree, DOC, "packaging"));
   symlinkSync("../../isthmus/appliance.yaml", join(tree, DOC, "appliance.yaml"));
   await $`chmod -R u=rwX,go=rX ${tree}`.quiet();

@@ -1,10 +1,10 @@
-// Compiles the AssemblyScript sources (`*.as`) to the WebAssembly that is committed beside them: `bun run
-// compile`. A test compiles them again and compares, so that the two cannot drift apart.
+// `bun run compile` compiles the AssemblyScript sources (`*.as`) to the WebAssembly that is committed beside
+// them. A test recompiles them and compares the result, so that the two cannot drift apart.
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** The part of the compiler that is used here. Its own types would declare a global `console`. */
+/** The part of the compiler's API that we use. Its own type declarations would redefine `console`. */
 interface Compiler {
   main(
     args: readonly string[],
@@ -17,14 +17,14 @@ interface Compiler {
 }
 
 export interface Module {
-  /** The folder of the sources, from the top of the repository. */
+  /** The source folder, relative to the repository's root. */
   readonly folder: string;
   readonly source: string;
   readonly target: string;
   readonly constant: string;
-  /** What the module does, for the first line of the target. */
+  /** What the module does. It appears in the generated file's header. */
   readonly purpose: string;
-  /** Uses vector instructions, which not every machine has. */
+  /** Whether the module uses SIMD instructions, which some machines lack. */
   readonly simd: boolean;
 }
 
@@ -55,12 +55,12 @@ const FLAGS = [
 ];
 const LINE = 100;
 
-/** The path of the file that holds the compiled module. */
+/** Returns the path of the generated file. */
 export function targetOf({ folder, target }: Module): string {
   return join(ROOT, folder, target);
 }
 
-/** The text of the module's target. Throws what the compiler says of the source. */
+/** Compiles a module and returns the generated file's text. Throws an Error with the compiler's messages. */
 export async function compiled({ folder, source, constant, purpose, simd }: Module): Promise<string> {
   const { default: compiler }: { default: Compiler } = await import(COMPILER);
   const entry = source.replace(/\.as$/, ".ts");

@@ -1,5 +1,5 @@
-// `bun run generate`: writes the shell completions for bash, zsh and fish to packaging/completion. They are
-// made from the table of commands.
+// Generates the shell completions for bash, zsh and fish in packaging/completion from the table of commands.
+// `bun run generate` runs it.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,8 +18,8 @@ const NOTE = "Written by `bun run generate` from src/cli; not to be edited.";
 
 /** The flags of the server itself, in the order of --help. */
 const FLAGS = flagsOf("");
-/** The commands by their first word. `next` has the second words of commands such as `tunnel run`, which are
- *  completed with the flags of them all. */
+/** The commands, grouped by their first word. `next` lists the second words, such as `run` in `tunnel run`.
+ *  All commands in a group are completed with the union of their flags. */
 const SUBCOMMANDS = [...Map.groupBy(Object.keys(COMMANDS), (name) => name.split(" ")[0]!)]
   .filter(([name]) => name !== "")
   .map(([name, all]) => ({

@@ -55,7 +55,8 @@ interface Block {
   readonly unsupported: UnsupportedKeys;
 }
 
-/** The content already on the page: blocks by their keys, with their position, and long lists of values. */
+/** Renders the page. It remembers what it has printed, so that a block or a long list of values that several
+ *  keys share appears only once. */
 class Page {
   readonly #told = new Map<Block["keys"], string>();
   readonly #values = new Map<string, readonly string[]>();
@@ -77,7 +78,7 @@ class Page {
     return `${links.join(" · ")}\n`;
   }
 
-  /** The sections of the blocks under these keys, each at its first occurrence. */
+  /** Renders a section for each block under these keys, unless the block has appeared earlier. */
   #below(path: string, keys: Block["keys"]): string {
     return Object.entries(keys)
       .map(([name, { kind }]) => blockOf(kind, join(path, name)))
@@ -137,7 +138,7 @@ class Page {
   }
 }
 
-/** The block of a key, or of the entries of its list or table; null if there is none. */
+/** Returns the block that a key contains, directly or in a list or table; null if there is none. */
 function blockOf(kind: ValueKind, path: string): Block | null {
   const map = alternative(kind, "map");
   const inner = map.is === "choice" ? alternative(kind, "list") : map;
@@ -197,13 +198,13 @@ function bounds({ min, max }: Range, unit: string | undefined): string {
   return `${what}, ${say(min)} to ${say(max)}`;
 }
 
-/** In the largest unit that gives a whole number. */
+/** Formats a value in the largest unit that gives a whole number. */
 function inUnits(value: number, units: readonly (readonly [number, string])[], least: string): string {
   const found = units.find(([size]) => value >= size && value % size === 0);
   return found === undefined ? `${value}${least}` : `${value / found[0]}${found[1]}`;
 }
 
-/** The nats-server keys that Isthmus does not have in a block, grouped by kind. */
+/** Lists the nats-server keys that Isthmus lacks in a block, grouped by their description. */
 function otherKeys(title: string, unsupported: [string, Unsupported][]): string {
   const groups = new Map<string, string[]>();
   for (const [name, { what, off }] of unsupported) {

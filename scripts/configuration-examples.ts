@@ -1,7 +1,7 @@
-// Examples in docs/reference/configuration.md, for blocks whose shape a table of keys does not show. Each is
-// a whole configuration, which test/packaging/docs.test.ts checks.
+// The examples in docs/reference/configuration.md, for blocks whose structure is hard to see in a table of
+// keys. Each example is a complete configuration, which test/packaging/docs.test.ts validates.
 
-/** By the name of the section. */
+/** The YAML text of each example, by section name. */
 export const EXAMPLES: Readonly<Record<string, string>> = {
   "gateway.link": `
 gateway:

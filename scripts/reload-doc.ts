@@ -8,7 +8,7 @@ import { changes, type KeyChange } from "../test/config/reload-changes.ts";
 
 export const RELOAD_PAGE = `${import.meta.dir}/../docs/operate/reload.md`;
 
-/** Strongest first; "none" for a key that alone changes nothing. */
+/** The effects, strongest first. "none" means that changing only this key has no effect. */
 const EFFECTS = ["restart", "now", "later", "none"] as const satisfies readonly (Effect | "none")[];
 type Seen = (typeof EFFECTS)[number];
 
@@ -55,7 +55,7 @@ out. A region reconnects for its rules only in
 [three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
 `;
 
-/** Needs the effects from `hereOf`, in the order of the schema. */
+/** Renders the page. `all` pairs each key with its result from `hereOf`, in schema order. */
 export function reloadPage(all: readonly (readonly [string, Seen])[]): string {
   const keysWith = (effect: Seen): string =>
     all.flatMap(([key, here]) => (here === effect ? [`\`${key}\``] : [])).join(", ");

@@ -1,10 +1,10 @@
-// Writes the JSON Schema for editors: `bun run generate`. A test checks that the file is up to date.
+// Generates the JSON Schema for editors. `bun run generate` writes it; a test checks that it is up to date.
 
 import { toJsonSchema } from "../src/config/json-schema.ts";
 
 export const SCHEMA_FILE = new URL("../docs/reference/appliance.schema.json", import.meta.url).pathname;
 
-/** The text of the file: the schema with the title that editors show. */
+/** Returns the schema as text, with the title that editors show. */
 export function schemaText(): string {
   const { $schema, ...rest } = toJsonSchema();
   const title = "appliance.yaml, the configuration of Isthmus";

@@ -1,24 +1,24 @@
-// The configuration schema as JSON Schema, for editors and documentation.
+// Converts the configuration schema to JSON Schema, for editors and documentation.
 
 import { SETTINGS } from "./blocks/config.ts";
 import type { BlockKind, Key, ValueKind } from "./schema/schema.ts";
 
 type Json = Record<string, unknown>;
 
-/** An unquoted $NAME, replaced by the environment variable. */
+/** Matches $NAME, a reference to an environment variable. */
 const VARIABLE = { type: "string", pattern: "^\\$[^\\s]+$" };
 
 /**
- * Returns the JSON Schema (2020-12) of the configuration file. Every key has its help as description,
- * `x-reload` (whether a reload applies it) and `x-aliases`; a value with a unit has `x-unit`. Aliases,
- * ignored keys and the "off" values of unsupported keys validate, but editors do not offer them. Names in
- * another case, which the reader accepts, do not validate.
+ * Returns the configuration file's JSON Schema (2020-12). A key's help text becomes its description.
+ * `x-reload` says whether a reload can apply the key, `x-aliases` lists its other names, and `x-unit` gives
+ * its unit. Aliases, ignored keys and the "off" values of unsupported keys are valid, but editors do not
+ * suggest them. Unlike the settings reader, this schema is case-sensitive.
  */
 export function toJsonSchema(): Json {
   return { $schema: "https://json-schema.org/draft/2020-12/schema", ...jsonOf(SETTINGS, "#") };
 }
 
-/** `at` is the JSON pointer of the result. */
+/** `at` is the result's JSON pointer within the whole schema. */
 function jsonOf(kind: ValueKind, at: string): Json {
   if (kind.is === "block") return jsonOfBlock(kind, at);
   if (kind.is === "list") return { type: "array", items: jsonOf(kind.entry, `${at}/items`) };

@@ -1,4 +1,4 @@
-// Loads a configuration on a thread of its own, so that a running server forwards messages meanwhile.
+// Loads a configuration in a worker thread, so that a running server keeps forwarding messages meanwhile.
 
 import { closeSync, openSync } from "node:fs";
 import type { LoadRequest, LoadResult } from "./load-worker.ts";

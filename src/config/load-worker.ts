@@ -1,4 +1,4 @@
-// The thread of load-in-worker.ts: loads one configuration, and sends the result.
+// The worker thread that load-in-worker.ts starts. It loads one configuration and posts the result.
 
 import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE, readAndMark } from "./load.ts";
 import type { Loaded } from "./read/read.ts";
@@ -8,7 +8,7 @@ export interface LoadRequest extends LoadOptions {
   readonly file: string | null;
   /** If set, this text is loaded instead of the file. */
   readonly text?: string | undefined;
-  /** The bypass marker of a tunnel. Only a reload updates it, not a plan or a check of the files. */
+  /** The path of a tunnel's bypass marker (see readAndMark). It is updated only if `isReload` is set. */
   readonly marker?: string;
   readonly isReload?: boolean;
 }

@@ -1,4 +1,4 @@
-// Loads configuration files; the only file in this folder that accesses the disk.
+// Loads configuration files. All other files in this folder read from disk through the functions here.
 
 import { createHash } from "node:crypto";
 import {
@@ -41,13 +41,11 @@ export const REQUEST_FILE = "request";
 export interface LoadOptions {
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
-  /**
-   * The `texts` of an earlier load. A file that is in this map is not read again. The map has no files with
-   * secrets, so those files are always read from disk.
-   */
+  /** The `texts` from an earlier load. Files in this map are not read again. The map never contains files
+   *  with secrets, so those are always read from disk. */
   readonly texts?: ReadonlyMap<string, string> | undefined;
-  /** For `isthmus tunnel run`. The loaded file then only adds to the file `natsConf`, or to `started` alone
-   *  if that is null. */
+  /** Set by `isthmus tunnel run`. The loaded file then only adds keys to the nats.conf at `natsConf`. If that
+   *  path is null, it adds them to the running nats-server's settings in `started`. */
   readonly tunnel?: Pick<TunnelFiles, "started" | "loopbackPort"> & { readonly natsConf: string | null };
 }
 
@@ -62,10 +60,8 @@ export function loadConfiguration(file: string | null, { texts, ...options }: Lo
   return { ...loaded, texts: new Map([...loaded.texts, [name, text]]) };
 }
 
-/**
- * For commands that start no server: loads a configuration, or the file that a tunnel adds to its nats.conf.
- * Throws only ConfigurationError.
- */
+/** Loads either a complete configuration or a tunnel's additions to nats.conf, depending on the file's
+ *  content. It serves the commands that start no server. Throws only ConfigurationError. */
 export function loadAnyFile(
   file: string,
   environment: EnvironmentVariables,
@@ -80,11 +76,12 @@ export function loadAnyFile(
   return { ...loaded, isAdditions: true };
 }
 
-/** The file of `isthmus tunnel run -c`, as far as it can be judged without nats.conf. */
+/** The result of checking the file given to `isthmus tunnel run -c` on its own, without nats.conf. */
 export interface Additions {
-  /** The text that was judged, by its path. The load must use it, because the file may change meanwhile. */
+  /** The text that was checked, by path. The full load must reuse it, because the file may have changed
+   *  since. */
   readonly texts: ReadonlyMap<string, string>;
-  /** Why the load must fail: the file cannot be read, or the marker cannot be removed. */
+  /** An error that must fail the load: the file cannot be read, or the marker cannot be removed. */
   readonly error: ConfigurationError | null;
   /** Whether the tunnel goes into bypass by default if it cannot start. */
   readonly mayBypass: boolean;
@@ -93,10 +90,10 @@ export interface Additions {
 }
 
 /**
- * Reads a tunnel's own file, and updates the empty file `marker`, which records that the tunnel has no rules.
- * The marker is created if `file` is null, or valid and without rules. It is removed if the file has rules,
- * even if the file is invalid. Otherwise it stays as it is, so that losing a file with rules never permits a
- * bypass. Never throws.
+ * Reads a tunnel's additions and updates its bypass marker. The marker is an empty file which records that
+ * the tunnel has no rules, so that the nats-server may safely fall back to plain gateways. It is created if
+ * `file` is null, or is valid and has no rules. It is removed if the file has rules, even if the file is
+ * invalid. Otherwise it is left alone, so that losing a file with rules never permits a bypass. Never throws.
  */
 export function readAndMark(
   file: string | null,
@@ -115,7 +112,7 @@ export function readAndMark(
       readAdditions(text, { file: name, environment, ...disk }),
     ).configuration;
   } catch (thrown) {
-    // The load reports the mistakes in a text, together with those in nats.conf.
+    // Keep only read errors. The full load reports mistakes in the text, together with those in nats.conf.
     if (texts.size === 0) error = thrown as ConfigurationError;
   }
   const adminSocket = valid?.admin ?? null;
@@ -203,18 +200,17 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
   return importNatsConf(readText(file), { file, environment, readFile });
 }
 
-/** Reads the configuration of a nats-server that gets sidecars or a tunnel. Throws ConfigurationError. */
+/** Reads the configuration of a nats-server to which sidecars or a tunnel are added. Throws
+ *  ConfigurationError. */
 export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
-  // nats-server accepts any bytes. Those that are not UTF-8 become U+FFFD, which is refused only in a value
-  // that Isthmus uses.
+  // nats-server accepts any bytes. Invalid UTF-8 is decoded as U+FFFD, and is refused only in values that
+  // Isthmus uses.
   const read = (path: string): string => textOf(readBytes(path));
   return new ClusterFile(read(file), { file, environment, readFile: (path) => readFile(path, read) });
 }
 
-/**
- * Creates a file readable only by its owner, and its folder if there is none. Returns the reason if that
- * fails, for example because the file exists; else null.
- */
+/** Creates a file that only its owner can read, and any missing folders. Returns null on success, or else the
+ *  reason for the failure, such as that the file exists. */
 export function writeNewFile(file: string, text: string, folderMode = 0o777): string | null {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: folderMode });
@@ -225,10 +221,8 @@ export function writeNewFile(file: string, text: string, folderMode = 0o777): st
   }
 }
 
-/**
- * nats-server ignores file extensions. Here .yaml, .yml and .json files, and files without an extension, are
- * YAML; all others use nats-server's syntax.
- */
+/** Reports whether a file uses nats-server's syntax. Files that end in .yaml, .yml or .json, or that have no
+ *  extension, are read as YAML instead. */
 export function isNatsConf(file: string): boolean {
   const end = /[^./\\](\.[^./\\]+)$/.exec(file)?.[1] ?? "";
   return !["", ".yaml", ".yml", ".json"].includes(end.toLowerCase());
@@ -268,10 +262,8 @@ function unusable(file: string, message: string): ConfigurationError {
   return new ConfigurationError([{ file, line: 0, column: 0, path: "", message, severity: "error" }]);
 }
 
-/**
- * Returns the content of a file, or why it cannot be read. Never reads more than `bytesMax`, whatever size
- * the file reports.
- */
+/** Returns a file's content, or the reason why it cannot be read. A file over `bytesMax` is refused, whatever
+ *  size it reports. */
 function readBounded(file: string, bytesMax: number): Uint8Array | string {
   let handle: number;
   try {

@@ -1,5 +1,5 @@
-// The plan of a reload: compares two configurations key by key. The schema says what effect a change of each
-// key has. A plan names keys and never values, because some values are secrets.
+// Works out what a reload would change, by comparing two configurations key by key. The schema declares the
+// effect of changing each key. A plan names keys but never values, because some values are secrets.
 
 import { isDeepStrictEqual } from "node:util";
 import { type Configuration, SETTINGS } from "./blocks/config.ts";
@@ -7,7 +7,7 @@ import type { Loaded } from "./read/read.ts";
 import type { Diagnostic } from "./schema/diagnostic.ts";
 import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
-/** now: applied at once. later: applied to new connections. restart: cannot be changed by a reload. */
+/** When a change takes effect: immediately, for new connections only, or after a restart. */
 export type Effect = "now" | "later" | "restart";
 
 export interface Change {
@@ -15,18 +15,18 @@ export interface Change {
   readonly key: string;
   readonly what: "added" | "removed" | "changed";
   readonly effect: Effect;
-  /** What the change does to connections, such as "reconnects all routes"; "": nothing. */
+  /** What the change does to open connections, such as "reconnects all routes", or "" if it does nothing. */
   readonly touches: string;
 }
 
 /** What a reload did, as the admin socket returns it. */
 export interface AppliedPlan {
   readonly changes: readonly Change[];
-  /** The server of the region that took over before the reload; absent if none did. */
+  /** The standby that took over before the reload, if any. */
   readonly yielded_to?: string;
-  /** Present only if the reload interrupted messages because no standby took over. It says why. */
+  /** Explains why no standby took over. It is present only if the reload therefore interrupted messages. */
   readonly warning?: string;
-  /** The warnings about the file that the configuration in use did not have; absent if there are none. */
+  /** The warnings that the previous configuration did not have. It is absent if there are none. */
   readonly new_warnings?: readonly Diagnostic[];
 }
 
@@ -63,7 +63,8 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
   return [...inUse.filter(({ key }) => key !== "cluster.name" || !followsGateway), ...keys, ...files];
 }
 
-/** Paths are not compared, because they change when an entry of a list moves. */
+/** Returns the warnings that are new in `after`. It compares only their messages, because a warning's path
+ *  changes when a list entry moves. */
 export function newWarnings(before: readonly Diagnostic[], after: Loaded): Pick<AppliedPlan, "new_warnings"> {
   const known = new Set(before.map(({ message }) => message));
   const added = after.warnings.filter(({ message }) => !known.has(message));
@@ -88,7 +89,7 @@ export function planLine({ key, what, effect, touches }: Change): string {
   return `${what.padEnd(7)} ${key}: ${EFFECTS[effect]}${touches === "" ? "" : ` and ${touches}`}`;
 }
 
-/** Says what a yield before a reload means for the changes. */
+/** Returns the notice that this sidecar handed over to the server `active` before it reloaded. */
 export function yieldLine(active: string): string {
   const effect = "the changes have no effect on messages until that server has them too";
   return `Yielded to "${active}": ${effect}. If it does not, change its file and reload it`;
@@ -123,7 +124,7 @@ function compare(expected: ValueKind, one: unknown, other: unknown, at: Compared
   return isInBoth || inner.length > 0 ? inner : whole;
 }
 
-/** The keys of an absent block have their defaults. */
+/** Compares two blocks key by key. An absent block is treated as a block of defaults. */
 function compareKeys({ keys }: BlockKind, one: unknown, other: unknown, around: ComparedKey): Change[] {
   return Object.entries(keys).flatMap(([name, key]) => {
     const path = around.key === "" ? name : `${around.key}.${name}`;

@@ -1,20 +1,20 @@
-// The configuration of a running server, with what is known only at run time. Monitoring shows it.
+// Describes a running server's configuration for monitoring, including facts known only at run time.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Configuration } from "./blocks/config.ts";
 import type { BoundAddress } from "./schema/address.ts";
 
-/** A snapshot: reloads and renewed certificates change it. */
+/** A snapshot, which a reload or a renewed certificate makes out of date. */
 export interface Running {
   /** The configuration with the ports in use; see withPorts(). */
   readonly configuration: Configuration;
-  /** `sha256:` and hexadecimal digits. */
+  /** The configuration's digest: `sha256:` followed by hexadecimal digits. */
   readonly digest: string;
   /** When the configuration was loaded, in milliseconds since 1970 (like `notAfter`). */
   readonly loadedAt: Millis;
-  /** The last reload failed, so an older configuration is in use. */
+  /** Whether the last reload failed, so that an older configuration is still in use. */
   readonly reloadFailed: boolean;
-  /** When the certificate of each listener expires; nothing without TLS. */
+  /** When each listener's certificate expires. It is null or absent for a listener without TLS. */
   readonly notAfter: {
     readonly [listener in "client" | "websocket" | "gateway" | "leafnode"]?: Millis | null;
   };

@@ -1,4 +1,4 @@
-// The `accounts` and `authorization` blocks: accounts, their limits, and the ways to log in.
+// Declares the `accounts` and `authorization` blocks, which define accounts, their limits, and logins.
 
 import type { AccountBounds } from "../../access/accounts/login.ts";
 import type { AccountsOptions, UserOptions } from "../../router/auth/options.ts";
@@ -48,10 +48,8 @@ export const UNSUPPORTED_AUTHORIZATION: UnsupportedKeys = {
   proxy_required: PROXY_REQUIRED,
 };
 
-/**
- * Whether an account uses JetStream: a boolean, a word or limits, as in nats-server. Limits are enforced by
- * the servers that store the streams.
- */
+/** Parses an account's `jetstream` key, which may be a boolean, a word such as `enabled`, or a block of
+ *  limits. The limits are ignored here, because the servers that store the streams enforce them. */
 function jetStream() {
   const words = ["enabled", "enable", "disabled", "disable"];
   const note = { wants: "true or false", example: "true" };
@@ -62,7 +60,7 @@ function jetStream() {
   });
 }
 
-/** nats-server stores these limits as 32-bit integers; -1: no limit. */
+/** nats-server stores account limits as 32-bit integers, and -1 means no limit. */
 const BOUND = { min: -1, max: 2 ** 31 - 1 };
 
 const LIMITS = block({
@@ -231,10 +229,8 @@ export function checkAccount(
   locations.onValue(path, `there is no account ${account}; write it in accounts`);
 }
 
-/**
- * Builds the options of accounts and users. `operator` is null outside operator mode; the accounts and users
- * then come from the configuration file.
- */
+/** Builds the options for accounts and users. Outside operator mode, `operator` is null, and accounts and
+ *  users come from the configuration file. */
 export function buildAccounts(settings: Settings, operator: OperatorConfiguration | null) {
   const { tls, authorization: { token } = {} } = settings;
   const webSocket = listenAddress(settings.websocket ?? {}) === null ? undefined : settings.websocket;

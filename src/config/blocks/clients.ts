@@ -1,4 +1,4 @@
-// The listener for clients, and the limits of client connections.
+// Declares the top-level keys for the client listener and the limits on client connections.
 
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
@@ -127,8 +127,8 @@ export function buildClient(settings: ClientSettings) {
 }
 
 /**
- * Returns the client port; undefined if there is no client listener, as in a tunnel. A sidecar has a client
- * listener only if the file configures one, because its clients would reach the cluster's accounts without
+ * Returns the client port, or undefined if there is no client listener, as in a tunnel. A sidecar listens for
+ * clients only if the file asks for it, because those clients would reach the cluster's accounts without
  * logging in to the cluster.
  */
 export function clientPort({ gateway, leafnodes, listen, host, port }: ClientSettings): number | undefined {

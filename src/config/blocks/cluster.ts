@@ -1,4 +1,4 @@
-// The `cluster` block: the name of this cluster, and routes to its other servers.
+// Declares the `cluster` block, which names this cluster and defines the routes to its other servers.
 
 import { isHash } from "../../access/accounts/passwords.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
@@ -220,7 +220,7 @@ function checkAuthorization({ authorization }: ClusterSettings, locations: Locat
   locations.onValue([...path, "password"], message, "warning");
 }
 
-/** Null: this server has no routes. */
+/** Returns null if the block has no port, in which case the server has no routes. */
 export function buildCluster(settings: Settings, cluster: ClusterSettings, systemAccount: string) {
   const listen = listenAddress(cluster);
   if (listen === null) return null;
@@ -231,14 +231,14 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings, syste
     tls: cluster.tls === undefined ? null : buildTls(cluster.tls),
     noAdvertise: cluster.no_advertise,
     user: authorization?.user ?? null,
-    /** All passwords that are accepted from other servers; null without a user. */
+    /** The accepted passwords, combined by passwordsOf(). It is null if no password is configured. */
     password: (authorization && passwordsOf(authorization)) ?? null,
     authTimeoutMillis: authorization?.timeout ?? authTimeout(cluster.tls?.timeout ?? null),
     urls: cluster.routes ?? [],
     import: ruleOf(cluster.permissions?.import),
     export: ruleOf(cluster.permissions?.export),
     compression: compressionOf(cluster.compression, "accept"),
-    /** 0: no pool. */
+    /** 0 disables route pooling. */
     poolSize: Math.max(0, cluster.pool_size || POOL_SIZE),
     dedicated: new Set([...cluster.accounts, systemAccount]),
     connectRetries: cluster.connect_retries,

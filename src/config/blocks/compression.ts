@@ -1,4 +1,4 @@
-// The `compression` of leaf node connections and routes.
+// Declares the `compression` key of leaf node connections and routes, which selects nats-server's S2 modes.
 
 import type { CompressionMode, CompressionOptions } from "../../router/inter-server/compression.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -44,7 +44,7 @@ function compressionMode(on: CompressionMode) {
 
 const ROUND_TRIP = { min: 0, max: 3_600_000 };
 
-/** The kind of a `compression` value. The parameter is the mode that `compression: on` selects. */
+/** Returns the schema for a `compression` key. `on` is the mode that `compression: on` selects. */
 function compression(on: CompressionMode) {
   return choice(
     [
@@ -97,10 +97,10 @@ export function checkCompression(
   }
 }
 
-/** Number of round trip thresholds that select the compression level. */
+/** Three round-trip thresholds separate the four compression levels. */
 const THRESHOLDS = 3;
 
-/** A mode without thresholds uses nats-server's defaults. */
+/** Builds the compression options. A mode without thresholds gets nats-server's default thresholds. */
 export function compressionOf(
   written: CompressionSettings | undefined,
   defaultMode: CompressionMode = "s2_auto",

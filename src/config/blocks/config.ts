@@ -1,4 +1,4 @@
-// The whole configuration: its keys by topic, the rules between blocks, and the form that the server uses.
+// Assembles the schema from all blocks, runs their checks, and builds the Configuration that the server uses.
 
 import { namesServer } from "../../lib/region-name.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -145,7 +145,7 @@ export function build(
   const { cluster, gateway, leafnodes, websocket } = settings;
   const accounts = buildAccounts(settings, operator);
   return {
-    /** Null: the server uses its generated id as its name. */
+    /** If this is null, the server uses its generated id as its name. */
     serverName:
       settings.server_name ??
       (gateway?.name !== undefined && namesServer(gateway.name) ? gateway.name : null),
@@ -157,7 +157,7 @@ export function build(
     leaf: leafnodes === undefined ? null : buildLeaf(settings, leafnodes),
     webSocket: websocket === undefined ? null : buildWebSocket(websocket),
     monitor: buildMonitor(settings),
-    /** Maximum connections accepted per second by each listener; null: no limit. */
+    /** The maximum number of new connections per second for each listener, or null for no limit. */
     connectionRates: {
       client: settings.connection_rate ?? null,
       gateway: gateway?.connection_rate ?? null,

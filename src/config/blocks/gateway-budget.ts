@@ -1,4 +1,5 @@
-// The `budget` block of `gateway` and of its entries: what one region may use of this server.
+// Declares the `budget` block, which limits how much of this server's resources one remote region may use. It
+// can appear in `gateway` and in each entry of `gateway.gateways`.
 
 import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../access/budgets/region-budget.ts";
 import { size } from "../schema/kinds.ts";

@@ -1,4 +1,4 @@
-// The `authorization` of gateways: one login for all remote clusters, or one for a single cluster.
+// Declares the gateways' `authorization` blocks: a login shared by all remote clusters, or one per cluster.
 
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
@@ -57,7 +57,7 @@ export interface WrittenLogin {
   readonly password?: string | undefined;
 }
 
-/** A user requires a password, unless certificates authenticate users. */
+/** Checks that a login is complete. A user needs a password, unless `verify_and_map` is on (`isMapped`). */
 export function checkLogin(
   { user, password }: WrittenLogin,
   path: Path,

@@ -1,4 +1,4 @@
-// The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
+// Declares `gateway.gateways`, the list of remote clusters with their URLs, rules and link settings.
 
 import {
   configuredRules,
@@ -79,8 +79,8 @@ export type GatewayEntries = Optional<{
   tunnel: Optional<{ urls: readonly WrittenGatewayUrl[] }>;
 }>;
 
-/** Whether this is the configuration of `isthmus tunnel run`. Its regions need no `tunnel_port`, and no URL:
- *  an entry may hold the rules for a region that gossip announces. */
+/** Reports whether the configuration belongs to `isthmus tunnel run`. In that mode an entry needs no
+ *  `tunnel_port`. It needs no URL either, because it may only hold rules for a region learned by gossip. */
 export function isBesideServer({ tunnel }: GatewayEntries): boolean {
   return isOnHop(tunnel?.urls?.[0]?.host ?? "");
 }
@@ -106,7 +106,7 @@ export function checkRemotes(settings: OtherBlocks, gateway: GatewayEntries, loc
   }
 }
 
-/** The keys that an entry has in nats-server. */
+/** The keys that nats-server itself allows in an entry. */
 const ADDRESS_KEYS = ["name", "url", "urls", "tls"];
 
 /**
@@ -225,7 +225,7 @@ export function budgetsOf(
   };
 }
 
-/** Whether each remote has our operator. An entry without `other_operator` inherits it from the entry "*". */
+/** Returns whether each remote shares our operator. An entry without `other_operator` inherits from "*". */
 export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boolean> {
   const given = entries.filter(({ other_operator }) => other_operator !== undefined);
   const remotes = new Map(given.map(({ name = "", other_operator }) => [name, !other_operator]));
@@ -234,8 +234,8 @@ export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boo
 
 export function buildRemote(gateway: GatewayEntries, remote: RemoteSettings) {
   const own = remote.tls ?? gateway.tls;
-  // A nats-server applies the pins of `gateway.tls` to all connections, and ignores those of an entry. It
-  // also applies the timeout of `gateway.tls` if an entry has none.
+  // A nats-server applies the `pinned_certs` in `gateway.tls` to all connections, and ignores an entry's own.
+  // It also falls back to the timeout in `gateway.tls` if an entry has none.
   const { pinned_certs, timeout = 0 } = gateway.tls ?? {};
   const tls =
     own && isBesideServer(gateway) ? { ...own, pinned_certs, timeout: Math.max(own.timeout, timeout) } : own;
@@ -246,7 +246,7 @@ export function buildRemote(gateway: GatewayEntries, remote: RemoteSettings) {
   };
 }
 
-/** The logins of the remotes that have their own, by name. */
+/** Returns the per-remote logins, by remote name. */
 export function loginsOf(entries: readonly RemoteSettings[]): GatewayOptions["logins"] {
   return new Map(
     entries.flatMap(({ name = "", authorization }) => {
@@ -256,7 +256,7 @@ export function loginsOf(entries: readonly RemoteSettings[]): GatewayOptions["lo
   );
 }
 
-/** Hosts of the configured URLs by cluster, including the entry for this cluster. Source: gateway.md §6. */
+/** Returns the hosts in each entry's URLs, including this cluster's own entry. Source: gateway.md §6. */
 export function knownHosts(entries: readonly RemoteSettings[]): Map<string, string[]> {
   return new Map(entries.map((entry) => [entry.name ?? "", urlsOf(entry).map(({ host }) => host)]));
 }

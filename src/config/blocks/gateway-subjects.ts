@@ -1,5 +1,5 @@
-// Rules for subjects that may cross to other regions, for all accounts or single ones. nats-server has no
-// such keys.
+// Declares the rules that decide which subjects and accounts may cross to another region. They appear in the
+// entries of `gateway.gateways`. nats-server has no such keys.
 
 import type { DirectionRules, RemoteRuleOptions, RuleOptions } from "../../access/border/rules.ts";
 import { subjects } from "../schema/kinds.ts";
@@ -45,7 +45,8 @@ interface WrittenRemoteRules extends WrittenRules {
   readonly accounts?: Readonly<Record<string, WrittenRules>> | undefined;
 }
 
-/** Returns null if there are no rules. `location` is the path of their key, which is shown to users. */
+/** Builds an entry's rules, or returns null if it has none. `location` is the entry's path in the
+ *  configuration, which identifies the rules to users. */
 export function rulesOf(written: WrittenRemoteRules, location: string): RemoteRuleOptions | null {
   const { accounts } = written;
   const crossing = crossingOf(written, location);

@@ -1,5 +1,5 @@
-// `gateway.tunnel` and the `tunnel_port` of each region. These keys make this server a tunnel, which cannot
-// also have clients, leaf nodes, routes or accounts.
+// Declares `gateway.tunnel`, which makes this server a tunnel, and checks the restrictions of that mode. For
+// example, a tunnel cannot have clients, leaf nodes, routes or accounts.
 
 import { namesServer } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
@@ -40,7 +40,7 @@ export const TUNNEL = block({
   ),
 });
 
-/** The top-level keys of a server that has connections or accounts of its own. */
+/** The top-level keys that only a router may use. */
 const OTHER_ROLES = [
   "listen",
   "host",
@@ -90,10 +90,8 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
   checkClusterLogin(gateway, locations);
 }
 
-/**
- * Requires `ca_file` in the tls block at `path`. Without it, a nats-server trusts the CAs of its host or
- * container, whereas Bun also trusts its built-in public CAs, and misses those without a hash link.
- */
+/** Requires `ca_file` in the tls block at `path`, because the defaults differ. A nats-server trusts only the
+ *  system's CAs. Bun also trusts its built-in public CAs, and misses system CAs that have no hash link. */
 function checkCaFile(path: Path, locations: Locations): void {
   if (!locations.isGiven(path) || !locations.isMissing([...path, "ca_file"])) return;
   const remedy =
@@ -111,10 +109,8 @@ function checkAccountKeys(gateway: TunnelSettings, locations: Locations): void {
     if (!isAccountKey(account)) locations[on](path, ONLY_BY_KEY);
 }
 
-/**
- * Warns of each account that the nats-server does not have. It is no error, because a tunnel must still start
- * after an account was removed from nats.conf.
- */
+/** Warns about each account name that nats.conf does not define. This is not an error, because a tunnel must
+ *  still start after an account has been removed from nats.conf. */
 export function checkAccountNames(
   gateway: TunnelSettings,
   known: readonly string[],
@@ -131,11 +127,11 @@ export function checkAccountNames(
 interface NamedAccount {
   readonly account: string;
   readonly path: Path;
-  /** Whether the name is a key or a value of the file. */
+  /** The Locations method to report with, depending on whether the name is written as a key or as a value. */
   readonly on: "onKey" | "onValue";
 }
 
-/** The accounts in rules, weights and traffic classes. */
+/** Returns every account name that appears in rules, weights and traffic classes. */
 function namedAccounts({ link, gateways = [] }: TunnelSettings): NamedAccount[] {
   const ofTable = (table: object | undefined, path: Path): NamedAccount[] =>
     Object.keys(table ?? {}).map((account) => ({ account, path: [...path, account], on: "onKey" }));
@@ -212,7 +208,7 @@ function checkOwnUrls({ name, tunnel, gateways = [] }: TunnelSettings, locations
   locations.onValue([...HERE, "tunnel", "urls"], why);
 }
 
-/** `entries`: the entries of `gateways`; if a name is repeated, only its last entry. */
+/** Returns null unless this server is a tunnel. `entries` is `gateways` without duplicate names. */
 export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly RemoteSettings[]) {
   if (tunnel === undefined) return null;
   return {
@@ -222,7 +218,8 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
      * only this tunnel.
      */
     ownUrls: entries.filter((entry) => entry.name === name).flatMap(urlsOf),
-    /** Empty: the hosts of `ownUrls`. */
+    /** The hosts at which the local cluster reaches its tunnels. If empty, the hosts in `ownUrls` are
+     *  used. */
     hosts: tunnel.hosts ?? [],
     ports: new Map(
       entries.flatMap(({ name = "", tunnel_port }) =>
@@ -230,12 +227,12 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
       ),
     ),
     systemAccount: tunnel.system_account,
-    /** `isthmus tunnel run` sets them, unless there is an operator. */
+    /** The accounts in nats.conf, if they are known. Only `isthmus tunnel run` sets them. */
     accountNames: null as readonly string[] | null,
-    /** `isthmus tunnel run` sets both: the addresses and the TLS between the tunnel and its nats-server. */
+    /** The addresses and TLS of the loopback hop to the nats-server. Only `isthmus tunnel run` sets them. */
     hop: null as LoopbackHop | null,
     hopTls: null as TlsConfiguration | null,
-    /** The ports of the routes of that nats-server. */
+    /** The ports that the nats-server uses for routes. Only `isthmus tunnel run` sets them. */
     routePorts: [] as readonly number[],
   };
 }

@@ -1,4 +1,4 @@
-// The `gateway` block: the name of this cluster, and its listener for other clusters.
+// Declares the `gateway` block, which names this cluster and configures its connections to other clusters.
 
 import { isHash } from "../../access/accounts/passwords.ts";
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
@@ -32,7 +32,7 @@ import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
 
-/** Limits for max_pending: at least one message of maximum size must fit; the upper limit bounds memory. */
+/** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
 const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const WRITE_TIME = { min: 1, max: 3_600_000 };

@@ -1,9 +1,10 @@
-// `server_tags` and `server_metadata`: labels that monitoring shows, and by which tools select servers.
+// Declares `server_tags` and `server_metadata`. Monitoring shows these labels, and tools use them to select
+// servers.
 
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import { key, listOrOne, scalar, table, type ValuesOf } from "../schema/schema.ts";
 
-/** Any text; nats-server accepts an empty one too. */
+/** A label may be any string, even an empty one, as in nats-server. */
 const LABEL = scalar(["string"], { wants: "a text", example: '"az:1"' }, (value) => ({ value }));
 
 export const LABELS = {

@@ -1,4 +1,5 @@
-// The `remotes` of `leafnodes`: hubs that this server connects to.
+// Declares `leafnodes.remotes`, the hubs to which this server connects as a leaf node, and their HTTP
+// proxies.
 
 import { isSeed } from "../../access/jwt/nkey.ts";
 import type { LeafProxy, LeafUrl } from "../../connection/dialing/targets.ts";
@@ -217,7 +218,7 @@ export const REMOTE = block(
 
 export type LeafRemoteSettings = ValueOf<typeof REMOTE>;
 
-/** Returns a name for a remote, made from its addresses and its account, because remotes have no names. */
+/** Returns the name that identifies a remote in a reload plan, made from its addresses and its account. */
 export function hubName(remote: LeafRemoteSettings): string {
   const addresses = leafUrlsOf(remote).map(({ host, port }) => `${host}:${port}`);
   return `${addresses.join(", ")} ${remote.inspect ? "inspect" : (remote.account ?? GLOBAL_ACCOUNT)}`;
@@ -368,7 +369,7 @@ interface DialSettings {
   readonly reconnect: number;
 }
 
-/** The options of a session with a hub, with credentials and certificates still as file names. */
+/** Builds the options for one hub connection. Credentials and certificates are still file names here. */
 export function buildRemote(leaf: DialSettings, remote: LeafRemoteSettings, index: number) {
   const { tls } = remote;
   const urls = leafUrlsOf(remote);
@@ -393,7 +394,7 @@ export function buildRemote(leaf: DialSettings, remote: LeafRemoteSettings, inde
     dialTimeoutMillis,
     reconnectMillis: leaf.reconnect,
     compression: compressionOf(remote.compression),
-    /** Null: TLS with the system's CA certificates, if the URL or the hub requires TLS. */
+    /** If this is null but the URL or the hub requires TLS, the system's CA certificates are used. */
     tls: tls === undefined ? null : buildTls(tls),
     tlsRequired: tls !== undefined || urls.some(({ scheme }) => scheme === "tls" || scheme === "wss"),
     handshakeFirst: tls !== undefined && tls.handshake_first !== false,

@@ -1,4 +1,4 @@
-// The `leafnodes` block: the listener for leaf nodes and their logins.
+// Declares the `leafnodes` block with its listener and logins, and checks its remotes against each other.
 
 import type { LeafAuthorization, LeafUser } from "../../router/leaf/options.ts";
 import { isWebSocket, type Parsed } from "../schema/address.ts";
@@ -58,7 +58,7 @@ const UNSUPPORTED_LEAF_AUTHORIZATION: UnsupportedKeys = { proxy_required: PROXY_
 /** The lowest valid min_version. Source: leafnode.md §2.2. */
 const LEAST: readonly [number, number, number] = [2, 8, 0];
 
-/** A nats-server version; the parsed value is x.y.z. */
+/** Parses a nats-server version and normalizes it to x.y.z. */
 function serverVersion() {
   const note = { wants: "a version in quotes", example: '"2.10.0"' };
   return scalar(["string"], note, (value): Parsed<string> => {
@@ -84,7 +84,7 @@ const LEAF_TLS = block(
   UNSUPPORTED_LISTENER_TLS,
 );
 
-/** Bounds of max_pending: at least one message of maximum size must fit; the upper limit bounds memory. */
+/** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
 const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const USER = block(
@@ -213,7 +213,7 @@ type Settings = Optional<{ leafnodes: LeafSettings }> & TrafficSettings;
 
 const HERE: Path = ["leafnodes"];
 
-/** Keys that apply only to inbound leaf nodes. */
+/** The keys that apply only to accepted leaf node connections. */
 const LISTENER_KEYS = [
   ...["host", "advertise", "no_advertise", "authorization", "tls", "compression", "min_version"],
   "isolate_leafnode_interest",
@@ -237,7 +237,8 @@ export function checkLeaf(settings: Settings, locations: Locations): void {
   if (settings.gateway !== undefined) checkIsolation(leaf.remotes ?? [], locations);
 }
 
-/** `link.max_rate` does not apply to the connections of a sidecar to its cluster. */
+/** Refuses `link.max_rate` where it cannot work: on a sidecar's connections to its own cluster, and on
+ *  WebSocket connections that this server dials. */
 function checkRate(leaf: LeafSettings, isSidecar: boolean, locations: Locations): void {
   const limited = [...(leaf.remotes ?? []).entries()].filter(([, { hub }]) => hub || !isSidecar);
   if (isSidecar && limited.length === 0 && listenAddress(leaf) === null) {
@@ -300,7 +301,7 @@ function checkAuthorization(
   locations.onKey([...path, "account"], message, "warning");
 }
 
-/** A certificate may replace the password, but not the user. */
+/** Requires a user name, even if a certificate replaces the password. */
 function checkCredentials(
   { user, password }: WrittenLogin,
   path: Path,
@@ -334,7 +335,7 @@ function checkRepeatedRemotes(remotes: readonly LeafRemoteSettings[], locations:
   }
 }
 
-/** Reports two links with the same login to the same cluster, detected by a common server in their URLs. */
+/** Warns if two remotes use the same login at the same cluster, which is recognized by a shared URL. */
 function warnDuplicateHub(
   remote: LeafRemoteSettings,
   at: number,
@@ -404,9 +405,9 @@ const CONTROL_LINE_FACTOR = 16;
 
 export function buildLeaf(settings: Settings, leaf: LeafSettings) {
   return {
-    /** Null: leaf node connections are not accepted. */
+    /** This is null if the server does not accept leaf node connections. */
     listener: buildListener(leaf),
-    /** In the order of the file; includes disabled remotes. */
+    /** All remotes in file order, including disabled ones. */
     remotes: (leaf.remotes ?? []).map((remote, index) => buildRemote(leaf, remote, index)),
     clusterHasNoImports: leaf.cluster_has_no_imports,
     writeDeadlineMillis: leaf.write_deadline ?? settings.write_deadline,

@@ -1,5 +1,5 @@
-// The `link` block of gateways and leaf nodes: how a link to another server is used when messages arrive
-// faster than it can send them.
+// Declares the `link` block of gateways and leaf nodes. It controls queueing on a congested link, and
+// compression and resumption between two Isthmus servers.
 
 import type { LinkCompression, ResumableOptions } from "../../wan/options.ts";
 import {
@@ -19,11 +19,9 @@ import { isOperated, knownAccounts } from "./users.ts";
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
 const PRIORITY = { min: -1_000, max: 1_000 };
-/** Bounds of a traffic class's `max_pending`, in bytes. They are the same as for the `max_pending` of a whole
- *  link. */
+/** The range of a traffic class's `max_pending`, in bytes. A whole link has the same range. */
 const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
-/** Maximum number of traffic classes. It is limited because each message may be matched against every traffic
- *  class. */
+/** The number of traffic classes is limited because each message may be matched against all of them. */
 const TRAFFIC_CLASSES_MAX = 32;
 
 const DROPS = ["oldest", "newest"] as const;
@@ -72,10 +70,8 @@ const TRAFFIC_CLASSES_HELP =
   "Priorities and limits on a slow link. A message uses the first matching class, and may overtake other classes.";
 const TRAFFIC_CLASSES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
 
-/**
- * Bounds of `max_rate` in bytes per second. The socket accepts up to 64 kB at once, and protocol lines such
- * as PING wait until those bytes are sent. At the minimum rate, that takes one second.
- */
+/** The range of `max_rate`, in bytes per second. The socket accepts up to 64 KiB at once, and protocol lines
+ *  such as PING wait until those bytes are sent. At the minimum rate, that takes one second. */
 const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
@@ -125,6 +121,7 @@ const RESUME = block({
   ),
 });
 
+/** These keys take effect only if both ends of the link run Isthmus. */
 const RESUMABLE_KEYS = {
   compression: key(
     compression(),

@@ -1,4 +1,4 @@
-// What all listeners have in common: host, port, listen, PINGs, and the time limit for logins.
+// Declares the keys that all listeners share (addresses and PINGs), and computes the default login timeout.
 
 import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -68,12 +68,12 @@ export interface HostAndPort {
   readonly listen?: ListenAddress | undefined;
 }
 
-/** Returns the host given in `listen` or `host`; null: none. */
+/** Returns the host from `listen` or `host`, or null if neither has one. */
 export function writtenHost(block: HostAndPort): string | null {
   return block.listen?.host ?? block.host ?? null;
 }
 
-/** Null without a port: the listener is then disabled, as in nats-server. */
+/** Returns the address to listen on. Without a port it returns null, which disables the listener. */
 export function listenAddress(block: HostAndPort & { readonly port: number }): BoundAddress;
 export function listenAddress(block: HostAndPort): BoundAddress | null;
 export function listenAddress(block: HostAndPort): BoundAddress | null {
@@ -92,8 +92,8 @@ export function advertisedAddress({ listen, advertise }: ListenerAddresses): Bou
   return { host: advertise?.host ?? listen.host, port: advertise?.port ?? listen.port };
 }
 
-/** Checks the address keys of the listener at `path`, and warns at `at` if no host is set. `who` is a part of
- *  that warning, such as "gateways are accepted". */
+/** Checks the address keys of the listener at `path`. If no host is set, it records a warning at `at` that
+ *  includes the phrase `who`, such as "gateways are accepted". */
 export function checkListener(
   block: HostAndPort,
   { path, at, who }: { path: Path; at: Path; who: string },
@@ -132,7 +132,7 @@ const AUTH_TIMEOUT_MILLIS = 2_000;
 /** With TLS, the authentication timeout is the handshake timeout plus this. Source: nats-server 2.15. */
 const AUTH_AFTER_TLS_MILLIS = 1_000;
 
-/** Returns the default authentication timeout; `tlsMillis` is the handshake timeout, null without TLS. */
+/** Returns the default authentication timeout. `tlsMillis` is the handshake timeout, or null without TLS. */
 export function authTimeout(tlsMillis: number | null): number {
   return tlsMillis === null ? AUTH_TIMEOUT_MILLIS : tlsMillis + AUTH_AFTER_TLS_MILLIS;
 }

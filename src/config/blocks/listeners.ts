@@ -1,4 +1,5 @@
-// All listeners that a configuration opens: their addresses, the keys that set them, and collisions.
+// Lists all listeners that a configuration opens, with the keys that define them, and detects port
+// collisions.
 
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -17,7 +18,7 @@ export interface ConfiguredListener {
   /** The paths of the keys that set the host and the port. The file need not contain these keys. */
   readonly host: Path;
   readonly port: Path;
-  /** The advertised address and its key; null: none. */
+  /** The advertised address and the path of its key, or null if none is configured. */
   readonly advertise: { readonly path: Path; readonly address: AdvertisedAddress } | null;
 }
 
@@ -30,7 +31,7 @@ type Settings = ClientSettings &
     websocket: WebSocketSettings;
   }>;
 
-/** How diagnostics name what a listener accepts. */
+/** The words that diagnostics use for each kind of listener. */
 const NAMES = {
   clients: "clients",
   gateways: "gateways",
@@ -95,7 +96,7 @@ export function isReachable(
   return listeners.some((one) => one.is === is && isPublic(one));
 }
 
-/** Reports whether the address is a loopback address; false for unknown names. */
+/** Reports whether a host is a loopback address or a localhost name. It does not resolve names. */
 export function isLoopback(host: string): boolean {
   const bare = host.toLowerCase().replace(/^\[(.*)\]$/, "$1");
   if (bare === "localhost" || bare.endsWith(".localhost")) return true;

@@ -1,10 +1,9 @@
-// What is logged, how, and to which file.
+// Declares the keys that control the log's level, format and file.
 
 import type { Parsed } from "../schema/address.ts";
 import { count, flag, size, text } from "../schema/kinds.ts";
 import { key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
 
-/** The format of log lines. */
 function logFormat() {
   const note = { wants: "text or json", example: "json", values: ["text", "json"] };
   return scalar(["string"], note, (value): Parsed<"text" | "json"> => {
@@ -44,12 +43,12 @@ export function buildLog(settings: ValuesOf<typeof LOGGING>) {
     debug: settings.debug,
     trace: settings.trace || settings.trace_verbose,
     logtime: settings.logtime,
-    /** Null: standard error. */
+    /** If this is null, the log goes to standard error. */
     file: settings.log_file ?? null,
     format: settings.log_format,
-    /** Size at which the file is rotated, in bytes. Null: never. */
+    /** The size in bytes at which the file is rotated, or null to never rotate it. */
     sizeLimit: settings.log_size_limit ?? null,
-    /** Maximum number of log files, including the current one. Null: rotated files are never deleted. */
+    /** How many log files are kept, including the current one, or null to keep all. */
     filesMax: settings.log_max_num ?? null,
   };
 }

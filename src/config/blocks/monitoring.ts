@@ -1,4 +1,4 @@
-// Monitoring over HTTP and HTTPS: `http`, `https` and their ports.
+// Declares the keys for the HTTP and HTTPS monitoring listeners.
 
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
@@ -29,7 +29,7 @@ export function checkMonitoring(settings: MonitoringSettings, locations: Locatio
   }
 }
 
-/** Null: no monitoring. Either listener may be null, but not both. */
+/** Returns null if monitoring is disabled. Otherwise at least one of the two addresses is set. */
 export function buildMonitor(settings: MonitoringSettings) {
   const listen = monitorAddress(settings);
   const secureListen = secureMonitorAddress(settings);
@@ -43,15 +43,13 @@ function basePath(written: string): string {
   return inner.length === 0 ? "" : `/${inner.join("/")}`;
 }
 
-/**
- * Returns the HTTP monitoring address; the host defaults to that of clients, as in nats-server. Null:
- * disabled.
- */
+/** Returns the HTTP monitoring address, or null if there is none. As in nats-server, the host defaults to the
+ *  client listener's host. */
 export function monitorAddress(settings: MonitoringSettings): BoundAddress | null {
   return monitorAt(settings, settings.http, settings.http_port);
 }
 
-/** Returns the HTTPS monitoring address; null: disabled. */
+/** Returns the HTTPS monitoring address, or null if there is none. */
 export function secureMonitorAddress(settings: MonitoringSettings): BoundAddress | null {
   return monitorAt(settings, settings.https, settings.https_port);
 }

@@ -1,5 +1,5 @@
-// Operator mode: trusted operators, whose JWTs define accounts and users. Source: nats-server 2.15,
-// validateTrustedOperators.
+// Declares and checks the keys for operator mode, in which JWTs signed by a trusted operator define the
+// accounts and users. Source: nats-server 2.15, validateTrustedOperators.
 
 import { type OperatorClaims, readClaims } from "../../access/jwt/claims.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
@@ -101,13 +101,13 @@ export interface OperatorConfiguration {
   readonly trust: TrustOptions;
   /** Verified account JWTs; some may have expired. */
   readonly preload: readonly string[];
-  /** URL of the account resolver, with a trailing slash. Null: only preloaded accounts exist. */
+  /** The account resolver's URL with a trailing slash, or null for a memory or directory resolver. */
   readonly resolverUrl: string | null;
-  /** TLS options for `resolverUrl`; null: the system's defaults. */
+  /** The TLS options for `resolverUrl`, or null for the system's defaults. */
   readonly resolverTls: CallerTlsConfiguration | null;
-  /** Null: accounts are kept in memory. */
+  /** The options of a directory resolver, or null if accounts are kept only in memory. */
   readonly directory: DirectoryConfiguration | null;
-  /** The JWT for users that connect without one; null: such users are rejected. */
+  /** The JWT for clients that connect without their own. If it is null, such clients are rejected. */
   readonly sentinel: string | null;
 }
 
@@ -115,10 +115,11 @@ const RESOLVER_KEYS = [
   ...["resolver", "resolver_preload", "resolver_pinned_accounts", "resolver_tls", "default_sentinel"],
 ];
 
-/** Prefix of a JWT; any other value is a file name. */
+/** Every JWT begins with this prefix. An `operator` value without it is a file name. */
 export const JWT_PREFIX = "eyJ";
 
-/** Adds diagnostics and returns the configuration of operator mode; null if it is disabled or invalid. */
+/** Checks the keys for operator mode and returns its configuration. Returns null if the mode is off, or if it
+ *  lacks a usable operator or resolver. */
 export function checkOperator(
   settings: Settings,
   locations: Locations,
@@ -164,7 +165,7 @@ function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): 
     return null;
   }
   const { rights, issuerAccount } = read.claims;
-  // A user of a scoped signing key may get the bearer flag from that key's template in the account.
+  // A user issued by a scoped signing key may inherit the bearer flag from the key's template in the account.
   if (!rights.bearer && (issuerAccount === "" || !hasNoRights(rights))) {
     locations.onValue(
       ["default_sentinel"],
@@ -304,10 +305,8 @@ function readPreload(settings: Settings, trust: Trust, locations: Locations): Ma
 
 type IsKnown = (account: string) => boolean;
 
-/**
- * Returns a test of whether an account may exist. With a memory resolver, only preloaded accounts exist.
- * Other resolvers may fetch any account later.
- */
+/** Returns a predicate that says whether an account may exist. With a memory resolver, only preloaded
+ *  accounts exist. Other resolvers may fetch any account later. */
 function accountsKnownTo(resolver: Known, { resolver_preload: preload = {} }: Settings): IsKnown {
   return (account) => resolver.is !== "memory" || Object.hasOwn(preload, account);
 }

@@ -1,4 +1,5 @@
-// Top-level keys of nats-server that Isthmus does not have. Source: nats-server 2.15, server/opts.go.
+// Lists nats-server's top-level keys that Isthmus refuses or ignores. Source: nats-server 2.15,
+// server/opts.go.
 
 import { JETSTREAM, NO_STREAMS, OCSP, OFF, SLOW_WRITES } from "../schema/kinds.ts";
 import { ignored, type UnsupportedKeys } from "../schema/schema.ts";

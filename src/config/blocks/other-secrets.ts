@@ -1,5 +1,5 @@
-// `other_password`: a second password with which a gateway or route may log in while the first is being
-// changed at both ends.
+// Declares `other_password`, a second password that gateways and routes may log in with. It lets an operator
+// rotate the password without an outage.
 
 import { withOther } from "../../access/accounts/passwords.ts";
 import { secret } from "../schema/kinds.ts";
@@ -18,7 +18,7 @@ interface Passwords {
   readonly other_password?: string | undefined;
 }
 
-/** Returns the passwords with which a login is accepted; undefined for none. */
+/** Returns all accepted passwords, combined into one string by withOther(), or undefined if none is set. */
 export function passwordsOf({ password, other_password }: Passwords): string | undefined {
   return password === undefined ? undefined : withOther(password, other_password);
 }

@@ -1,4 +1,4 @@
-// The `permissions` block: subjects that a user may publish and subscribe to.
+// Declares the `permissions` block, which limits the subjects that a user may publish and subscribe to.
 
 import { allowedResponses, publishWithResponses } from "../../access/jwt/rights.ts";
 import type { Permission } from "../../access/permissions/permission.ts";
@@ -61,17 +61,15 @@ export type PermissionsSettings = ValueOf<typeof PERMISSIONS>;
 
 type RuleSettings = ValueOf<ReturnType<typeof rule>>;
 
-/**
- * Subjects that a user may publish and subscribe to. All are valid; subscribe entries may have a queue group.
- */
+/** A user's validated permissions. An entry in `subscribe` may include a queue group. */
 export interface PermissionsConfiguration {
   readonly publish: Permission;
   readonly subscribe: Permission;
-  /** Absent: no replies beyond the publish permission. */
+  /** If this is absent, replies need the publish permission like any other message. */
   readonly responses?: AllowedResponses;
 }
 
-/** Returns one or several texts as a list. */
+/** Normalizes a key that takes a string or a list of strings to a list. */
 export function listOf(written: string | readonly string[] | undefined): readonly string[] {
   if (written === undefined) return [];
   return typeof written === "string" ? [written] : written;

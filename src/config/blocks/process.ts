@@ -1,4 +1,4 @@
-// The process: admin socket, backlog, match cost, pid file, ports file, state folder, and lame duck mode.
+// Declares the process-wide keys, such as the admin socket, memory limits, state files and lame duck mode.
 
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -90,11 +90,12 @@ export function buildProcess(settings: Settings, environment: EnvironmentVariabl
     backlogBytesMax: settings.max_backlog,
     matchCostMax: settings.max_match_cost,
     pidFile: settings.pid_file ?? null,
-    /** The path of the admin socket, or "auto". Null: no admin socket. */
+    /** The admin socket's path, "auto", or null if there is no admin socket. */
     admin: settings.admin ?? null,
-    /** Null: no ports file. */
+    /** If this is null, no ports file is written. */
     portsFileDir: settings.ports_file_dir ?? null,
-    /** Null: no state file. Of several folders in systemd's STATE_DIRECTORY, the first is used. */
+    /** If this is null, no state is saved. systemd's STATE_DIRECTORY may list several folders; the first is
+     *  used. */
     stateDir: settings.state_dir ?? (environment["STATE_DIRECTORY"]?.split(":")[0] || null),
     lameDuck: {
       durationMillis: settings.lame_duck_duration,

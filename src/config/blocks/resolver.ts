@@ -1,4 +1,5 @@
-// The `resolver` of operator mode, where account JWTs come from. Source: nats-server 2.15, opts.go.
+// Declares the `resolver` key, which says where account JWTs come from in operator mode. Source: nats-server
+// 2.15, opts.go.
 
 import { STORED_ACCOUNTS_MAX } from "../../access/jwt/limits.ts";
 import type { ResolverOptions } from "../../router/auth/options.ts";
@@ -8,7 +9,7 @@ import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
 import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 
-/** Source of account JWTs: resolver_preload, or this URL followed by the account's public key. */
+/** A memory resolver uses `resolver_preload`. A URL resolver appends the account's public key to `url`. */
 export type WrittenResolver = { readonly is: "memory" } | { readonly is: "url"; readonly url: string };
 
 /** Values of `type` in a `resolver` block. */
@@ -110,7 +111,7 @@ export const RESOLVER = choice([resolver(), DIRECTORY], {
 
 type ResolverBlock = ValueOf<typeof DIRECTORY>;
 
-/** Paths are as written, relative to the working directory at start. */
+/** TLS options for an HTTPS client. Relative paths start at the process's initial working directory. */
 export interface CallerTlsConfiguration {
   readonly certFile: string | null;
   readonly keyFile: string | null;
@@ -120,20 +121,21 @@ export interface CallerTlsConfiguration {
 
 /** Options of a resolver that stores accounts in files. */
 export interface DirectoryConfiguration extends ResolverOptions {
-  /** As written, relative to the working directory at start. */
+  /** A relative path starts at the process's initial working directory. */
   readonly dir: string;
   /** Remove the files of deleted accounts instead of renaming them. */
   readonly hardDelete: boolean;
 }
 
-/** Defaults of the keys. Source: nats-server 2.15, opts.go. */
+/** The defaults for `interval`, `timeout` and a cache's `limit`. Source: nats-server 2.15, opts.go. */
 const INTERVAL_MILLIS = 60_000;
 
 const LOOKUP_MILLIS = 1_900;
 
 const CACHE_LIMIT = 1_000;
 
-/** Returns null if accounts are kept in memory, undefined if the block is invalid and already reported. */
+/** Returns a directory resolver's options, or null for a memory resolver. Returns undefined if the block is
+ *  invalid, in which case an error has been recorded. */
 export function directoryOf(
   block: ResolverBlock,
   locations: Locations,

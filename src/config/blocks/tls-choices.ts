@@ -1,5 +1,5 @@
-// TLS versions, cipher suites and curves: nats-server's names and the corresponding OpenSSL names. Source:
-// nats-server 2.15 server/ciphersuites.go, which takes them from Go's crypto/tls.
+// Declares the keys for TLS versions, cipher suites and curves, and maps nats-server's names to OpenSSL's.
+// Source: nats-server 2.15 server/ciphersuites.go, which takes the names from Go's crypto/tls.
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -19,13 +19,11 @@ function tlsVersion() {
   });
 }
 
-/** A cipher suite by its name in Go. */
 function cipherSuite() {
   const note = { wants: "the name of a cipher suite", example: "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384" };
   return named(note, "cipher suite", Object.keys(CIPHER_SUITES), ABSENT_SUITES);
 }
 
-/** A curve by its name in Go. */
 function curve() {
   return named(
     { wants: "the name of a curve", example: "X25519" },
@@ -100,7 +98,6 @@ export const CURVES: Readonly<Record<string, string>> = {
 /** Curves that nats-server supports and the runtime lacks. */
 const ABSENT_CURVES: ReadonlySet<string> = new Set(["SecP256r1MLKEM768", "SecP384r1MLKEM1024"]);
 
-/** Keys for the TLS version, cipher suites and curves. */
 export const CHOICES = {
   min_version: key(tlsVersion(), "Minimum TLS version, 1.2 or 1.3.", { default: "1.2" }),
   cipher_suites: key(
@@ -144,7 +141,7 @@ export function checkChoices(tls: ChosenTls, path: Path, locations: Locations): 
 
 interface VersionAndCiphers {
   readonly minVersion: "1.2" | "1.3";
-  /** OpenSSL's names of TLS 1.2 suites; null: the suites that nats-server accepts. */
+  /** OpenSSL's names for the TLS 1.2 suites, or null for the suites that nats-server accepts by default. */
   readonly ciphers: readonly string[] | null;
 }
 

@@ -1,4 +1,4 @@
-// The keys that all `tls` blocks share, and the `tls` blocks of gateways and clients.
+// Declares the keys that all `tls` blocks share, and the complete blocks for gateways, routes and clients.
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -55,7 +55,7 @@ export const UNSUPPORTED_CALLER_TLS: UnsupportedKeys = {
   immediate: HTTPS_HANDSHAKE,
 };
 
-/** SHA-256 of a certificate's public key info (DER) in hexadecimal; the parsed value is in lower case. */
+/** Parses a pin, the hexadecimal SHA-256 of a certificate's DER-encoded public key info, into lower case. */
 function certificatePin() {
   const note = { wants: "a SHA-256 of 64 hexadecimal digits", example: `"${"0".repeat(8)}..."` };
   return scalar(["string"], note, (value): Parsed<string> => {
@@ -70,10 +70,8 @@ function certificatePin() {
  */
 const FALLBACK_MILLIS = 50;
 
-/**
- * Parses `handshake_first`. True: the TLS handshake always comes before INFO. A number: it comes before INFO
- * only if the peer's first byte arrives within that many milliseconds.
- */
+/** Parses `handshake_first`. If the result is true, the TLS handshake always comes before INFO. If it is a
+ *  number, the handshake comes first only if the peer's first byte arrives within that many milliseconds. */
 export function handshakeFirst() {
   const note = { wants: "true, false, auto or a duration such as 300ms", example: "auto" };
   return scalar(["boolean", "string"], note, (value): Parsed<boolean | number> => {
@@ -238,7 +236,7 @@ export const CLIENT_TLS = block(
   UNSUPPORTED_LISTENER_TLS,
 );
 
-/** TLS options for outbound HTTPS connections. */
+/** Returns the TLS keys for outbound HTTPS connections to a proxy or a resolver. */
 export function callerTls(peer: "proxy" | "resolver") {
   const options = peer === "proxy" ? {} : ({ restart: true } as const);
   return {
@@ -263,7 +261,8 @@ export function callerTls(peer: "proxy" | "resolver") {
   };
 }
 
-/** Servers that verify each other need a certificate. */
+/** Checks the tls block of gateways or routes. It needs a certificate, because both ends verify each
+ *  other. */
 export function checkCertificate(
   tls: ChosenTls,
   path: Path,
@@ -311,7 +310,7 @@ interface WrittenListenerTls extends Omit<WrittenTls, "insecure"> {
   readonly verify_and_map: boolean;
 }
 
-/** File names are as written, relative to the working directory at start. */
+/** Builds the options that all tls blocks share. It does not resolve or read the files. */
 export function buildTls(tls: WrittenTls) {
   return {
     certFile: tls.cert_file ?? null,
@@ -322,14 +321,14 @@ export function buildTls(tls: WrittenTls) {
     /** If empty, every certificate that passes verification is accepted. */
     pinnedCerts: tls.pinned_certs ?? [],
     ...versionAndCiphers(tls),
-    /** OpenSSL's names in order of preference; null: all curves. */
+    /** OpenSSL's names in order of preference, or null for all curves. */
     curves: tls.curve_preferences?.map((name) => CURVES[name]!) ?? null,
   };
 }
 
 export type TlsConfiguration = ReturnType<typeof buildTls>;
 
-/** `verify`: a client certificate is required. */
+/** Builds a listener's TLS options. If `verify` is true in the result, a client certificate is required. */
 export function buildListenerTls(tls: WrittenListenerTls) {
   const verify = tls.verify || tls.verify_and_map;
   return { ...buildTls({ ...tls, insecure: false }), verify, verifyAndMap: tls.verify_and_map };
@@ -337,13 +336,14 @@ export function buildListenerTls(tls: WrittenListenerTls) {
 
 export type ListenerTlsConfiguration = ReturnType<typeof buildListenerTls>;
 
-/** TLS for clients and leaf nodes that connect over TCP. */
+/** Builds the TLS options for clients and leaf nodes that connect over TCP instead of WebSocket. */
 export function buildTcpTls(tls: ValueOf<typeof CLIENT_TLS>) {
   return {
     ...buildListenerTls(tls),
-    /** TLS before INFO: always, never, or if the first byte arrives within that many milliseconds. */
+    /** Whether TLS starts before INFO. A number is the time in milliseconds to wait for the peer to start
+     *  it. */
     handshakeFirst: tls.handshake_first,
-    /** Maximum TLS handshakes started per second; null: no limit. */
+    /** The maximum number of new TLS handshakes per second, or null for no limit. */
     handshakesPerSecondMax: tls.connection_rate_limit ?? null,
   };
 }

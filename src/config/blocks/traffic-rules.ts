@@ -1,4 +1,4 @@
-// Validation rules for exports, imports and mappings. Source: nats-server 2.15, opts.go and accounts.go.
+// Validates the accounts' exports, imports and mappings. Source: nats-server 2.15, opts.go and accounts.go.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
@@ -133,7 +133,7 @@ function checkImports(
   }
 }
 
-/** Checks that the local subject uses every wildcard of the imported one. */
+/** Checks that an import's local subject is valid and uses every wildcard in the exported subject. */
 function checkForm(
   written: ImportSettings,
   kind: "stream" | "service",
@@ -203,10 +203,11 @@ function isWild(text: string): boolean {
   return hasWildcard(bytes, 0, bytes.length);
 }
 
-/** One import, as an edge of the graph. */
+/** One import, as an edge in the graph that is searched for import cycles. */
 interface Edge {
   readonly exporter: string;
-  /** The subject in the exporting account, and in the importing account. */
+  /** `subject` is the subject in the exporting account, and `local` is the subject in the importing
+   *  account. */
   readonly subject: string;
   readonly local: string;
 }

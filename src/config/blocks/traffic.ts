@@ -1,5 +1,5 @@
-// The `exports`, `imports` and `mappings` of accounts. Source: nats-server 2.15 server/opts.go,
-// parseAccountExports, parseAccountImports, parseAccountMappings.
+// Declares the accounts' `exports`, `imports` and `mappings`. Source: nats-server 2.15 server/opts.go,
+// parseAccountExports, parseAccountImports and parseAccountMappings.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { collides, covers } from "../../protocol/subject/match.ts";
@@ -166,7 +166,8 @@ export function writtenTraffic(settings: TrafficSettings): WrittenTraffic[] {
 }
 
 /**
- * Returns the export that allows `importer` to import the subject, preferring an exact match. Source:
+ * Returns the export that lets `importer` import the subject, preferring an exact match. Returns "none" if no
+ * export covers the subject, and "private" if the exports that do are restricted to other accounts. Source:
  * nats-server 2.15, checkStreamExportApproved.
  */
 export function exportFor(
@@ -193,7 +194,7 @@ export function subjectsCollide(a: string, b: string): boolean {
   return collides(x, 0, x.length, y, 0, y.length);
 }
 
-/** Returns the local subject of an import as written. */
+/** Returns an import's subject in the importing account, after applying `to` or `prefix`. */
 export function localForm({ stream, service, prefix, to }: ImportSettings): string {
   const subject = stream?.subject ?? service?.subject ?? "";
   if (to !== undefined) return to;
@@ -207,7 +208,7 @@ export function destinationsOf(written: MappingsSettings[string]): DestinationOp
   return all.map(({ destination = "", weight = 0, cluster = null }) => ({ destination, weight, cluster }));
 }
 
-/** Requires settings without error diagnostics. Accounts without imports and mappings are omitted. */
+/** Builds the imports and mappings of each account that has any. The settings must be free of errors. */
 export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
   const written = writtenTraffic(settings);
   const exportsOf = new Map(written.map(({ account, exports }) => [account, exports]));
@@ -224,7 +225,7 @@ export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
     .filter(({ streams, services, mappings }) => streams.length + services.length + mappings.length > 0);
 }
 
-/** `jetStreamFrom`: the account that answers JetStream requests; null: none. */
+/** `jetStreamFrom` is the account that answers JetStream requests, or null if JetStream is not allowed. */
 function servicesOf(
   account: string,
   imports: readonly ImportSettings[],

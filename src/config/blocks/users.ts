@@ -1,4 +1,5 @@
-// The keys of a user, and one list of all users, whether `accounts` or `authorization` defines them.
+// Declares a user's keys. It also collects and checks all users, whether `accounts` or `authorization`
+// defines them.
 
 import { isPublicUserKey } from "../../access/jwt/nkey.ts";
 import { CONNECTION_TYPES, type ConnectionType } from "../../access/jwt/user-login.ts";
@@ -9,7 +10,6 @@ import { block, key, list, scalar, type ValueOf } from "../schema/schema.ts";
 import type { Optional, OtherBlocks, SettingsWith } from "./other-blocks.ts";
 import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
 
-/** A client connection type, case-insensitive. */
 function connectionType() {
   const note = { wants: "a connection type", example: "STANDARD", values: CONNECTION_TYPES };
   return scalar(["string"], note, (value): Parsed<ConnectionType> => {
@@ -65,15 +65,15 @@ export const USERS = list(
   ({ nkey, user = "" }) => nkey ?? user,
 );
 
-/** The default account of users, and the account of all clients if no users exist. nats-server's name. */
+/** nats-server's global account. It holds the users without an account, and all clients if no users exist. */
 export const GLOBAL_ACCOUNT = "$G";
 
-/** The system account exists in every server, configured or not. nats-server's name. */
+/** nats-server's default name for the system account, which exists even if it is not configured. */
 export const SYSTEM_ACCOUNT = "$SYS";
 
 type UsersBlock = Optional<{ users: ValueOf<typeof USERS>; default_permissions: PermissionsSettings }>;
 
-/** The settings with the two blocks that have users. */
+/** The settings, including the two blocks that can define users. */
 export type UserSettings = SettingsWith<{
   accounts: string[] | Record<string, UsersBlock>;
   authorization: UsersBlock & OtherBlocks["authorization"];
@@ -83,7 +83,6 @@ export type UserSettings = SettingsWith<{
 interface WrittenUser {
   readonly account: string;
   readonly user: string | undefined;
-  /** All passwords that are accepted for this user. */
   readonly password: string | undefined;
   readonly nkey: string | undefined;
   readonly connectionTypes: readonly ConnectionType[];
@@ -163,15 +162,13 @@ export function admitsGuests(settings: OtherBlocks): boolean {
   return isSystemAlone && authorization === undefined && no_auth_user === undefined;
 }
 
-/** Returns the identifier of a user in the configuration: its public key or its name. */
+/** Returns what identifies a user in the configuration: its public key or its name. */
 export function calledBy({ nkey, user }: WrittenUser): string | undefined {
   return nkey ?? user;
 }
 
-/**
- * Reports whether this is the user for connections without credentials. This user needs no password. If it
- * has none, a client can also log in with its user name alone, as in nats-server.
- */
+/** Reports whether a `no_auth_user` key names this user. Such a user needs no password. If it has none, a
+ *  client can also log in with the user name alone, as in nats-server. */
 export function isNoAuthUser({ no_auth_user, websocket }: UserSettings, user: WrittenUser): boolean {
   const name = calledBy(user);
   return name !== undefined && [no_auth_user, websocket?.no_auth_user].includes(name);
@@ -234,7 +231,8 @@ export function checkComplete(
   }
 }
 
-/** A client sends only a user name or nkey, which must therefore identify a single account. */
+/** Reports duplicate users. A client sends only a user name or nkey, so each must identify a single
+ *  account. */
 export function checkUnique(users: readonly WrittenUser[], locations: Locations): void {
   const before = new Map<string, WrittenUser>();
   for (const entry of users) {
@@ -248,7 +246,7 @@ export function checkUnique(users: readonly WrittenUser[], locations: Locations)
   }
 }
 
-/** Checks that the user for connections without credentials is configured. */
+/** Checks that `no_auth_user` names a configured user. */
 export function checkNoAuthUser(
   name: string | undefined,
   path: Path,

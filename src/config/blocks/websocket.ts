@@ -1,4 +1,4 @@
-// The `websocket` block: the WebSocket listener for clients and leaf nodes.
+// Declares the `websocket` block, which configures the WebSocket listener for clients and leaf nodes.
 
 import { type Parsed, parseOrigin } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -134,7 +134,7 @@ export function checkWebSocket(settings: Settings, locations: Locations): void {
   }
 }
 
-/** Null: no listener. */
+/** Returns null if the block has no port, which disables the listener. */
 export function buildWebSocket(webSocket: WebSocketSettings) {
   const listen = listenAddress(webSocket);
   if (listen === null) return null;
@@ -144,7 +144,7 @@ export function buildWebSocket(webSocket: WebSocketSettings) {
     tls: webSocket.tls === undefined ? null : buildListenerTls(webSocket.tls),
     compression: webSocket.compression,
     sameOrigin: webSocket.same_origin,
-    /** The allowed origins, each as scheme, host and port; empty: any origin is allowed. */
+    /** The allowed origins, each with scheme, host and port. An empty list allows any origin. */
     allowedOrigins: listOf(webSocket.allowed_origins),
     handshakeTimeoutMillis: webSocket.handshake_timeout,
     noAuthUser: webSocket.no_auth_user ?? null,

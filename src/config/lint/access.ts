@@ -1,4 +1,4 @@
-// Warnings about who can connect, and about passwords.
+// Warns about settings that admit anybody, expose passwords, or skip the verification of certificates.
 
 import { isHash } from "../../access/accounts/passwords.ts";
 import type { Settings } from "../blocks/config.ts";
@@ -77,10 +77,8 @@ function lintNoAuthUser(linted: Linted): void {
   }
 }
 
-/**
- * For each kind of listener: the texts of the warning about missing TLS, and the block that should contain
- * `tls` (null: the top level).
- */
+/** The parts of the warning about missing TLS, for each kind of listener. `block` is the block that should
+ *  contain `tls`, or null for the top level. */
 const CLEAR: Readonly<
   Record<ConfiguredListener["is"], { who: string; block: string | null; write: string } | null>
 > = {

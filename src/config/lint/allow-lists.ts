@@ -1,5 +1,5 @@
-// Warnings about entries of allow lists that give another region more access than they appear to. The
-// subjects are those of jetstream_api.go, stream.go and events.go of nats-server 2.15.4.
+// Warns about allow list entries that give another region more access than they appear to. The subjects come
+// from jetstream_api.go, stream.go and events.go in nats-server 2.15.4.
 
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -96,7 +96,7 @@ const OPENINGS: readonly Opening[] = [
  */
 const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT|SNAPSHOT)\.API\./;
 
-/** One rule of the configuration. */
+/** One pair of allow and deny lists, and the directions to which it applies. */
 interface Lists {
   readonly path: Path;
   readonly ways: readonly Way[];
@@ -110,7 +110,7 @@ export function lintAllowLists({ settings: { gateway }, locations }: Linted): vo
     const common = listsOf(remote, path);
     const accounts = Object.entries(remote.accounts ?? {});
     const own = accounts.map(([name, rules]) => listsOf(rules, [...path, "accounts", name]));
-    // A message must pass the lists of the region and those of its account.
+    // A message must pass both the region's lists and its account's lists.
     const crossings = own.length === 0 ? [common] : own.map((lists) => [...common, ...lists]);
     for (const lists of [...common, ...own.flat()]) {
       const applying = crossings.filter((crossing) => crossing.includes(lists));
@@ -145,7 +145,7 @@ function warningOf(entry: string, ways: readonly Way[], crossings: readonly List
   return null;
 }
 
-/** Reports whether some subject of the pattern passes each list of this direction. */
+/** Reports whether any subject that matches the pattern passes all lists for this direction. */
 function passes(pattern: string, way: Way, crossing: readonly Lists[]): boolean {
   const bytes = bytesOf(pattern);
   return crossing.every(

@@ -1,4 +1,4 @@
-// Warnings about links to other servers: where they lead, and who may claim to be one.
+// Warns about links to other servers that have unusable addresses, or that let a peer pose as another region.
 
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";
@@ -73,15 +73,13 @@ export function lintUnprovenNames(linted: Linted): void {
   );
 }
 
-/** The entry's region logs in with `gateway.authorization`. */
+/** Reports whether the entry's region logs in with the shared login in `gateway.authorization`. */
 function isShared({ authorization }: RemoteSettings): boolean {
   return authorization === undefined;
 }
 
-/**
- * Whether the region knows the login of `gateway.authorization`: it uses that login itself, or we send it
- * when we dial a URL without credentials.
- */
+/** Reports whether the region knows the shared login. It does if it uses that login itself, or if we send the
+ *  login when we dial one of its URLs that has no credentials. */
 function hasSharedLogin(gateway: GatewaySettings, remote: RemoteSettings): boolean {
   if (isShared(remote) || gateway.authorization === undefined) return true;
   return urlsOf(remote).some(({ user }) => user === null);
@@ -110,7 +108,7 @@ export function othersOf(gateway: GatewaySettings): RemoteSettings[] {
   });
 }
 
-/** Whether an entry with this name is for this cluster, or for servers of this region. */
+/** Reports whether an entry with this name refers to our own cluster or to a server in our own region. */
 function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
   return name === own || isOwnRegion(own, name);
 }
@@ -201,7 +199,7 @@ function lintOwnGateway(
   }
 }
 
-/** Returns the addresses of our listeners in the form of `key`; listeners with a dynamic port are omitted. */
+/** Returns our listeners' addresses, normalized by addressKey(). Listeners on a dynamic port are omitted. */
 function addressesOf(listeners: readonly ConfiguredListener[], is: ConfiguredListener["is"]): Set<string> {
   const own = new Set<string>();
   for (const listener of listeners) {

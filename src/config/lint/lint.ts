@@ -1,4 +1,4 @@
-// Warnings about valid but dangerous settings.
+// Runs the checks that warn about settings that are valid but dangerous.
 
 import type { Settings } from "../blocks/config.ts";
 import { type ConfiguredListener, listenersOf } from "../blocks/listeners.ts";
@@ -22,7 +22,7 @@ import {
   lintUnreadImports,
 } from "./links.ts";
 
-/** What every check is given. */
+/** The input to every check. */
 export interface Linted {
   readonly settings: Settings;
   readonly listeners: readonly ConfiguredListener[];
@@ -48,7 +48,7 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
   "large-payload": lintLargePayload,
 };
 
-/** Adds a warning to `locations` for every setting that the file alone shows to be dangerous. */
+/** Adds a warning to `locations` for every dangerous setting. The checks look only at the configuration. */
 export function lint(settings: Settings, locations: Locations): void {
   const linted = { settings, listeners: listenersOf(settings), locations };
   for (const check of Object.values(LINTS)) check(linted);

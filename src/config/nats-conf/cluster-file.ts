@@ -1,5 +1,5 @@
-// The configuration of a nats-server that gets sidecars or a tunnel. Provides its values by key,
-// collects diagnostics, and edits its text without changing the rest.
+// Represents the configuration file of a nats-server to which sidecars or a tunnel are added. It looks up
+// values by key, collects diagnostics, and inserts lines while preserving the rest of the text.
 
 import { Scalar } from "yaml";
 import {
@@ -48,7 +48,8 @@ export class ClusterFile {
       throw new ConfigurationError(this.diagnostics);
   }
 
-  /** The new text of each edited file. Throws ConfigurationError if a diagnostic is an error. */
+  /** Returns the new text of each edited file, by path. Throws ConfigurationError if an error was
+   *  recorded. */
   changed(): Map<string, string> {
     for (const [file, text] of this.texts)
       if (text.includes(NOT_UTF8)) this.root.refuse(`${file} cannot be copied, because it is not UTF-8 text`);
@@ -157,7 +158,7 @@ export class ConfKey {
     return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location));
   }
 
-  /** The key with one of these names, which are in lower case. */
+  /** Returns the last key that has one of these names, ignoring case. The names must be in lower case. */
   get(...names: readonly string[]): ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries : [];
@@ -198,7 +199,7 @@ export class ConfKey {
   }
 }
 
-/** `$NAME` without quotes, which in YAML is a variable. */
+/** Returns an unquoted `$NAME`, which our YAML reader treats as an environment variable. */
 export function yamlVariable(name: string): Scalar {
   return Object.assign(new Scalar(`$${name}`), { type: Scalar.PLAIN });
 }

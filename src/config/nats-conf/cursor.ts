@@ -79,7 +79,7 @@ export class ConfCursor {
   }
 }
 
-/** A comment; `isAlone`: nothing precedes it on its line. */
+/** A comment in the file. `isAlone` is true if nothing precedes it on its line. */
 interface Remark {
   readonly text: string;
   readonly line: number;
@@ -104,9 +104,7 @@ export class Remarks {
     else if (this.#last!.trailing === null) this.#last!.trailing = remark.text;
   }
 
-  /**
-   * Removes and returns the collected comments: `near` are directly above `line`, `far` are the earlier ones.
-   */
+  /** Removes and returns the collected comments, split into those directly above `line` and earlier ones. */
   above(line: number): { readonly near: string[]; readonly far: string[] } {
     let from = this.#waiting.length;
     for (let wanted = line - 1; from > 0 && this.#waiting[from - 1]!.line === wanted; wanted--) from -= 1;
@@ -138,10 +136,8 @@ export function isSpace(code: number): boolean {
   return code === 0x85 || /^\p{Z}$/u.test(String.fromCharCode(code));
 }
 
-/**
- * Equivalent to Go's unicode.IsDigit, which includes digits of every script; nats-server rejects the same
- * texts.
- */
+/** Equivalent to Go's unicode.IsDigit. It includes the digits of every script, so that we reject the same
+ *  input as nats-server. */
 export function isDigit(code: number): boolean {
   if (code < 0x80) return code >= 0x30 && code <= 0x39;
   return /^\p{Nd}$/u.test(String.fromCodePoint(code));

@@ -1,5 +1,7 @@
-// Prints a nats-server configuration as YAML, with its comments and under the schema's names. Keys that
-// Isthmus does not have are omitted and reported, unless they may restrict access.
+// Converts a nats-server configuration to YAML for `isthmus import`, keeping its comments and replacing
+// aliases with the schema's key names. Unsupported keys are reported and omitted. If such a key may restrict
+// access, it is kept instead, so that Isthmus refuses to start rather than allow more than the nats-server
+// did.
 
 import { Document, type Node, Pair, Scalar, YAMLMap, YAMLSeq } from "yaml";
 import { SETTINGS } from "../blocks/config.ts";
@@ -22,7 +24,8 @@ import { entriesOf, plainOf, writtenConf } from "./written.ts";
 
 export interface Imported {
   readonly yaml: string;
-  /** Errors: keys that could not be converted. Warnings: other differences from the original. */
+  /** An error for each key that could not be converted, and warnings about other differences from the
+   *  original. */
   readonly notes: readonly Diagnostic[];
   /** Diagnostics about the converted keys, at their locations in the original. */
   readonly diagnostics: readonly Diagnostic[];
@@ -53,7 +56,7 @@ export function importNatsConf(text: string, source: ConfSource): Imported {
 /** Maximum length of a list written on one line. Unit: characters. */
 const LINE_LIST_MAX = 90;
 
-/** The kind of values that the schema does not describe. */
+/** Stands in for the kind of any value that the schema does not describe. */
 const ANY = scalar(["string", "number", "boolean"], { wants: "a value", example: "1" }, (value) => ({
   value,
 }));
@@ -78,16 +81,13 @@ const GUARDS: ReadonlySet<string> = new Set([
   ...["account_token_position", "ocsp"],
 ]);
 
-/** Blocks that restrict access, so that any of their keys may do so. */
+/** Blocks that control access. An unknown key in one of them is assumed to restrict access. */
 const GUARDED: ReadonlySet<string | number> = new Set([
   ...["authorization", "users", "permissions", "default_permissions", "publish", "subscribe", "tls"],
   "exports",
 ]);
 
-/**
- * Reports whether omitting this key might allow more than nats-server does. An unknown key counts if its
- * block restricts access.
- */
+/** Reports whether omitting this key might allow more than nats-server does. */
 function restrictsAccess(key: string, block: Path, isUnknown: boolean): boolean {
   if (block[0] === "resolver") return true;
   const around = block.findLast((step) => typeof step === "string") ?? "";
@@ -186,10 +186,8 @@ function isOneLine(node: unknown): boolean {
   return node instanceof Scalar || (node instanceof YAMLSeq && node.flow === true);
 }
 
-/**
- * Formats lines for the YAML writer, null for none. Blank lines become a space, because an empty line would
- * end the comment.
- */
+/** Joins comment lines for the YAML writer, or returns null if there are none. A blank line becomes a space,
+ *  because an empty line would end the comment. */
 function commentText(lines: readonly string[]): string | null {
   if (lines.length === 0) return null;
   return lines.map((line) => line.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ") || " ").join("\n");

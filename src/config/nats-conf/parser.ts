@@ -1,6 +1,6 @@
-// Parser for nats-server's configuration syntax: maps, lists, keys, includes and variables. Source:
-// nats-server 2.15 conf/lex.go and conf/parse.go. Unlike nats-server, it rejects truncated text and keys
-// without a value, which nats-server misinterprets.
+// Parses nats-server's configuration syntax: maps, lists, keys, includes and variables. It rejects truncated
+// text and keys without a value, which nats-server misinterprets. Source: nats-server 2.15 conf/lex.go and
+// conf/parse.go.
 
 import { ConfigurationError } from "../schema/diagnostic.ts";
 import { ConfCursor, END, isNewLine, isSpace, Remarks } from "./cursor.ts";
@@ -21,11 +21,8 @@ import {
   VARIABLE_DEPTH_MAX,
 } from "./tree.ts";
 
-/**
- * Parses a configuration with its includes and variables. Throws only ConfigurationError. The first syntax
- * error ends parsing, but all undefined variables up to there are reported. Source: nats-server 2.15, package
- * conf.
- */
+/** Parses a configuration with its includes and variables. Throws only ConfigurationError. Parsing stops at
+ *  the first syntax error, but the undefined variables before it are reported too. */
 export function parseNatsConf(text: string, source: ConfSource): ConfFile {
   const session = new ConfSession(source);
   const cursor = new ConfCursor(text, source.file);
@@ -81,7 +78,7 @@ class ConfParser {
   constructor(
     readonly cursor: ConfCursor,
     readonly session: ConfSession,
-    /** The environment variable whose value is parsed; null for a file. */
+    /** The environment variable whose value is being parsed, or null when parsing a file. */
     readonly variable: string | null = null,
   ) {}
 
@@ -95,7 +92,7 @@ class ConfParser {
     return block;
   }
 
-  /** Reads top-level keys; `isBraced` if braces enclose all of them, as in JSON. */
+  /** Reads the top-level keys. `isBraced` is true if braces enclose all of them, as in JSON. */
   #readTop(block: OpenMap, isBraced: boolean): void {
     const { cursor } = this;
     const start = cursor.at - 1;

@@ -1,5 +1,5 @@
-// The result of `isthmus import` for a region: one file for all its Isthmus servers, and changes to the files
-// of its nats-servers.
+// Describes what `isthmus import` produces for a region: one configuration shared by its Isthmus servers, and
+// the changes to its nats-servers' files.
 
 import { Document, isCollection, isSeq, visit } from "yaml";
 import { type AdvertisedAddress, parseAdvertise } from "../schema/address.ts";
@@ -19,7 +19,7 @@ export interface RegionRequest {
 export interface RegionPlan {
   /** The files for the Isthmus servers, by name. */
   readonly files: ReadonlyMap<string, string>;
-  /** The new text of each file of the cluster that changes, by path. */
+  /** The new text of each changed nats-server file, by path. */
   readonly changed: ReadonlyMap<string, string>;
   readonly warnings: readonly Diagnostic[];
   /** The steps for the user to carry out, in order. */
@@ -39,8 +39,8 @@ export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly s
   return [...new Set(hosts)];
 }
 
-/** Returns the text of appliance.yaml, with the keys that every region gets. `servers` names the servers that
- *  use the file, for its first comment, such as "both sidecars of the region east". */
+/** Returns the text of appliance.yaml, which has `settings` and the keys that every region gets. `servers` is
+ *  a phrase for the file's first comment, such as "all sidecars of the region east". */
 export function applianceYaml(root: ConfKey, servers: string, settings: object): string {
   const lineMax = Number(root.get("max_control_line").text);
   const common = {

@@ -1,6 +1,6 @@
-// Parser for single values of nats-server's configuration syntax: texts, numbers, booleans, dates, and names
-// of included files. Follows nats-server's sometimes surprising rules for unquoted texts and numbers. Source:
-// nats-server 2.15 conf/lex.go and conf/parse.go.
+// Parses single values in nats-server's configuration syntax: strings, numbers, booleans, dates, and the
+// names of included files. It follows nats-server's sometimes surprising rules for unquoted strings and
+// numbers. Source: nats-server 2.15 conf/lex.go and conf/parse.go.
 
 import { type ConfCursor, END, isBlank, isDigit, isNewLine } from "./cursor.ts";
 import type { ConfScalar } from "./tree.ts";
@@ -46,7 +46,7 @@ function text(cursor: ConfCursor, start: number, value: string): ConfScalar {
   return { is: "text", value, location: cursor.location(start), variable: null };
 }
 
-/** Single quotes: no escapes, and new lines are part of the text. */
+/** Reads a string in single quotes. It has no escapes and may span lines. */
 function readVerbatim(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const end = cursor.text.indexOf("'", start + 1);
@@ -71,7 +71,7 @@ function readQuoted(cursor: ConfCursor): ConfScalar {
   return text(cursor, start, value);
 }
 
-/** Reads a text in parentheses; it ends at a closing parenthesis that is alone on its line. */
+/** Reads a block string in parentheses. It ends at a closing parenthesis that is alone on its line. */
 function readBlock(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const source = cursor.text;
@@ -87,7 +87,8 @@ function readBlock(cursor: ConfCursor): ConfScalar {
   }
 }
 
-/** Reads an unquoted text from `start`; everything between `start` and the cursor belongs to it. */
+/** Reads an unquoted string that begins at `start`. The cursor may already have passed its first
+ *  characters. */
 function readBare(cursor: ConfCursor, start: number): ScalarOrReference {
   const parts = new Parts(cursor, start);
   const isFresh = cursor.at === start;
@@ -165,7 +166,8 @@ function isSuffix(code: number): boolean {
   return code !== END && "kmgtpe".includes(String.fromCharCode(code).toLowerCase());
 }
 
-/** Reads a number with a suffix, such as 64KB. If other characters follow the suffix, the value is a text. */
+/** Reads a number with a suffix, such as 64KB. If other characters follow the suffix, the value is a
+ *  string. */
 function readSuffixed(cursor: ConfCursor, start: number): ScalarOrReference {
   do cursor.at += 1;
   while (/^[bi]$/i.test(cursor.text.charAt(cursor.at)));
@@ -233,7 +235,7 @@ function isValidTime(fields: readonly number[]): boolean {
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", '"': '"', "\\": "\\" };
 
-/** Assembles a text with escapes from its parts. */
+/** Builds a string from literal runs and escape sequences. */
 class Parts {
   readonly #parts: string[] = [];
   /** Bytes of consecutive \x escapes, which together may form one character. */
@@ -310,7 +312,7 @@ export function readIncludeName(cursor: ConfCursor): string {
   return name;
 }
 
-/** Reads a quoted text without escapes; it may contain new lines. */
+/** Reads a quoted key or file name. It has no escapes and may span lines. */
 export function readBetweenQuotes(cursor: ConfCursor): string {
   const quote = cursor.text.charAt(cursor.at);
   const end = cursor.text.indexOf(quote, cursor.at + 1);
@@ -320,10 +322,8 @@ export function readBetweenQuotes(cursor: ConfCursor): string {
   return name;
 }
 
-/**
- * Resolves a name against the folder of `file`. As in nats-server, the result is always below that folder,
- * even if the name starts with /.
- */
+/** Resolves a name against the folder of `file`. As in nats-server, even a name that starts with / is treated
+ *  as relative. */
 export function fileBeside(file: string, name: string): string {
   const folder = file.split("/").slice(0, -1).join("/");
   const isAbsolute = file.startsWith("/");

@@ -1,5 +1,5 @@
-// The file with which a nats-server starts beside its tunnel. It includes the user's nats.conf, and replaces
-// its `gateway` block: of two blocks with one name, the later one counts.
+// Generates the configuration file with which a nats-server starts beside its tunnel. The file includes the
+// user's nats.conf and then overrides its `gateway` block, since nats-server uses the last block with a name.
 
 import { dirname, relative, resolve } from "node:path";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
@@ -9,7 +9,7 @@ import { type BoundAddress, formatAddress, parseListen } from "../schema/address
 import { parseDurationMillis } from "../schema/units.ts";
 import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 
-/** The first line of each file that a tunnel has written begins with this. */
+/** Every file that a tunnel generates begins with this text. */
 export const OWN_FILE = "# Written by isthmus";
 
 /** The keys of `gateway` that the nats-server applies and the tunnel does not. */
@@ -21,11 +21,11 @@ export const SERVER_KEYS = [
   "ping_max",
 ];
 
-/** The keys that stay in the nats-server's file as they are written. */
+/** The `gateway` keys that are copied unchanged into the generated file. */
 const KEPT_KEYS = [...SERVER_KEYS, "write_deadline"];
 
-/** While its dials are refused, a nats-server logs two lines per second for each URL, and a tunnel gives it
- *  many URLs. */
+/** Reduces logging. While its dials are refused, a nats-server logs two lines per second for each URL, and a
+ *  tunnel gives it many URLs. */
 const REPORTS_LINE = "reconnect_error_reports: 30\n";
 
 /** The default of `lame_duck_duration`. Unit: milliseconds. */
@@ -33,7 +33,7 @@ const LAME_DUCK_MILLIS = 120_000;
 
 export interface ServerFile {
   readonly path: string;
-  /** The files of the server's certificate on the loopback hop, and of that hop's CA. */
+  /** The server's certificate and key for the loopback hop to its tunnel, and the CA for that hop. */
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
@@ -41,7 +41,8 @@ export interface ServerFile {
   readonly advertise: BoundAddress;
 }
 
-/** Returns the text of the file. It has no password: on the loopback hop, the certificate is the login. */
+/** Returns the generated file's text. It contains no password, because certificates authenticate the loopback
+ *  hop. */
 export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration, file: ServerFile): string {
   const { name, remotes, tunnel, authTimeoutMillis } = gateway;
   const hop = tunnel!.hop!;
@@ -50,9 +51,9 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
     quoted(resolve(each)),
   );
   const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
-  // Each region keeps its number of URLs, because a new JetStream waits for as many servers. Up to 2.12 it
-  // counts their addresses instead, so a name stays. The server gets no further than the TLS handshake
-  // there, and learns the loopback URLs from the tunnel.
+  // Each region keeps its number of URLs, because a new JetStream cluster derives its expected size from
+  // them. Up to 2.12, nats-server counts the resolved addresses instead, so URLs with a host name are kept.
+  // Dialing those URLs fails at the TLS handshake, and the server learns the loopback URLs from the tunnel.
   const entries = remotes
     .filter(({ urls }) => urls.length > 0)
     .map((remote) => {
@@ -81,20 +82,21 @@ ${lines.map((line) => `  ${line}\n`).join("")}}
 `;
 }
 
-/** Returns the text of the file at `path` for a bypass, which changes nothing in `natsConf`. */
+/** Returns the text of the generated file at `path` for a bypass. It includes `natsConf` and overrides
+ *  nothing. */
 export function bypassFileText(natsConf: string, path: string): string {
   return `${OWN_FILE} tunnel run, which could not start. The server uses plain gateways.
 ${includeLine(natsConf, path)}
 `;
 }
 
-/** Returns where the server listens on the loopback hop, given the text of its file; null for a bypass. */
+/** Extracts the server's address on the loopback hop from the generated file. Returns null for a bypass. */
 export function hopAddressIn(text: string): BoundAddress | null {
   const [, host, port] = /^ {2}listen: "([\d.]+):(\d+)"$/m.exec(text) ?? [];
   return host === undefined ? null : { host, port: Number(port) };
 }
 
-/** nats-server joins even an absolute path to the folder of the including file. */
+/** The path must be relative, because nats-server resolves even absolute paths against the including file. */
 function includeLine(natsConf: string, path: string): string {
   return `include ${quoted(relative(dirname(resolve(path)), resolve(natsConf)))}`;
 }
@@ -107,7 +109,7 @@ function quoted(text: string): string {
   return `"${text.replaceAll(/["\\]/g, "\\$&")}"`;
 }
 
-/** Returns the URL of the nats-server's monitoring, with its base path; null if the file has none. */
+/** Returns the nats-server's monitoring URL, including its base path, or null if monitoring is disabled. */
 export function monitorUrlOf(root: ConfKey): string | null {
   const addressIn = ({ text }: ConfKey) => {
     const parsed = parseListen(/^\d+$/.test(text) ? Number(text) : text);

@@ -1,4 +1,5 @@
-// The settings that a tunnel takes over from its nats-server. They are plain data, which a snapshot can keep.
+// Describes the settings that a tunnel takes from its nats-server. They are plain data, so they can be saved
+// in a snapshot.
 
 import type { Loaded } from "../read/read.ts";
 import type { ConfMap, ConfValue } from "./tree.ts";
@@ -15,9 +16,9 @@ export interface ServerSettings {
   readonly files: readonly string[];
 }
 
-/** Every load with the option `tunnel` returns this. */
+/** The result of loading a configuration with the `tunnel` option. */
 export interface LoadedTunnel extends Loaded {
   readonly serverSettings: ServerSettings;
-  /** Whether all of them are from the current nats.conf, because the nats-server has just started. */
+  /** Whether the nats-server has just started, so that all settings come from the current nats.conf. */
   readonly isOfNewServer: boolean;
 }

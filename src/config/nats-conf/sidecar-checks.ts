@@ -1,5 +1,5 @@
-// Checks a cluster for settings under which a sidecar does harm, or behaves differently from gateways.
-// Source: nats-server 2.15 opts.go.
+// Checks a cluster's nats.conf for settings that would make a sidecar harmful, or make it behave differently
+// from gateways. Source: nats-server 2.15 opts.go.
 
 import { NATS_VERSION } from "../../lib/version.ts";
 import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";

@@ -1,5 +1,5 @@
-// How sidecars log in to their cluster. Adds users to the cluster's configuration, or in operator mode,
-// writes the commands that create these users. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
+// Sets up the logins that sidecars use at their cluster. It adds users to the cluster's configuration or, in
+// operator mode, writes a script that creates them. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
 
 import { subjectsCollide } from "../blocks/traffic.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
@@ -31,11 +31,11 @@ export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 /** The line that an account gets if it has no default permissions. */
 export const DEFAULT_PERMISSIONS = `default_permissions { publish { deny: "${CONNECTION_LISTS}" } }`;
 
-/** A new password, and its bcrypt hash. */
+/** Generates a new password and its bcrypt hash. */
 export type MakePassword = () => { readonly password: string; readonly hash: string };
 
 export interface SidecarLogins {
-  /** The entries of `leafnodes.remotes`, without the keys that all of them have. */
+  /** The entries for `leafnodes.remotes`, without the keys that they all share. */
   readonly remotes: readonly object[];
   /** Keys for the `leafnodes` block of the nats-servers. */
   readonly leafKeys: readonly string[];
@@ -59,7 +59,7 @@ export function systemAccountOf(root: ConfKey): string {
   return systemKeyOf(root).text || SYSTEM_ACCOUNT;
 }
 
-/** A shell script that creates the credentials of OPERATOR_LOGINS in its own folder. */
+/** Returns a shell script that creates the credentials for OPERATOR_LOGINS in the script's own folder. */
 export function usersScript(root: ConfKey, region: string): string {
   const system = systemKeyOf(root).text.replace(/\W/g, "");
   return `#!/bin/sh
@@ -111,10 +111,10 @@ for each in "$@"; do create "creds/$each.creds" "$each" isthmus-${region}; done
 }
 
 /**
- * Adds a user for each account to the configuration, and one for `inspect`. The users go into `accounts` if
- * possible, because a reload applies them there. In two cases they go into `leafnodes.authorization`. First,
- * that block already has a list of users; nats-server then checks leaf nodes against that list only. Second,
- * clients connect without a login, and users in `accounts` would lock them out.
+ * Adds a sidecar user for each account, and one for the `inspect` remote. The users go into `accounts` if
+ * possible, because a reload applies them there. They go into `leafnodes.authorization` instead if that block
+ * already lists users, because nats-server then checks leaf nodes against that list only. They also go there
+ * if clients connect without a login, because users in `accounts` would lock those clients out.
  */
 export function addUsers(root: ConfKey, hasListener: boolean, makePassword: MakePassword): SidecarLogins {
   const leafLogin = root.get("leafnodes", "leaf").get("authorization");
@@ -201,7 +201,7 @@ function mayListConnections(permissions: ConfKey): boolean {
   });
 }
 
-/** Returns the accounts of applications, including $G if clients can use it. */
+/** Returns the application accounts, including $G if clients can use it. */
 function crossingAccounts(root: ConfKey): string[] {
   const system = systemAccountOf(root);
   const own = root.get("accounts");

@@ -19,7 +19,7 @@ import {
 
 const LEAF_PORT = 7422;
 
-/** Where the guide puts the certificate of a nats-server, and that of a sidecar. */
+/** The certificate paths that the guide uses on a nats-server and on a sidecar. */
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
@@ -36,11 +36,11 @@ const OWN_LOGIN = {
  *  certificates of all regions. */
 const REGION_AUTHORITY = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
 
-/** The CA file that verifies the certificate of a leaf node listener that already existed. */
+/** The CA file with which sidecars verify a leaf node listener that the cluster already had. */
 const CLUSTER_AUTHORITY = "cluster-ca.crt";
 
 export interface SidecarRequest extends RegionRequest {
-  /** The region of this cluster: a key of `regions`. */
+  /** This cluster's region. It must be a key in `regions`. */
   readonly region: string;
   readonly makePassword: MakePassword;
 }
@@ -83,10 +83,8 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Regi
   };
 }
 
-/**
- * Whether the file can say `cluster_has_no_imports`: no account has imports, and there is no user for
- * `inspect`, as in a cluster without accounts or without a system account.
- */
+/** Reports whether to set `cluster_has_no_imports`. It is set if no account has imports and there is no user
+ *  for `inspect`, as in a cluster without accounts or without a system account. */
 function needsNoInspect(root: ConfKey, { remotes }: SidecarLogins): boolean {
   const hasImports = root.get("accounts").keys.some((account) => account.get("imports").items.length > 0);
   return !hasImports && !remotes.some((remote) => "inspect" in remote);

@@ -1,11 +1,11 @@
-// The parsed form of a nats-server configuration, and the limits of parsing one.
+// Defines the syntax tree of a nats-server configuration, and the parser's limits.
 
 import type { Diagnostic, FileLocation } from "../schema/diagnostic.ts";
 import type { EnvironmentVariables, FileText } from "../schema/written.ts";
 
 interface Located {
   readonly location: FileLocation;
-  /** The environment variable that the value came from; null: none. */
+  /** The environment variable that the value came from, if any. */
   readonly variable: string | null;
 }
 
@@ -55,7 +55,7 @@ export type ConfValue = ConfScalar | ConfList | ConfMap;
 
 /** Comments without their comment marks. */
 export interface Commented {
-  /** Lines directly above. */
+  /** The comment lines directly above the entry. */
   comments: readonly string[];
   /** The comment after the value on the same line. */
   trailing: string | null;
@@ -69,7 +69,7 @@ export interface ConfEntry extends Commented {
   readonly key: string;
   readonly location: FileLocation;
   readonly value: ConfValue;
-  /** The entry is used as a variable by a later `$NAME`, so its name may be unknown to the schema. */
+  /** Whether a later `$NAME` refers to this entry. If so, its key need not exist in the schema. */
   isVariable: boolean;
 }
 
@@ -80,7 +80,7 @@ export interface ConfFile {
   readonly head: readonly string[];
 }
 
-/** Stands in a text for bytes of the file that are not UTF-8. */
+/** The character that replaces invalid UTF-8 when a file is decoded. */
 export const NOT_UTF8 = "\uFFFD";
 
 /** Returns a value without its locations and comments, for comparisons. */
@@ -105,14 +105,14 @@ export interface ConfSource {
   readonly file: string;
   readonly environment: EnvironmentVariables;
   readonly readFile: (file: string) => FileText;
-  /** If true, an unset variable is not an error. It becomes an empty text with its name in `variable`. */
+  /** If true, an unset variable is not an error. It becomes an empty string whose `variable` is its name. */
   readonly keepsUnset?: boolean;
 }
 
-/** Maximum nesting depth; more than any key needs, and safe for the stack. */
+/** The maximum nesting depth. It is more than any key needs, and cannot overflow the stack. */
 export const DEPTH_MAX = 32;
 
-/** Maximum number of values; those of a variable count each time it is used. */
+/** The maximum number of values. A variable's values count again each time it is used. */
 export const VALUES_MAX = 200_000;
 
 /** Maximum number of included files, and how deep includes may nest. */
@@ -126,7 +126,7 @@ export const VARIABLE_DEPTH_MAX = 16;
 /** Maximum number of undefined variables reported at once. */
 export const MISSING_MAX = 100;
 
-/** State shared by all texts of one configuration. */
+/** The state shared by the parsers of a file, its includes and its environment variables. */
 export class ConfSession {
   values = 0;
   includes = 0;

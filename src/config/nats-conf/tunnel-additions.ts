@@ -1,5 +1,5 @@
-// Adds the YAML file of `isthmus tunnel run -c` to the configuration from nats.conf. The file may have only
-// the keys that nats.conf cannot have, so that there is one source for each setting.
+// Merges a tunnel's additions, the YAML file given to `isthmus tunnel run -c`, into the configuration from
+// nats.conf. The file may contain only keys that nats.conf cannot, so that each setting has a single source.
 
 import { isMap, isSeq, parseDocument } from "yaml";
 import type { GatewayConfiguration } from "../blocks/gateway.ts";
@@ -17,7 +17,7 @@ const NOTHING: WrittenValue = {
     alternative(kind, "list").is === "list" ? { is: "list", items: [] } : { is: "map", entries: [] },
 };
 
-/** Whether a YAML text is such a file: it has a `gateway`, but no name or address that a server needs. */
+/** Reports whether a YAML text looks like additions: its `gateway` block has no name, address or URL. */
 export function isAdditions(text: string): boolean {
   const gateway = parseDocument(text).get("gateway");
   if (!isMap(gateway) || gateway.items.length === 0) return false;
@@ -27,21 +27,22 @@ export function isAdditions(text: string): boolean {
   return !(isSeq(entries) && entries.items.some((entry) => has(entry, ["url", "urls"])));
 }
 
-/** Whether any key restricts which messages cross. */
+/** Reports whether any rule restricts which messages cross between regions. */
 export function hasRules({ rules }: GatewayConfiguration): boolean {
   return rules.others !== null || rules.remotes.size > 0;
 }
 
-/** The key of a rule, at any depth, in block or flow style. */
+/** Matches a rule's key at any depth, in YAML's block or flow style. */
 const RULE_KEY = new RegExp(`(?:^|[\\s{\\[,])["']?(?:${Object.keys(RULES).join("|")})["']?\\s*:`, "i");
 
-/** Whether an invalid file seems to have rules. It errs on the side of rules, because the mistake may be a
- *  rule at the wrong level or broken YAML around it. So the `accounts` of a traffic class count too. */
+/** Reports whether an invalid file seems to have rules. When in doubt it says yes, because the mistake may be
+ *  a misplaced rule or broken YAML around one. So even a traffic class's `accounts` key counts. */
 export function mentionsRules(text: string): boolean {
   return text.split("\n").some((line) => !line.trimStart().startsWith("#") && RULE_KEY.test(line));
 }
 
-/** Returns the value of nats.conf with the additions. The reader reports an addition of a wrong type. */
+/** Merges the additions into a value from nats.conf. The settings reader reports additions of the wrong
+ *  type. */
 export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {
   const open = (kind: ValueKind, path: Path): OpenedValue | null => {
     const [own, more] = [conf.open(kind, path), added.open(kind, path)];
@@ -57,7 +58,7 @@ export function withAdditions(conf: WrittenValue, added: WrittenValue, locations
   return { location: conf === NOTHING ? added.location : conf.location, open };
 }
 
-/** `path` is that of the top level, of `gateway`, or of an entry of `gateways`. */
+/** Merges the keys of one map. `path` refers to the top level, to `gateway`, or to an entry of `gateways`. */
 function mergedEntries(
   own: readonly WrittenEntry[],
   more: readonly WrittenEntry[],
@@ -72,7 +73,7 @@ function mergedEntries(
     const key = entry.key.toLowerCase();
     const known = entries.get(key);
     if (allowed?.includes(key) === false) {
-      // A tunnel refuses `allow` with a reason of its own.
+      // Do not suggest `allow`, because a later check refuses it in a tunnel.
       const keys = allowed.filter((each) => each !== "allow").join(", ");
       const why = `does not belong in this file, which adds to nats.conf; here it may have ${keys}`;
       locations.at(entry.location, [...path, entry.key], why);
@@ -88,7 +89,8 @@ function mergedEntries(
   return [...entries.values(), ...repeated];
 }
 
-/** Of repeated entries in nats.conf, the last one counts, and gets the addition. */
+/** Merges the entries of `gateways` by name. If nats.conf repeats a name, its last entry gets the
+ *  addition. */
 function mergedItems(
   own: readonly WrittenValue[],
   more: readonly WrittenValue[],

@@ -1,5 +1,5 @@
-// The configuration of a tunnel beside its nats-server: the `gateway` block of nats.conf, and the keys that
-// only Isthmus knows from a YAML file.
+// Derives the configuration for a tunnel that runs beside its nats-server. It combines the `gateway` block in
+// nats.conf with an optional YAML file of Isthmus-only keys.
 
 import { isDeepStrictEqual } from "node:util";
 import { isRefusal } from "../../access/jwt/refusal.ts";
@@ -31,7 +31,7 @@ const TUNNEL_KEYS = new Set([
 const GATEWAY_KEYS = new Set([...TUNNEL_KEYS, ...SERVER_KEYS]);
 const ENTRY_KEYS = new Set(["name", "url", "urls", "tls"]);
 
-/** The keys for which nats-server takes an empty text to mean that the key is not set. */
+/** The keys for which nats-server treats an empty string as unset. */
 const MAY_BE_EMPTY = new Set([
   ...["advertise", "host", "net", "cert_file", "key_file", "ca_file"],
   ...["user", "username", "password", "pass", "token"],
@@ -39,7 +39,7 @@ const MAY_BE_EMPTY = new Set([
 
 const IGNORED_IN_TLS = ["handshake_first", "first", "immediate", "verify"];
 
-/** By the path of a block without indexes: the keys that nats-server accepts there and does not apply. */
+/** The keys that nats-server accepts but does not apply, by their block's path without list indexes. */
 const IGNORED_KEYS: Readonly<Record<string, readonly string[]>> = {
   "gateway.authorization": ["permissions", "default_permission", "default_permissions", "proxy_required"],
   "gateway.tls": IGNORED_IN_TLS,
@@ -47,22 +47,23 @@ const IGNORED_KEYS: Readonly<Record<string, readonly string[]>> = {
 };
 
 export interface TunnelFiles {
-  /** The settings of the running nats-server; null if it starts with `current`. */
+  /** The settings with which the running nats-server started, or null if it is about to start with
+   *  `current`. */
   readonly started: ServerSettings | null;
-  /** nats.conf as it is now; null if only `started` is to be used. */
+  /** The current content of nats.conf, or null to use only `started`. */
   readonly current: ClusterFile | null;
-  /** The text of the YAML file; "" without one. */
+  /** The text of the YAML file, or "" if there is none. */
   readonly additions: string;
   readonly loopbackPort: number;
 }
 
-/** The servers of a cluster usually share one port. */
+/** A generous limit, since a cluster's servers usually share one route port. */
 const ROUTE_PORTS_MAX = 64;
 
 /**
- * Throws ConfigurationError with all diagnostics if one of them is an error. As in a nats-server, a reload
- * changes only the `tls` blocks of the gateway. Other changes wait for a restart, so that an edit which is
- * meant for the next rolling restart does not disconnect a region.
+ * Reads a tunnel's configuration. Throws ConfigurationError with all diagnostics if any is an error. As in a
+ * nats-server, a reload applies only the gateway's `tls` blocks from nats.conf. Other changes wait for a
+ * restart, so that an edit meant for the next rolling restart does not disconnect a region.
  */
 export function readTunnel(files: TunnelFiles, source: ConfigurationSource): LoadedTunnel {
   const { started, current, additions, loopbackPort } = files;
@@ -93,8 +94,8 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
     ...loaded,
     configuration: { ...loaded.configuration, gateway: { ...built, tunnel } },
     warnings: [...(current?.diagnostics ?? []), ...advice],
-    // These files hold passwords, and are watched like other such files: the tunnel cannot see the signal
-    // with which its nats-server reloads them.
+    // nats.conf and its includes may hold passwords, so they are watched like other secret files. The tunnel
+    // cannot see the signal that makes its nats-server reload them.
     secretFiles: [...loaded.secretFiles, ...settings.files],
     waitingKeys,
     serverSettings: settings,
@@ -102,7 +103,7 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
   };
 }
 
-/** Throws ConfigurationError with all diagnostics if a tunnel cannot apply the file. */
+/** Extracts a tunnel's settings from nats.conf. Throws ConfigurationError if a tunnel cannot apply them. */
 export function serverSettingsOf(file: ClusterFile): ServerSettings {
   const { root } = file;
   check(root);
@@ -116,7 +117,7 @@ export function serverSettingsOf(file: ClusterFile): ServerSettings {
     files: [...file.texts.keys()],
   };
   file.requireNoError();
-  // An unset variable in these is no error.
+  // These are read after the last check for errors, because they may contain unset variables.
   return { ...settings, routePorts: routePortsOf(root.get("cluster")), accountNames: accountNamesOf(root) };
 }
 
@@ -142,7 +143,7 @@ function differingKeys(one: ServerSettings, other: ServerSettings): string[] {
   return [...keys].filter((key) => !isDeepStrictEqual(before.get(key), after.get(key)));
 }
 
-/** Reads the YAML file without a nats.conf, so that its regions and accounts are not checked. */
+/** Reads the additions against a placeholder nats.conf, so region and account names are not checked. */
 export function readAdditions(additions: string, source: ConfigurationSource): Loaded {
   const settings = serverSettingsOf(confOf("gateway { name: this-region, port: 7222 }"));
   const hop = hopOf(gatewayKeyOf(settings), LOOPBACK_PORT);
@@ -159,7 +160,7 @@ function readWithAdditions(
     const added = writtenYaml(additions, locations, source.environment);
     return added && withAdditions(writtenConf(conf, locations, appliedEntries), added, locations);
   };
-  // The nats-server has run with its file as it is, so advice about that file would be noise.
+  // nats.conf already works for the nats-server, so show only the warnings about the additions.
   const isShown = ({ severity, file, line }: Diagnostic): boolean =>
     severity === "error" || (file === source.file && line > 0);
   try {
@@ -202,14 +203,15 @@ const appliedEntries: typeof entriesOf = (map, kind, path, locations) => {
   return entries.flatMap(withoutCertificateList);
 };
 
-/** Replaces a list `certs` that has at most one item by the `cert_file` and `key_file` of that item. */
+/** Replaces a `certs` list of at most one item with that item's `cert_file` and `key_file`. */
 function withoutCertificateList(entry: ConfEntry): readonly ConfEntry[] {
   const { key, value } = entry;
   if (!/^cert(ificate)?s$/i.test(key) || value.is !== "list" || value.items.length > 1) return [entry];
   return value.items.flatMap((item) => (item.value.is === "map" ? item.value.entries : entry));
 }
 
-/** Refuses what a tunnel cannot do as the nats-server did. The schema checks the values afterwards. */
+/** Refuses settings that a tunnel cannot honor as the nats-server would. The schema checks the values
+ *  later. */
 function check(root: ConfKey): void {
   const gateway = root.get("gateway");
   if (!gateway.isMap) {
@@ -231,7 +233,7 @@ function check(root: ConfKey): void {
   for (const entry of gateway.get("gateways").items)
     if (entry.get("url").items.length + entry.get("urls").items.length === 0)
       entry.refuse('has no URL; write urls: ["nats://host:7222"]');
-  // The other modes apply only to certificates with Must-Staple, which are refused when they are read.
+  // The other OCSP modes affect only Must-Staple certificates, which are refused when they are loaded.
   if (root.get("ocsp").get("mode").text.toLowerCase() === "always")
     root.get("ocsp").refuse("a tunnel staples no OCSP response, and checks none");
   const limits = { max_control_line: SERVER_LINE_BYTES, max_payload: SERVER_PAYLOAD_BYTES };
@@ -248,14 +250,14 @@ function readAll(key: ConfKey): void {
   for (const each of inner) readAll(each);
 }
 
-/** The ports on which the server accepts routes, and those at which it dials the configured ones. */
+/** Returns the port on which the server accepts routes, and the ports in its configured route URLs. */
 function routePortsOf(cluster: ConfKey): number[] {
   const dialed = cluster.get("routes").items.map(({ text }) => Number(/:(\d+)\/?$/.exec(text)?.[1]));
   const ports = [listenOf(cluster).port, ...dialed].filter((port) => port > 0 && port < 2 ** 16);
   return [...new Set(ports)].slice(0, ROUTE_PORTS_MAX);
 }
 
-/** The address in a `gateway` or `cluster` block. The host is "" and the port 0 if they are not written. */
+/** Returns a `gateway` or `cluster` block's listen address. A missing host is "", and a missing port is 0. */
 export function listenOf(gateway: ConfKey): { host: string; port: number } {
   const written = gateway.get("listen").text;
   const parsed = parseListen(/^\d+$/.test(written) ? Number(written) : written);
@@ -264,8 +266,11 @@ export function listenOf(gateway: ConfKey): { host: string; port: number } {
   return { host, port: listen?.port ?? Number(gateway.get("port").text) };
 }
 
-/** The servers of one machine differ in their port, or in a loopback address. Other addresses are left out,
- *  so that the hosts of a region get the same URLs, and their lists of URLs stay short. */
+/**
+ * Returns the loopback hop's parameters. The salt tells servers on one machine apart by port or loopback
+ * address. It leaves out any other host, so that all machines in a region derive the same URLs, which keeps
+ * the URL lists short.
+ */
 function hopOf(gateway: ConfKey, port: number): LoopbackHop {
   const listen = listenOf(gateway);
   const host = isLoopback(listen.host) ? listen.host : "";
@@ -273,7 +278,8 @@ function hopOf(gateway: ConfKey, port: number): LoopbackHop {
   return { salt: `${own} ${host}:${listen.port}`, port, own };
 }
 
-/** Returns a block with the `tls` of its current version, also in its entries. Whether there is TLS stays. */
+/** Returns the `started` block with its `tls` blocks, including those in `gateways`, replaced by the versions
+ *  in `current`. It never adds or removes a `tls` block. */
 function withTls(started: ConfKey, current: ConfKey): ConfMap {
   const currentOf = (entry: ConfKey): ConfKey =>
     current.get("gateways").items.findLast((each) => each.get("name").text === entry.get("name").text) ??
@@ -295,7 +301,7 @@ function withTls(started: ConfKey, current: ConfKey): ConfMap {
   return { ...block, entries };
 }
 
-/** Returns the tunnel's own configuration, in the syntax of nats-server. */
+/** Returns the tunnel's own configuration as a nats.conf syntax tree. */
 function settingsOf(settings: ServerSettings, hop: LoopbackHop): ConfMap {
   const { gateway, serverName, writeDeadline, systemAccount } = settings;
   const at = { location: gateway.location, variable: null };

@@ -26,7 +26,7 @@ export function readNatsConf(text: string, source: ConfigurationSource & ConfSou
   return readWritten((locations) => writtenConf(root, locations), source);
 }
 
-/** `select` returns the entries of a map that are read. */
+/** Wraps a parsed value for the settings reader. `select` chooses which entries of each map are read. */
 export function writtenConf(value: ConfValue, locations: Locations, select = entriesOf): WrittenValue {
   const inner = (each: { readonly value: ConfValue }) => writtenConf(each.value, locations, select);
   return {
@@ -45,7 +45,7 @@ export function writtenConf(value: ConfValue, locations: Locations, select = ent
   };
 }
 
-/** An integer that is too large for a number stays a text. */
+/** Returns a scalar's JavaScript value. An integer outside the safe range is returned as its source text. */
 export function plainOf(value: ConfScalar): string | number | boolean {
   if (value.is !== "integer") return value.value;
   const number = Number(value.value);
@@ -64,7 +64,7 @@ export function entriesOf(
   isAbsent: (entry: ConfEntry) => boolean = () => false,
 ): readonly ConfEntry[] {
   if (kind.is !== "block") {
-    // In a table such as `accounts`, a single value that is used as a variable is not an entry.
+    // In a table such as `accounts`, a scalar that is used as a variable does not count as an entry.
     const isEntry = ({ isVariable, value: { is } }: ConfEntry) =>
       !isVariable || is === "map" || is === "list";
     return lastOfEach(map.entries.filter(isEntry), (key) => key, path, locations);
@@ -118,7 +118,7 @@ const EVERYWHERE = "0.0.0.0";
 
 const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
 
-/** Returns the entries of a block with a listener, with nats-server's default address written out. */
+/** Returns a listener block's entries, with nats-server's default host made explicit. */
 function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): readonly ConfEntry[] {
   const indexOf = (name: string): number =>
     entries.findIndex(({ key }) => knownKey(block, key)?.name === name);

@@ -1,4 +1,5 @@
-// The effective configuration, with defaults and flags, under the keys of the file and without secrets.
+// Formats the effective configuration for display. It uses the file's key names, includes defaults and
+// command line flags, and masks secrets.
 
 import { SETTINGS, type Settings } from "../blocks/config.ts";
 import { alternativeOf, type ValueKind } from "../schema/schema.ts";
@@ -27,7 +28,7 @@ function shown(value: unknown, kind: ValueKind): unknown {
   return secret ? HIDDEN : plain(value);
 }
 
-/** Returns `host:port` of a value that has both, without its credentials; null for other values. */
+/** Formats an address or URL as `host:port`, without its credentials. Returns null for other values. */
 function addressOf(value: unknown): string | null {
   if (typeof value !== "object" || value === null || !("host" in value) || !("port" in value)) return null;
   return [value.host, value.port].filter((part) => part !== null).join(":");

@@ -3,7 +3,7 @@
 import type { Settings } from "../blocks/config.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 
-/** Validated values of flags; absent: not given. Port 0: any free port. */
+/** The validated values of the flags that were given. Port 0 means any free port. */
 export interface Overrides {
   readonly serverName?: string;
   readonly host?: string;

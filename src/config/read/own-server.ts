@@ -1,5 +1,5 @@
-// `gateway.name: east/*`: the servers of a region share one file, and each server uses its certificate to
-// find its own number.
+// Resolves a gateway name such as `east/*`. It lets a region's servers share one file, because each server
+// finds its own number from its certificate.
 
 import { X509Certificate } from "node:crypto";
 import { regionOf } from "../../lib/region-name.ts";
@@ -9,9 +9,9 @@ import type { Locations } from "../schema/diagnostic.ts";
 import type { FileText } from "../schema/written.ts";
 
 /**
- * Replaces the `*` in the gateway name by this server's number. Among the URLs of its region's entry, exactly
- * one must have a host for which `gateway.tls.cert_file` is valid; otherwise an error is recorded. The number
- * is that URL's position, and the URL is also the default of `gateway.advertise`.
+ * Replaces the `*` in the gateway name with this server's number. The certificate in `gateway.tls.cert_file`
+ * must be valid for exactly one URL in the region's entry, or an error is recorded. The number is that URL's
+ * position, starting at 1, and the URL becomes the default for `gateway.advertise`.
  */
 export function withOwnServer(
   settings: Settings,

@@ -1,4 +1,4 @@
-// Converts the text of a configuration to a Configuration, or to diagnostics; accesses no files itself.
+// Turns a configuration's text into a Configuration or into diagnostics. It does not access any files itself.
 
 import { createHash } from "node:crypto";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
@@ -25,7 +25,7 @@ export interface Loaded {
    * /varz shows the digest, and a reader could test guessed passwords against it.
    */
   readonly digest: string;
-  /** By path: a digest of the contents of each file that the configuration names or includes. */
+  /** A digest of each file that the configuration names or includes, by path. */
   readonly files: ReadonlyMap<string, string>;
   /** The paths of the files that hold a password or token. */
   readonly secretFiles: readonly string[];
@@ -47,9 +47,10 @@ export interface ConfigurationSource {
   readonly file: string;
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
-  /** Returns why a file cannot be read, or null. Absent: files are not checked. */
+  /** Returns why a file cannot be read, or null if it can. Without this function, files are not checked. */
   readonly unreadable?: (file: string) => string | null;
-  /** Reads a file that the configuration refers to. Absent: no such files exist. */
+  /** Reads a file that the configuration refers to. Without this function, all such files count as
+   *  missing. */
   readonly readFile?: (file: string) => FileText;
 }
 

@@ -1,9 +1,10 @@
-// Addresses and URLs in a configuration.
+// Parses the listen addresses, advertised addresses and URLs in a configuration.
 
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { leafSchemeOf, parseLeafUrl as readLeafUrl } from "../../router/leaf/leaf-url.ts";
 
-/** A listen address as written. `host` null: not given. `port` 0: any free port (nats-server writes -1). */
+/** A listen address as parsed. `host` is null if it was omitted. Port 0, written as -1, means any free
+ *  port. */
 export interface ListenAddress {
   readonly host: string | null;
   readonly port: number;
@@ -15,7 +16,7 @@ export interface BoundAddress {
   readonly port: number;
 }
 
-/** The address that peers are asked to dial. `port` null: the port of the listener. */
+/** The address that peers are asked to dial. If `port` is null, the listener's port is used. */
 export interface AdvertisedAddress {
   readonly host: string;
   readonly port: number | null;
@@ -33,7 +34,7 @@ export interface WrittenGatewayUrl {
 /** A parsed value, or why the text is invalid. In a diagnostic, `problem` is printed after the key. */
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
 
-/** Formats `host:port` as in a URL. */
+/** Formats `host:port` as in a URL. Port 0 is omitted. */
 export function formatAddress({ host, port }: BoundAddress): string {
   const shown = host.includes(":") ? `[${host}]` : host;
   return port === 0 ? shown : `${shown}:${port}`;
@@ -53,10 +54,8 @@ const ROUTE_PORT = 6222;
  */
 export const PORT_PROBLEM = `a port must be between 1 and ${PORT_MAX}, or -1 for a free port`;
 
-/**
- * Converts a configured port (-1: any free port) to the port to bind (0: any free port). Null: not a valid
- * port.
- */
+/** Converts a configured port to the port to bind, or returns null if it is invalid. "Any free port" is -1 in
+ *  the configuration and 0 in the result. */
 export function portToBind(value: number): number | null {
   if (value === -1) return 0;
   return Number.isInteger(value) && value >= 1 && value <= PORT_MAX ? value : null;
@@ -104,7 +103,7 @@ function splitHostPort(text: string): { host: string; port: string } | null {
 
 const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
 
-/** What URLs of servers look like. */
+/** The differences between gateway URLs and route URLs. */
 interface UrlKind {
   readonly what: "gateway" | "route";
   /** The scheme that error messages suggest. As in nats-server, any scheme is accepted, and only tls:// has

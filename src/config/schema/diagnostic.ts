@@ -1,13 +1,12 @@
-// Configuration diagnostics: what is wrong, where, and what to write instead.
+// Defines and collects configuration diagnostics, which say what is wrong, where, and what to write instead.
 
 import { IsthmusError } from "../../lib/errors.ts";
 import { printable } from "../../lib/printable.ts";
 
 export type Severity = "error" | "warning";
 
-/**
- * An error or warning about a configuration. `line` and `column` start at 1; line 0: no location in the file.
- */
+/** An error or warning about a configuration. `line` and `column` start at 1, and are 0 if there is no
+ *  location. */
 export interface Diagnostic {
   readonly file: string;
   readonly line: number;
@@ -45,17 +44,14 @@ export type Danger =
 /** Additional fields of a diagnostic, for tools. */
 export type Details = Pick<Diagnostic, "allowed" | "nearest" | "danger">;
 
-/** A location in a file; line 0: none. */
+/** A position in a file. Line 0 refers to the file as a whole. */
 export interface FileLocation {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
-/**
- * Formats a diagnostic: `appliance.yaml:12:5 gateway.gateways[0].urls: expected a list of URLs, got a
- * number`.
- */
+/** Formats a diagnostic as one line, such as `appliance.yaml:12:5 gateway.port: expected a port`. */
 export function formatDiagnostic(diagnostic: Diagnostic): string {
   const location =
     diagnostic.line > 0 ? `${diagnostic.file}:${diagnostic.line}:${diagnostic.column}` : diagnostic.file;
@@ -92,16 +88,17 @@ export function formatPath(path: Path): string {
 
 /** The location and origin of one value in the text. */
 export interface Spot {
-  /** The location of the key; for a list entry, of the entry. */
+  /** The key's location. For a list entry, it is the entry's location. */
   readonly key: FileLocation;
   readonly value: FileLocation;
-  /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
+  /** Where the value came from, if not from the text itself: `$NAME` for a variable, or a file's path. */
   readonly origin: string | null;
 }
 
-/** Maximum number of diagnostics; a final one counts the omitted ones. */
+/** At most this many diagnostics are kept. One more then says how many were omitted. */
 const DIAGNOSTICS_MAX = 200;
 
+/** Records where each key was written, and collects the diagnostics that refer to those keys. */
 export class Locations {
   readonly #spots = new Map<string, Spot>();
   readonly #broken = new Set<string>();
@@ -130,7 +127,7 @@ export class Locations {
     this.#broken.add(formatPath(path));
   }
 
-  /** Reports whether the key is absent from a valid block. */
+  /** Reports whether the key is absent. Returns false inside an invalid block, to avoid follow-up errors. */
   isMissing(path: Path): boolean {
     for (let length = 0; length < path.length; length++) {
       if (this.#broken.has(formatPath(path.slice(0, length)))) return false;

@@ -1,4 +1,4 @@
-// Kinds of scalar values that several blocks use, each with its parser and its error messages.
+// Defines the kinds of values that several blocks use, each with its parser and its error messages.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -20,7 +20,7 @@ export function flag() {
   return scalar(["boolean"], { wants: "true or false", example: "true" }, (value) => ({ value }));
 }
 
-/** Any text that is not empty. */
+/** Any non-empty string. */
 export function text(wants: string, example: string) {
   return scalar(["string"], { wants, example }, (value): Parsed<string> => {
     return value === "" ? { problem: "cannot be empty" } : { value };

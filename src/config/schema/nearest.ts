@@ -3,10 +3,8 @@
 /** Longer keys are not compared, because the cost grows with the product of the lengths. */
 const LENGTH_MAX = 64;
 
-/**
- * Returns the first candidate that begins with `word` and an underscore, such as cert_file for cert.
- * Otherwise returns the one with the smallest edit distance, or null if none is similar enough to suggest.
- */
+/** Returns the first candidate that begins with `word` and an underscore, such as cert_file for cert.
+ *  Otherwise returns the candidate with the smallest edit distance, or null if none is close enough. */
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   if (word.length > LENGTH_MAX) return null;
   let best: string | null = null;

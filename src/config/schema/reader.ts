@@ -1,6 +1,6 @@
-// Reads a written configuration according to the schema: keys, secrets in files, types and defaults. A wrong
-// value gets a diagnostic and is replaced by its default or omitted, so that the other values can still be
-// checked.
+// Reads a parsed configuration against the schema. It resolves key names, reads secrets from files, checks
+// types and applies defaults. An invalid value gets a diagnostic and is replaced by its default or omitted,
+// so that the other values can still be checked.
 
 import { isDeepStrictEqual } from "node:util";
 import type { FileLocation, Locations, Path } from "./diagnostic.ts";
@@ -27,7 +27,7 @@ import type {
   WrittenValue,
 } from "./written.ts";
 
-/** `${NAME}` within a URL. */
+/** Matches `${NAME}` within a URL. */
 const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
 
 /**
@@ -187,7 +187,8 @@ export class SettingsReader {
     return names.length === 0 ? url : { ...url, value, origin: `$${names[0]}` };
   }
 
-  /** Reads a secret from the named file, without the line end after it. Null: the file is unusable. */
+  /** Reads a secret from the named file, without its trailing newline. Returns null after recording an
+   *  error. */
   #secretIn(name: OpenedValue, path: Path): OpenedScalar | null {
     const fail = (problem: string): null => {
       this.locations.onValue(path, problem);
@@ -204,7 +205,7 @@ export class SettingsReader {
   }
 }
 
-/** The end of a key that names the file of a secret: `password_file` instead of `password`. */
+/** This suffix makes a secret's key name a file instead, as in `password_file`. */
 const FILE_SUFFIX = "_file";
 
 const SECRET_FILE = text("the name of a file", "/run/secrets/password");
@@ -214,11 +215,12 @@ interface KnownKey {
   readonly name: string;
   /** The kind of the written value. */
   readonly kind: ValueKind;
-  /** The written value names a file, which holds the value of the key. */
+  /** Whether the written value is the name of a file that holds the actual value. */
   readonly isInFile: boolean;
 }
 
-/** Accepts aliases, any case, and `_file` after the name of a secret. Null: the block has no such key. */
+/** Looks up a key in a block, or returns null if it is unknown. The lookup ignores case, and accepts aliases
+ *  and a secret's name followed by `_file`. */
 export function knownKey({ keys, names }: BlockKind, written: string): KnownKey | null {
   const lower = written.toLowerCase();
   const name = names.get(lower);
@@ -293,7 +295,7 @@ function reportUnknown(
     locations.at(location, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
 }
 
-/** Returns the key without its first word if the block has such a key, such as token for other_token. */
+/** Returns the key without its first word if the block has that key, such as `token` for `other_token`. */
 function withoutPrefix(block: BlockKind, key: string): string | null {
   const rest = key.slice(key.indexOf("_") + 1);
   return knownKey(block, rest) === null ? null : rest;
@@ -305,7 +307,8 @@ const SHOWN_MAX = 60;
 /** Matches a URL that holds only a scheme, a host and a port; anything more may contain a password. */
 const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]+:\d{4,5}$/i;
 
-/** Returns the message of the diagnostic. `problem` is the error that the kind's parser returned. */
+/** Describes an invalid value and what to write instead, without quoting secrets. `problem` is the error that
+ *  the kind's parser returned. */
 function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
   if (opened.is !== "scalar") {
     const got = opened.is === "list" ? "a list" : "a block of keys";
@@ -336,7 +339,7 @@ function quoted({ secret = false }: ValueKind, { value, source, origin }: Opened
   return text.length <= SHOWN_MAX ? text : `${text.slice(0, SHOWN_MAX)}..."`;
 }
 
-/** Suggests what to write: the corrected value if it is known and no secret, else an example. */
+/** Suggests what to write: the corrected value if it is obvious and not secret, or else an example. */
 function instead(kind: ValueKind, opened: OpenedScalar): string {
   const { value, source } = opened;
   if (kind.secret || value === null || quoted(kind, opened) === null) return kind.example;

@@ -1,4 +1,5 @@
-// Building blocks of the schema: kinds of values, and blocks of keys.
+// Defines the building blocks of the configuration schema. A kind describes a type of value and how to parse
+// it. A key pairs a kind with its help text and options, and a block is a kind that consists of keys.
 
 import { assert } from "../../lib/assert.ts";
 import type { Parsed } from "./address.ts";
@@ -20,18 +21,19 @@ interface KindNote {
   readonly range?: Range;
   /** All allowed values, without alternative spellings. */
   readonly values?: readonly string[];
-  /** True: diagnostics never quote the value; "in URL": they never quote the credentials in it. */
+  /** If true, diagnostics never quote the value. If "in URL", they never quote a URL that may hold
+   *  credentials. */
   readonly secret?: boolean | "in URL";
-  /** Returns a warning about a valid value that probably means something else; null for others. */
+  /** Returns a warning if a valid value is probably a mistake, and null otherwise. */
   readonly caution?: (value: unknown) => string | null;
 }
 
 interface Typed<T> extends KindNote {
-  /** The type of the value that the program uses. Only for the compiler: never set. */
+  /** Carries the parsed value's type for the compiler. It is never set at run time. */
   readonly value?: T;
 }
 
-/** The types that a value of a file can have, by their names in JSON Schema. */
+/** The types that a written value can have, by their names in JSON Schema. */
 interface WrittenTypes {
   readonly string: string;
   readonly number: number;
@@ -126,13 +128,14 @@ export interface Key<T = unknown> extends KeyOptions {
 
 export type Keys = Readonly<Record<string, Key>>;
 
-/** A key that is not supported here: its description, and the values that mean "off". */
+/** A nats-server key that Isthmus does not support. `what` names the feature, and `off` lists the values that
+ *  are accepted anyway, because they match what Isthmus does. */
 export interface Unsupported {
   readonly what: string;
   /** What to do instead. */
   readonly advice?: string;
   readonly off?: readonly unknown[];
-  /** The key gets a warning instead of an error, see `ignored`. */
+  /** If set, the key causes a warning instead of an error. See `ignored`. */
   readonly isIgnored?: true;
 }
 
@@ -147,7 +150,7 @@ export function ignored(what: string, ...off: readonly unknown[]): Unsupported {
 
 export type UnsupportedKeys = Readonly<Record<string, Unsupported>>;
 
-/** The type of the values of a kind. */
+/** The type that a kind parses its values into. */
 export type ValueOf<K> = K extends { readonly value?: infer T } ? Exclude<T, undefined> : never;
 
 type WithDefault = { readonly default: unknown };
@@ -194,7 +197,7 @@ export function list<T>(
   return { is: "list", entry, wants, example, nameOf };
 }
 
-/** A list, or a single value that stands for a list of one. */
+/** Accepts a list or a single value, and always yields a list. */
 export function listOrOne<T>(one: ScalarKind<T>, wants: string, example: string): ChoiceKind<T[]> {
   const read = (value: never): Parsed<T[]> => {
     const outcome = one.read(value);
@@ -246,12 +249,12 @@ export function readScalar(kind: ValueKind, value: unknown): Parsed<unknown> {
   return isRight ? one.read(value as never) : { problem: OTHER_KIND };
 }
 
-/** Reports whether this single value is valid. */
+/** Reports whether the kind accepts this scalar. */
 export function accepts(kind: ValueKind, value: unknown): boolean {
   return "value" in readScalar(kind, value);
 }
 
-/** Converts the default of a key, which is a single value or a list of them. */
+/** Parses a key's default, which is a scalar or a list of scalars. */
 export function defaultOf(kind: ValueKind, written: unknown): unknown {
   if (written === undefined) return undefined;
   if (kind.is === "list") return (written as readonly unknown[]).map((one) => defaultOf(kind.entry, one));

@@ -1,4 +1,4 @@
-// Masks secrets in texts that a person sees: errors and the effective configuration.
+// Masks secrets in text that is shown to users, such as errors and the effective configuration.
 
 export const HIDDEN = "***";
 

@@ -1,13 +1,14 @@
-// A configuration as it is written, independent of its syntax. Each syntax implements `open`, which returns
-// one level of a value; `reader.ts` does everything else. Values that the schema does not ask for are never
-// opened.
+// Defines the syntax-independent interface through which reader.ts sees a parsed file. YAML and nats.conf
+// each implement `open`, which returns one level of a value. Values that the schema does not ask for are
+// never opened.
 
 import type { FileLocation, Path } from "./diagnostic.ts";
 import type { ValueKind } from "./schema.ts";
 
 export interface WrittenValue {
   readonly location: FileLocation;
-  /** `kind` is what the schema expects at `path`. Returns null after it has recorded an error. */
+  /** Returns one level of the value, or null after recording an error. `kind` is what the schema expects
+   *  here. */
   open(kind: ValueKind, path: Path): OpenedValue | null;
 }
 
@@ -18,11 +19,11 @@ export type OpenedValue =
 
 export interface OpenedScalar {
   readonly is: "scalar";
-  /** A text, number or boolean; null for a key without a value. */
+  /** A string, number or boolean, or null for a key without a value. */
   readonly value: unknown;
   /** How the value is spelled in the file, such as `0x10` or `64KB`. */
   readonly source: string;
-  /** The environment variable, as $NAME, or the file that the value came from; null: neither. */
+  /** Where the value came from, if not from the text itself: `$NAME` for a variable, or a file's path. */
   readonly origin: string | null;
 }
 

@@ -1,4 +1,4 @@
-// The YAML syntax: opens the values of a YAML 1.2 document, and resolves its aliases and each `$NAME`.
+// Adapts a YAML 1.2 document to the settings reader, resolving its aliases and `$NAME` variables.
 
 import {
   type Alias,
@@ -84,10 +84,8 @@ class YamlFile {
     return lines.size > 0 ? null : this.#written(contents, this.locations.nowhere, false);
   }
 
-  /**
-   * Wraps a YAML node. An empty value has no location of its own, so it gets `near`. `isAliased`: the node
-   * was reached through an alias.
-   */
+  /** Wraps a YAML node. An empty value has no location of its own, so it gets `near`. `isAliased` is true if
+   *  the node was reached through an alias. */
   #written(node: unknown, near: FileLocation, isAliased: boolean): WrittenValue {
     const isEmpty = !isNode(node) || (isScalar(node) && node.value === null && !node.source);
     if (isEmpty) return { location: near, open: () => NO_VALUE };
@@ -188,9 +186,9 @@ function isVariable(text: string): boolean {
 }
 
 /**
- * Returns the value of a variable, parsed as a YAML scalar to allow numbers and booleans; null if it is not
- * set. If the key accepts only text, the value is not parsed: a password of digits remains a text. Source:
- * nats-server 2.15 conf/parse.go, lookupVariable.
+ * Returns a variable's value, or null if it is unset. The value is parsed as a YAML scalar to allow numbers
+ * and booleans. If the key accepts only the unparsed form, such as a password of digits, it stays a string.
+ * Source: nats-server 2.15 conf/parse.go, lookupVariable.
  */
 export function valueOfVariable(
   name: string,
