@@ -13,7 +13,7 @@ const EFFECTS = ["restart", "now", "later", "none"] as const satisfies readonly 
 type Seen = (typeof EFFECTS)[number];
 
 /** The strongest effect of changing the key. Throws if one of the two configurations is invalid. */
-export function hereOf({ key, before, after }: KeyChange): Seen {
+export function strongestEffectOf({ key, before, after }: KeyChange): Seen {
   const read = (of: unknown) =>
     readConfiguration(JSON.stringify(of), { file: `${key}.yaml`, environment: {} });
   const effects: Seen[] = planOf(read(before), read(after)).map(({ effect }) => effect);
@@ -55,7 +55,7 @@ out. A region reconnects for its rules only in
 [three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
 `;
 
-/** Renders the page. `all` pairs each key with its result from `hereOf`, in schema order. */
+/** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
 export function reloadPage(all: readonly (readonly [string, Seen])[]): string {
   const keysWith = (effect: Seen): string =>
     all.flatMap(([key, here]) => (here === effect ? [`\`${key}\``] : [])).join(", ");
@@ -71,5 +71,8 @@ The address of a listener, and ${keysWith("later")}.
 }
 
 if (import.meta.main) {
-  writeFileSync(RELOAD_PAGE, reloadPage((await changes()).map((change) => [change.key, hereOf(change)])));
+  writeFileSync(
+    RELOAD_PAGE,
+    reloadPage((await changes()).map((change) => [change.key, strongestEffectOf(change)])),
+  );
 }

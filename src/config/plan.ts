@@ -73,9 +73,9 @@ export function newWarnings(before: readonly Diagnostic[], after: Loaded): Pick<
 
 /** Throws an Error that names the keys, if a reload cannot make these changes. */
 export function requireReloadable(changes: readonly Change[]): void {
-  const stuck = changes.filter(({ effect }) => effect === "restart").map(({ key }) => key);
-  if (stuck.length === 0) return;
-  throw new Error(`${stuck.join(", ")} cannot be changed by a reload; restart the server`);
+  const needRestart = changes.filter(({ effect }) => effect === "restart").map(({ key }) => key);
+  if (needRestart.length === 0) return;
+  throw new Error(`${needRestart.join(", ")} cannot be changed by a reload; restart the server`);
 }
 
 const EFFECTS: Record<Effect, string> = {
@@ -109,8 +109,8 @@ function compare(expected: ValueKind, one: unknown, other: unknown, at: Compared
     const inner = compareKeys(kind, one, other, at);
     if (isInBoth) return inner;
     // An added or removed block is one change, unless one of its keys needs a restart.
-    const stuck = inner.filter(({ effect }) => effect === "restart");
-    return stuck.length > 0 ? stuck : whole;
+    const needRestart = inner.filter(({ effect }) => effect === "restart");
+    return needRestart.length > 0 ? needRestart : whole;
   }
   if (kind.is !== "table" && (kind.is !== "list" || kind.nameOf === undefined)) return whole;
   const [before, after] = [entriesOf(kind, one), entriesOf(kind, other)];

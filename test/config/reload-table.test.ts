@@ -3,11 +3,11 @@
 
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { hereOf, RELOAD_PAGE, reloadPage } from "../../scripts/reload-doc.ts";
+import { RELOAD_PAGE, reloadPage, strongestEffectOf } from "../../scripts/reload-doc.ts";
 import { changes, leafKeys } from "./reload-changes.ts";
 
 const all = await changes();
-const seen = all.map((change) => [change.key, hereOf(change)] as const);
+const seen = all.map((change) => [change.key, strongestEffectOf(change)] as const);
 
 test("each key has one change", () => {
   expect(all.map(({ key }) => key)).toEqual([...leafKeys().keys()]);

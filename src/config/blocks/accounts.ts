@@ -31,7 +31,7 @@ import {
   declaredAccounts,
   GLOBAL_ACCOUNT,
   isNoAuthUser,
-  isOperated,
+  isOperatorMode,
   PASSWORD,
   SYSTEM_ACCOUNT,
   USER_NAME,
@@ -166,7 +166,7 @@ type Settings = SettingsWith<{
 }>;
 
 export function checkAccounts(settings: Settings, locations: Locations): void {
-  if (isOperated(locations)) return;
+  if (isOperatorMode(locations)) return;
   const users = writtenUsers(settings);
   checkNames(settings, locations);
   checkComplete(users, settings, locations);

@@ -28,12 +28,12 @@ import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import type { SettingsWith } from "./other-blocks.ts";
-import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
+import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
-const TIME = { min: 1, max: 3_600_000 };
+const WRITE_TIME = { min: 1, max: 3_600_000 };
 
 /** nats-server uses this name internally for "no cluster". */
 export const RESERVED_CLUSTER_NAME = "_";
@@ -133,7 +133,7 @@ export const CLUSTER = block(
     ),
     ...pingKeys("a route", "30s"),
     write_deadline: key(
-      duration(TIME),
+      duration(WRITE_TIME),
       "Maximum time a write to a route may block before it is closed (default: write_deadline).",
     ),
     compression: key(

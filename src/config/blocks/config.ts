@@ -15,10 +15,10 @@ import { checkCollisions } from "./listeners.ts";
 import { buildLog, LOGGING } from "./logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./monitoring.ts";
 import { OPERATOR_KEYS, type OperatorConfiguration } from "./operator.ts";
-import { OTHER_KEYS } from "./other-keys.ts";
 import { buildProcess, checkProcess, PROCESS } from "./process.ts";
 import { buildTraffic, MAPPINGS } from "./traffic.ts";
-import { checkTraffic } from "./traffic-rules.ts";
+import { checkTraffic } from "./traffic-checks.ts";
+import { OTHER_KEYS } from "./unsupported-keys.ts";
 import { checkPermissions } from "./users.ts";
 import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./websocket.ts";
 

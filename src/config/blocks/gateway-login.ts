@@ -4,7 +4,7 @@ import type { Locations, Path } from "../schema/diagnostic.ts";
 import { duration, secret, text } from "../schema/kinds.ts";
 import { block, key, type UnsupportedKeys, type ValueOf } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
-import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
+import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
 import { HANDSHAKE_TIME } from "./tls.ts";
 
 const PEERS = { what: "permissions of gateways (nats-server has none either)" };

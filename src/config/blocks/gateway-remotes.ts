@@ -16,11 +16,11 @@ import { flag, name, port } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { BUDGET, budgetOf } from "./gateway-budget.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
-import { RULES, rulesOf } from "./gateway-subjects.ts";
+import { RULES, rulesOf } from "./gateway-rules.ts";
 import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
 import type { Optional, OtherBlocks } from "./other-blocks.ts";
 import { buildTls, type GATEWAY_TLS, REMOTE_TLS } from "./tls.ts";
-import { checkChoices } from "./tls-choices.ts";
+import { checkCiphers } from "./tls-ciphers.ts";
 import { knownAccounts } from "./users.ts";
 
 export function gatewayUrl() {
@@ -98,7 +98,7 @@ export function checkRemotes(settings: OtherBlocks, gateway: GatewayEntries, loc
   checkCovered(gateway.gateways ?? [], locations);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
-    if (remote.tls !== undefined) checkChoices(remote.tls, [...path, "tls"], locations);
+    if (remote.tls !== undefined) checkCiphers(remote.tls, [...path, "tls"], locations);
     if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, locations);
     else if (urlsOf(remote).length > 0) locations.onValue(path, 'the entry "*" holds rules only, and no URL');
     checkAccounts(settings, remote, path, locations);

@@ -33,7 +33,7 @@ import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 const COUNT_MAX = 2 ** 31 - 1;
 
 /** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
-const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
+const PENDING_RANGE = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const WRITE_TIME = { min: 1, max: 3_600_000 };
 
@@ -80,7 +80,7 @@ export const GATEWAY = block(
       "Maximum time a write to a gateway may block before it is closed (default: write_deadline).",
     ),
     max_pending: key(
-      size(EGRESS),
+      size(PENDING_RANGE),
       "Backlog at which senders are paused, except in a tunnel; at most budget.memory / 4 (default: max_pending).",
     ),
     interest_only_threshold: key(

@@ -12,18 +12,18 @@ import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
-  COMMON,
-  callerTls,
   FILE,
-  FIRST,
+  HANDSHAKE_FIRST_ALIASES,
+  HANDSHAKE_KEYS,
   HANDSHAKE_TIME,
   handshakeFirst,
+  httpsClientTls,
   KNOWN_URLS,
-  TIME,
-  UNSUPPORTED_CALLER_TLS,
+  TIMEOUT_KEYS,
   UNSUPPORTED_CERTIFICATES,
+  UNSUPPORTED_HTTPS_CLIENT_TLS,
 } from "./tls.ts";
-import { CHOICES, checkChoices } from "./tls-choices.ts";
+import { CIPHER_KEYS, checkCiphers } from "./tls-ciphers.ts";
 import { GLOBAL_ACCOUNT, isCredentialsFolder } from "./users.ts";
 
 function leafUrl() {
@@ -54,11 +54,11 @@ const LEAF_REMOTE_TLS = block(
       "PEM file with the CA certificates that verify the hub (default: the system's CA certificates).",
     ),
     insecure: key(flag(), "Does not verify the hub's certificate. For tests only.", { default: false }),
-    ...COMMON,
+    ...HANDSHAKE_KEYS,
     handshake_first: key(
       handshakeFirst(),
       "Starts TLS before INFO. Required if the hub has handshake_first.",
-      { default: false, ...FIRST },
+      { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
   {
@@ -79,14 +79,14 @@ function proxyUrl() {
 }
 
 const PROXY_TLS = block(
-  { ...callerTls("proxy"), ...TIME, ...CHOICES },
+  { ...httpsClientTls("proxy"), ...TIMEOUT_KEYS, ...CIPHER_KEYS },
   {
-    ...UNSUPPORTED_CALLER_TLS,
+    ...UNSUPPORTED_HTTPS_CLIENT_TLS,
     pinned_certs: { what: "pinned_certs for a proxy (nats-server has none either)" },
   },
 );
 
-export const WAIT = { min: 1, max: 3_600_000 };
+export const WAIT_RANGE = { min: 1, max: 3_600_000 };
 
 const PROXY = block({
   url: key(proxyUrl(), "URL of the proxy: http://host:port or https://host:port. Required.", {
@@ -94,7 +94,10 @@ const PROXY = block({
   }),
   username: key(text("a user name", "proxy"), "User name for the proxy.", { needs: "password" }),
   password: key(secret("a password in quotes"), "Password for the proxy.", { needs: "username" }),
-  timeout: key(duration(WAIT), "Time limit for the proxy to connect to the hub (default: dial_timeout)."),
+  timeout: key(
+    duration(WAIT_RANGE),
+    "Time limit for the proxy to connect to the hub (default: dial_timeout).",
+  ),
   tls: key(PROXY_TLS, "TLS settings for a proxy with an https:// URL."),
 });
 
@@ -330,7 +333,7 @@ function checkFolder(
 function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locations): void {
   const urls = leafUrlsOf(remote);
   const { tls, compression } = remote;
-  if (tls !== undefined) checkChoices(tls, [...path, "tls"], locations);
+  if (tls !== undefined) checkCiphers(tls, [...path, "tls"], locations);
   if (tls?.insecure) {
     locations.onValue([...path, "tls", "insecure"], "the hub's certificate is not verified", "warning");
   }
@@ -349,7 +352,7 @@ function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locat
 function checkProxy(proxy: ProxySettings | undefined, path: Path, locations: Locations): void {
   if (proxy?.tls === undefined) return;
   const here = [...path, "proxy"];
-  checkChoices(proxy.tls, [...here, "tls"], locations);
+  checkCiphers(proxy.tls, [...here, "tls"], locations);
   if (proxy.url === undefined || isSecure(proxy.url)) return;
   locations.onKey([...here, "tls"], "needs a proxy whose URL is https://");
 }

@@ -35,7 +35,7 @@ import {
   type LeafRemoteSettings,
   leafUrlsOf,
   REMOTE,
-  WAIT,
+  WAIT_RANGE,
 } from "./leaf-remotes.ts";
 import { checkLink, LEAF_LINK, linkOf, resumableOf } from "./link.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
@@ -43,20 +43,20 @@ import type { Optional } from "./other-blocks.ts";
 import {
   buildTcpTls,
   checkListenerTls,
-  FIRST,
+  HANDSHAKE_FIRST_ALIASES,
+  HANDSHAKE_RATE_KEYS,
   HANDSHAKE_TIME,
   handshakeFirst,
   LISTENER_TLS,
-  RATE,
   UNSUPPORTED_LISTENER_TLS,
 } from "./tls.ts";
 import { type TrafficSettings, writtenTraffic } from "./traffic.ts";
-import { allAccounts, GLOBAL_ACCOUNT, isOperated, publicUserKey } from "./users.ts";
+import { allAccounts, GLOBAL_ACCOUNT, isOperatorMode, publicUserKey } from "./users.ts";
 
 const UNSUPPORTED_LEAF_AUTHORIZATION: UnsupportedKeys = { proxy_required: PROXY_REQUIRED };
 
 /** The lowest valid min_version. Source: leafnode.md §2.2. */
-const LEAST: readonly [number, number, number] = [2, 8, 0];
+const VERSION_MIN: readonly [number, number, number] = [2, 8, 0];
 
 /** Parses a nats-server version and normalizes it to x.y.z. */
 function serverVersion() {
@@ -65,8 +65,8 @@ function serverVersion() {
     const match = /^(\d{1,6})\.(\d{1,6})\.(\d{1,6})(?:[-+].*)?$/.exec(value.trim());
     if (match === null) return { problem: 'not a version; write "2.10.0"' };
     const [major, minor, patch] = [Number(match[1]), Number(match[2]), Number(match[3])];
-    const order = major - LEAST[0] || minor - LEAST[1] || patch - LEAST[2];
-    if (order < 0) return { problem: `too low: the minimum version is ${LEAST.join(".")}` };
+    const order = major - VERSION_MIN[0] || minor - VERSION_MIN[1] || patch - VERSION_MIN[2];
+    if (order < 0) return { problem: `too low: the minimum version is ${VERSION_MIN.join(".")}` };
     return { value: `${major}.${minor}.${patch}` };
   });
 }
@@ -74,18 +74,18 @@ function serverVersion() {
 const LEAF_TLS = block(
   {
     ...LISTENER_TLS,
-    ...RATE,
+    ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
       "Starts TLS before INFO. auto or a duration: waits that long (auto: 50ms) for the leaf node's TLS.",
-      { default: false, ...FIRST },
+      { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
   UNSUPPORTED_LISTENER_TLS,
 );
 
 /** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
-const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
+const PENDING_RANGE = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const USER = block(
   {
@@ -166,7 +166,7 @@ const LISTENER = {
 export const LEAFNODES = block(
   {
     ...LISTENER,
-    reconnect: key(duration(WAIT), "Time between two connection attempts to a hub.", {
+    reconnect: key(duration(WAIT_RANGE), "Time between two connection attempts to a hub.", {
       default: "1s",
       aliases: ["reconnect_delay", "reconnect_interval"],
       touches: "reconnects to all hubs",
@@ -178,11 +178,11 @@ export const LEAFNODES = block(
     ),
     ...pingKeys("a leaf node link", "15s at a single sidecar"),
     write_deadline: key(
-      duration(WAIT),
+      duration(WAIT_RANGE),
       "Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).",
     ),
     max_pending: key(
-      size(EGRESS),
+      size(PENDING_RANGE),
       "Backlog of a leaf node or hub at which senders are paused (default: max_pending).",
     ),
     link: key(LEAF_LINK, "Priorities, drops, compression and resumption on links to leaf nodes and hubs."),
@@ -222,8 +222,8 @@ const LISTENER_KEYS = [
 export function checkLeaf(settings: Settings, locations: Locations): void {
   const { leafnodes: leaf } = settings;
   if (leaf === undefined) return;
-  const accounts = isOperated(locations) ? null : new Set(allAccounts(settings));
-  checkPurpose(leaf, locations);
+  const accounts = isOperatorMode(locations) ? null : new Set(allAccounts(settings));
+  checkListenerOrRemotes(leaf, locations);
   checkLink(settings, leaf.link, [...HERE, "link"], locations);
   checkAuthorization(leaf, accounts, locations);
   if (leaf.tls !== undefined) checkListenerTls(leaf.tls, [...HERE, "tls"], locations);
@@ -252,7 +252,7 @@ function checkRate(leaf: LeafSettings, isSidecar: boolean, locations: Locations)
 }
 
 /** Warns if the block neither accepts leaf nodes nor dials hubs. */
-function checkPurpose(leaf: LeafSettings, locations: Locations): void {
+function checkListenerOrRemotes(leaf: LeafSettings, locations: Locations): void {
   const isGiven = (key: string): boolean => locations.isGiven([...HERE, key]);
   if (listenAddress(leaf) !== null) {
     checkListener(leaf, { path: HERE, at: HERE, who: "leaf nodes are accepted" }, locations);

@@ -14,7 +14,7 @@ import { nearest } from "../schema/nearest.ts";
 import { block, choice, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { OtherBlocks } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
-import { isOperated, knownAccounts } from "./users.ts";
+import { isOperatorMode, knownAccounts } from "./users.ts";
 
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
@@ -94,7 +94,7 @@ const GIB = 1_024 ** 3;
  * each time it has received half this many bytes. With a smaller buffer, the link would stall while it waits
  * for acknowledgements.
  */
-const CONFIRMED_BYTES = 256 * 1_024;
+const RESUME_BYTES_MIN = 256 * 1_024;
 /** The highest zstd level that may be configured. The levels above it need much more memory. */
 const LEVEL_MAX = 19;
 
@@ -116,7 +116,7 @@ const RESUME = block({
     "Time for which messages wait for the next connection (default: 30s).",
   ),
   max_bytes: key(
-    size({ min: CONFIRMED_BYTES, max: GIB }),
+    size({ min: RESUME_BYTES_MIN, max: GIB }),
     "Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).",
   ),
 });
@@ -180,7 +180,7 @@ export function checkLink(
   locations: Locations,
 ): void {
   const { traffic_classes: trafficClasses = [], weights = {} } = link ?? {};
-  const known = isOperated(locations) ? null : knownAccounts(settings);
+  const known = isOperatorMode(locations) ? null : knownAccounts(settings);
   const systemAccount = (settings.gateway?.tunnel ?? settings).system_account;
   const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
   const unknown = (account: string): string => {

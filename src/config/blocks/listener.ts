@@ -5,32 +5,31 @@ import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, host, listen, port } from "../schema/kinds.ts";
 import { key } from "../schema/schema.ts";
 
-const MOVES = { touches: "keeps existing connections open" };
+const KEEPS_CONNECTIONS = { touches: "keeps existing connections open" };
 
 /**
- * Returns the keys of a listener. `what` is a plural noun for the peers that it accepts. `ofPort` has the
- * options of the `port` key. If `ofPort` has no default, the listener is disabled unless the file sets a
- * port. `usualPort` and `otherwise` are only for the help text of `port`: they give the conventional port,
- * and what applies if no port is set.
+ * Returns a listener's keys. `what` is a plural noun for the peers that it accepts. If `portOptions` has no
+ * default, the listener is disabled unless the file sets a port. `usualPort` and `otherwise` appear only in
+ * the help text for `port`, as the conventional port and as what happens without a port.
  */
 export function listenerKeys<const P extends { default?: number }>(
   what: string,
-  ofPort: P,
+  portOptions: P,
   usualPort?: number,
   otherwise = "no listener",
 ) {
   const usually = usualPort === undefined ? "" : `, usually ${usualPort}`;
-  const absent = ofPort.default === undefined ? ` (default: ${otherwise})` : "";
+  const absent = portOptions.default === undefined ? ` (default: ${otherwise})` : "";
   return {
     host: key(host(), `Address to listen on for ${what} (default: ${LOOPBACK}).`, {
       aliases: ["net"],
-      ...MOVES,
+      ...KEEPS_CONNECTIONS,
     }),
     port: key(port(), `Port to listen on for ${what}${usually}; -1 selects a free port${absent}.`, {
-      ...ofPort,
-      ...MOVES,
+      ...portOptions,
+      ...KEEPS_CONNECTIONS,
     }),
-    listen: key(listen(), `host:port to listen on for ${what}, instead of host and port.`, MOVES),
+    listen: key(listen(), `host:port to listen on for ${what}, instead of host and port.`, KEEPS_CONNECTIONS),
     connection_rate: key(
       count("connections per second", { min: 1, max: 1_000_000 }),
       `Maximum number of new ${what} per second; others are closed (default: no limit).`,

@@ -22,7 +22,7 @@ import {
   urlOf,
   type WrittenResolver,
 } from "./resolver.ts";
-import { isCredentialsFolder, isOperated, SYSTEM_ACCOUNT } from "./users.ts";
+import { isCredentialsFolder, isOperatorMode, SYSTEM_ACCOUNT } from "./users.ts";
 
 function publicOperatorKey() {
   const note = { wants: "the public key of an operator", example: `O${"A".repeat(7)}...` };
@@ -126,7 +126,7 @@ export function checkOperator(
   readFile: (file: string) => FileText,
 ): OperatorConfiguration | null {
   if (settings.operator === undefined && settings.trusted_keys === undefined) {
-    checkIdle(locations);
+    checkUnusedResolverKeys(locations);
     return null;
   }
   checkNoConfiguredUsers(settings, locations);
@@ -142,7 +142,7 @@ export function checkOperator(
   if (resolver.is === "url" && preload.size > 0) {
     locations.onKey(["resolver_preload"], "cannot be combined with a URL resolver");
   }
-  const { url: resolverUrl, directory } = whereOf(resolver);
+  const { url: resolverUrl, directory } = resolverLocationOf(resolver);
   const isKnown = accountsKnownTo(resolver, settings);
   if (systemAccount !== null && !isKnown(systemAccount)) {
     locations.onKey(["resolver_preload"], `lacks the system account ${systemAccount}`);
@@ -175,16 +175,19 @@ function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): 
   return jwt;
 }
 
-type Known = WrittenResolver | { readonly is: "directory"; readonly directory: DirectoryConfiguration };
+type Resolver = WrittenResolver | { readonly is: "directory"; readonly directory: DirectoryConfiguration };
 
-function whereOf(resolver: Known): { url: string | null; directory: DirectoryConfiguration | null } {
+function resolverLocationOf(resolver: Resolver): {
+  url: string | null;
+  directory: DirectoryConfiguration | null;
+} {
   const url = resolver.is === "url" ? resolver.url : null;
   return { url, directory: resolver.is === "directory" ? resolver.directory : null };
 }
 
-function checkIdle(locations: Locations): void {
+function checkUnusedResolverKeys(locations: Locations): void {
   for (const key of RESOLVER_KEYS) {
-    if (locations.isGiven([key]) && !isOperated(locations)) {
+    if (locations.isGiven([key]) && !isOperatorMode(locations)) {
       locations.onKey([key], "without effect: there is no operator", "warning");
     }
   }
@@ -248,7 +251,7 @@ function readOperators(
  * Returns where account JWTs come from: memory, a URL or a directory. Returns null if the resolver is missing
  * or invalid; an error has then been recorded.
  */
-function resolverOf(settings: Settings, first: OperatorClaims, locations: Locations): Known | null {
+function resolverOf(settings: Settings, first: OperatorClaims, locations: Locations): Resolver | null {
   const { resolver } = settings;
   if (resolver !== undefined && "is" in resolver) return resolver;
   if (resolver !== undefined) {
@@ -307,7 +310,7 @@ type IsKnown = (account: string) => boolean;
 
 /** Returns a predicate that says whether an account may exist. With a memory resolver, only preloaded
  *  accounts exist. Other resolvers may fetch any account later. */
-function accountsKnownTo(resolver: Known, { resolver_preload: preload = {} }: Settings): IsKnown {
+function accountsKnownTo(resolver: Resolver, { resolver_preload: preload = {} }: Settings): IsKnown {
   return (account) => resolver.is !== "memory" || Object.hasOwn(preload, account);
 }
 

@@ -7,7 +7,7 @@ import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
-import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
+import { httpsClientTls, UNSUPPORTED_HTTPS_CLIENT_TLS } from "./tls.ts";
 
 /** A memory resolver uses `resolver_preload`. A URL resolver appends the account's public key to `url`. */
 export type WrittenResolver = { readonly is: "memory" } | { readonly is: "url"; readonly url: string };
@@ -49,8 +49,8 @@ export function urlOf(written: string): string | null {
 
 const TLS_CHOICE = { what: "a choice of TLS versions, cipher suites and curves for a resolver" };
 
-export const RESOLVER_TLS = block(callerTls("resolver"), {
-  ...UNSUPPORTED_CALLER_TLS,
+export const RESOLVER_TLS = block(httpsClientTls("resolver"), {
+  ...UNSUPPORTED_HTTPS_CLIENT_TLS,
   pinned_certs: { what: "pinned_certs for a resolver" },
   timeout: ignored("requests to a resolver have a fixed time limit"),
   min_version: TLS_CHOICE,

@@ -14,7 +14,7 @@ import {
   type ValueOf,
 } from "../schema/schema.ts";
 import { parseDurationMillis } from "../schema/units.ts";
-import { CHOICES, type ChosenTls, CURVES, checkChoices, versionAndCiphers } from "./tls-choices.ts";
+import { CIPHER_KEYS, type CipherSettings, CURVES, checkCiphers, versionAndCiphers } from "./tls-ciphers.ts";
 
 /** Unsupported keys of every `tls` block. */
 export const UNSUPPORTED_CERTIFICATES: UnsupportedKeys = {
@@ -29,7 +29,7 @@ export const UNSUPPORTED_CERTIFICATES: UnsupportedKeys = {
   cert_match_skip_invalid: { ...CERT_STORE, off: OFF },
 };
 
-function unsupportedBetween(links: "gateways" | "routes"): UnsupportedKeys {
+function unsupportedPeerTls(links: "gateways" | "routes"): UnsupportedKeys {
   const first = { what: `this handshake (${links} always start with TLS)`, off: [true] };
   return { ...UNSUPPORTED_CERTIFICATES, handshake_first: first, first, immediate: first };
 }
@@ -45,7 +45,7 @@ export const UNSUPPORTED_LISTENER_TLS: UnsupportedKeys = {
 const HTTPS_HANDSHAKE = ignored("https:// always starts with TLS", true);
 
 /** The unsupported keys of a `tls` block for connections to a proxy or resolver. */
-export const UNSUPPORTED_CALLER_TLS: UnsupportedKeys = {
+export const UNSUPPORTED_HTTPS_CLIENT_TLS: UnsupportedKeys = {
   ...UNSUPPORTED_CERTIFICATES,
   verify: ignored("the server is verified unless insecure is set", true, false),
   verify_and_map: ignored("only a listener has users", false),
@@ -107,9 +107,9 @@ export const HANDSHAKE_TIME = { min: 1, max: 10 * 60_000 };
 
 export const FILE = "a file name";
 
-/** Both ends of a gateway connection or a route present a certificate, so inbound and outbound connections
- *  use the same files. */
-const between = (name: string, peers: string) => ({
+/** Returns the TLS keys for gateways or routes. Both ends present a certificate, so inbound and outbound
+ *  connections use the same files. */
+const peerTlsKeys = (name: string, peers: string) => ({
   cert_file: key(
     text(FILE, `${name}-cert.pem`),
     "PEM file with the certificate chain, used for incoming and outgoing connections.",
@@ -134,14 +134,14 @@ const between = (name: string, peers: string) => ({
     list(certificatePin(), "a list of SHA-256 values", '["..."]'),
     "Accepted certificates, as hexadecimal SHA-256 of the DER-encoded public key info.",
   ),
-  ...CHOICES,
+  ...CIPHER_KEYS,
 });
 
-const BETWEEN_GATEWAYS = between("gateway", "remote gateways");
+const GATEWAY_TLS_KEYS = peerTlsKeys("gateway", "remote gateways");
 
 export const GATEWAY_TLS = block(
   {
-    ...BETWEEN_GATEWAYS,
+    ...GATEWAY_TLS_KEYS,
     verify: key(
       verifies(),
       "Gateways always verify each other's certificate. false is accepted with a warning.",
@@ -158,11 +158,11 @@ export const GATEWAY_TLS = block(
       { default: false },
     ),
   },
-  unsupportedBetween("gateways"),
+  unsupportedPeerTls("gateways"),
 );
 
-export const REMOTE_TLS = block(BETWEEN_GATEWAYS, {
-  ...unsupportedBetween("gateways"),
+export const REMOTE_TLS = block(GATEWAY_TLS_KEYS, {
+  ...unsupportedPeerTls("gateways"),
   verify: { what: "verify of a remote (gateways always verify)", off: [true, "optional"] },
   verify_and_map: { what: "verify_and_map of a remote (set it in gateway.tls)", off: [false] },
   verify_cert_and_check_known_urls: {
@@ -171,27 +171,27 @@ export const REMOTE_TLS = block(BETWEEN_GATEWAYS, {
   },
 });
 
-export const ROUTE_TLS = block(between("route", "other servers"), {
-  ...unsupportedBetween("routes"),
+export const ROUTE_TLS = block(peerTlsKeys("route", "other servers"), {
+  ...unsupportedPeerTls("routes"),
   verify: { what: "verify of routes (servers always verify each other)", off: [true, "optional"] },
   verify_and_map: { what: "verify_and_map of routes", off: OFF },
   verify_cert_and_check_known_urls: KNOWN_URLS,
 });
 
-export const TIME = {
+export const TIMEOUT_KEYS = {
   timeout: key(duration(HANDSHAKE_TIME), "Time limit for the TLS handshake.", { default: "2s" }),
 };
 
-export const PINS = {
+export const PIN_KEYS = {
   pinned_certs: key(
     list(certificatePin(), "a list of SHA-256 values", '["..."]'),
     "Accepted certificates, as hexadecimal SHA-256 of the DER-encoded public key info.",
   ),
 };
 
-export const COMMON = { ...TIME, ...PINS, ...CHOICES };
+export const HANDSHAKE_KEYS = { ...TIMEOUT_KEYS, ...PIN_KEYS, ...CIPHER_KEYS };
 
-export const SHOWN = {
+export const CERTIFICATE_KEYS = {
   cert_file: key(text(FILE, "leaf-cert.pem"), "PEM file with the server's certificate chain. Required.", {
     needs: "key_file",
   }),
@@ -212,32 +212,32 @@ export const SHOWN = {
   ),
 };
 
-export const LISTENER_TLS = { ...SHOWN, ...COMMON };
+export const LISTENER_TLS = { ...CERTIFICATE_KEYS, ...HANDSHAKE_KEYS };
 
-export const RATE = {
+export const HANDSHAKE_RATE_KEYS = {
   connection_rate_limit: key(
     count("connections", { min: 1, max: 1_000_000 }),
     "Maximum number of TLS handshakes per second; others are closed (default: no limit).",
   ),
 };
 
-export const FIRST = { aliases: ["first", "immediate"] };
+export const HANDSHAKE_FIRST_ALIASES = { aliases: ["first", "immediate"] };
 
 export const CLIENT_TLS = block(
   {
     ...LISTENER_TLS,
-    ...RATE,
+    ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
       "Starts TLS before INFO. auto or a duration: waits that long (auto: 50ms) for the client's TLS.",
-      { default: false, ...FIRST },
+      { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
   UNSUPPORTED_LISTENER_TLS,
 );
 
 /** Returns the TLS keys for outbound HTTPS connections to a proxy or a resolver. */
-export function callerTls(peer: "proxy" | "resolver") {
+export function httpsClientTls(peer: "proxy" | "resolver") {
   const options = peer === "proxy" ? {} : ({ restart: true } as const);
   return {
     cert_file: key(
@@ -264,12 +264,12 @@ export function callerTls(peer: "proxy" | "resolver") {
 /** Checks the tls block of gateways or routes. It needs a certificate, because both ends verify each
  *  other. */
 export function checkCertificate(
-  tls: ChosenTls,
+  tls: CipherSettings,
   path: Path,
   who: "gateways" | "routes",
   locations: Locations,
 ): void {
-  checkChoices(tls, path, locations);
+  checkCiphers(tls, path, locations);
   for (const key of ["cert_file", "key_file"]) {
     if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
       locations.onValue([...path, key], `${who} need a certificate; write ${key}: FILE`);
@@ -277,7 +277,7 @@ export function checkCertificate(
   }
 }
 
-interface CheckedListenerTls extends ChosenTls {
+interface CheckedListenerTls extends CipherSettings {
   readonly verify: boolean;
   readonly verify_and_map: boolean;
   readonly pinned_certs?: readonly string[] | undefined;
@@ -285,7 +285,7 @@ interface CheckedListenerTls extends ChosenTls {
 
 /** Checks the tls block of a listener, where client certificates are requested only with `verify`. */
 export function checkListenerTls(tls: CheckedListenerTls, path: Path, locations: Locations): void {
-  checkChoices(tls, path, locations);
+  checkCiphers(tls, path, locations);
   if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
     locations.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");
   }
@@ -296,7 +296,7 @@ export function checkListenerTls(tls: CheckedListenerTls, path: Path, locations:
   );
 }
 
-interface WrittenTls extends ChosenTls {
+interface WrittenTls extends CipherSettings {
   readonly cert_file?: string | undefined;
   readonly key_file?: string | undefined;
   readonly ca_file?: string | undefined;

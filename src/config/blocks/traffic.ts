@@ -195,7 +195,7 @@ export function subjectsCollide(a: string, b: string): boolean {
 }
 
 /** Returns an import's subject in the importing account, after applying `to` or `prefix`. */
-export function localForm({ stream, service, prefix, to }: ImportSettings): string {
+export function localSubjectOf({ stream, service, prefix, to }: ImportSettings): string {
   const subject = stream?.subject ?? service?.subject ?? "";
   if (to !== undefined) return to;
   return stream === undefined || prefix === undefined ? subject : `${prefix.replace(/\.$/, "")}.${subject}`;
@@ -238,7 +238,7 @@ function servicesOf(
 
 function streamOf(written: ImportSettings): StreamImportOptions[] {
   const { account = "", subject = "" } = written.stream ?? {};
-  return written.stream === undefined ? [] : [{ account, subject, to: localForm(written) }];
+  return written.stream === undefined ? [] : [{ account, subject, to: localSubjectOf(written) }];
 }
 
 function serviceOf(
@@ -252,6 +252,13 @@ function serviceOf(
   const { response_type = "single", threshold = THRESHOLD_MILLIS } = typeof found === "string" ? {} : found;
   const { share = false } = written;
   return [
-    { account, subject, to: localForm(written), response: response_type, thresholdMillis: threshold, share },
+    {
+      account,
+      subject,
+      to: localSubjectOf(written),
+      response: response_type,
+      thresholdMillis: threshold,
+      share,
+    },
   ];
 }

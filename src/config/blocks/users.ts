@@ -92,7 +92,7 @@ interface WrittenUser {
 }
 
 /** Reports whether operator mode is enabled, where JWTs define the users. */
-export function isOperated(locations: Locations): boolean {
+export function isOperatorMode(locations: Locations): boolean {
   return locations.isGiven(["operator"]) || locations.isGiven(["trusted_keys"]);
 }
 
@@ -163,14 +163,14 @@ export function admitsGuests(settings: OtherBlocks): boolean {
 }
 
 /** Returns what identifies a user in the configuration: its public key or its name. */
-export function calledBy({ nkey, user }: WrittenUser): string | undefined {
+export function loginNameOf({ nkey, user }: WrittenUser): string | undefined {
   return nkey ?? user;
 }
 
 /** Reports whether a `no_auth_user` key names this user. Such a user needs no password. If it has none, a
  *  client can also log in with the user name alone, as in nats-server. */
 export function isNoAuthUser({ no_auth_user, websocket }: UserSettings, user: WrittenUser): boolean {
-  const name = calledBy(user);
+  const name = loginNameOf(user);
   return name !== undefined && [no_auth_user, websocket?.no_auth_user].includes(name);
 }
 
@@ -253,7 +253,7 @@ export function checkNoAuthUser(
   users: readonly WrittenUser[],
   locations: Locations,
 ): void {
-  if (name === undefined || users.some((user) => calledBy(user) === name)) return;
+  if (name === undefined || users.some((user) => loginNameOf(user) === name)) return;
   locations.onValue(path, `there is no user ${name}; write it in accounts or authorization.users`);
 }
 

@@ -9,13 +9,13 @@ import type { Optional } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildListenerTls,
+  CERTIFICATE_KEYS,
   checkListenerTls,
   HANDSHAKE_TIME,
-  PINS,
-  SHOWN,
+  PIN_KEYS,
   UNSUPPORTED_LISTENER_TLS,
 } from "./tls.ts";
-import { CHOICES } from "./tls-choices.ts";
+import { CIPHER_KEYS } from "./tls-ciphers.ts";
 import { checkMapping, checkNoAuthUser, type UserSettings, writtenUsers } from "./users.ts";
 
 const WEBSOCKET_HANDSHAKE = {
@@ -34,14 +34,14 @@ function origin() {
 
 const WEBSOCKET_TLS = block(
   {
-    ...SHOWN,
+    ...CERTIFICATE_KEYS,
     timeout: key(
       duration(HANDSHAKE_TIME),
       "Accepted for compatibility, without effect: use websocket.handshake_timeout.",
       { default: "2s", withoutEffect: "over WebSocket handshake_timeout of the block around it counts" },
     ),
-    ...PINS,
-    ...CHOICES,
+    ...PIN_KEYS,
+    ...CIPHER_KEYS,
   },
   {
     ...UNSUPPORTED_LISTENER_TLS,

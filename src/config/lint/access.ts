@@ -5,13 +5,13 @@ import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
-import { admitsGuests, calledBy, isOperated, writtenUsers } from "../blocks/users.ts";
+import { admitsGuests, isOperatorMode, loginNameOf, writtenUsers } from "../blocks/users.ts";
 import { formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { othersOf } from "./links.ts";
-import type { Linted } from "./lint.ts";
+import type { LintInput } from "./lint.ts";
 
-const NAMELESS = "clients without credentials";
+const ANONYMOUS = "clients without credentials";
 
 const LOGINS: readonly Path[] = [
   ["operator"],
@@ -19,8 +19,8 @@ const LOGINS: readonly Path[] = [
   ...["user", "password", "token"].map((key) => ["authorization", key]),
 ];
 
-export function lintNoCredentials(linted: Linted): void {
-  const { settings, listeners, locations } = linted;
+export function lintNoCredentials(input: LintInput): void {
+  const { settings, listeners, locations } = input;
   const isOpen = mayAnybodyLogIn(settings, locations);
   for (const { is, host: path, address } of listeners.filter(isPublic)) {
     const where = `on ${formatAddress(address)}`;
@@ -37,7 +37,7 @@ export function lintNoCredentials(linted: Linted): void {
       locations.danger("anybody", path, message);
     }
   }
-  lintNoAuthUser(linted);
+  lintNoAuthUser(input);
 }
 
 /** Reports whether clients can connect without credentials. A login with an invalid value counts as
@@ -57,29 +57,29 @@ function isLeafOpen({ leafnodes }: Settings, locations: Locations): boolean {
   return ["user", "nkey", "users"].every((key) => locations.isMissing(["leafnodes", "authorization", key]));
 }
 
-function lintNoAuthUser(linted: Linted): void {
-  const { settings, locations } = linted;
+function lintNoAuthUser(input: LintInput): void {
+  const { settings, locations } = input;
   const { no_auth_user: name, websocket } = settings;
-  if (name !== undefined && isReachable(linted, "clients")) {
-    const message = `${NAMELESS} log in as ${name}, from any machine; remove it, or listen on 127.0.0.1`;
+  if (name !== undefined && isReachable(input, "clients")) {
+    const message = `${ANONYMOUS} log in as ${name}, from any machine; remove it, or listen on 127.0.0.1`;
     locations.danger("anybody", ["no_auth_user"], message);
   }
   if (
     settings.default_sentinel !== undefined &&
-    (isReachable(linted, "clients") || isReachable(linted, "webSocket"))
+    (isReachable(input, "clients") || isReachable(input, "webSocket"))
   ) {
-    const message = `${NAMELESS} log in as the user of default_sentinel, from any machine; remove it`;
+    const message = `${ANONYMOUS} log in as the user of default_sentinel, from any machine; remove it`;
     locations.danger("anybody", ["default_sentinel"], message);
   }
-  if (websocket?.no_auth_user !== undefined && isReachable(linted, "webSocket")) {
-    const message = `${NAMELESS} log in as ${websocket.no_auth_user}, from any machine; remove it`;
+  if (websocket?.no_auth_user !== undefined && isReachable(input, "webSocket")) {
+    const message = `${ANONYMOUS} log in as ${websocket.no_auth_user}, from any machine; remove it`;
     locations.danger("anybody", ["websocket", "no_auth_user"], message);
   }
 }
 
 /** The parts of the warning about missing TLS, for each kind of listener. `block` is the block that should
  *  contain `tls`, or null for the top level. */
-const CLEAR: Readonly<
+const CLEAR_TEXT_WARNINGS: Readonly<
   Record<ConfiguredListener["is"], { who: string; block: string | null; write: string } | null>
 > = {
   clients: { who: "clients send passwords and messages", block: null, write: "write tls" },
@@ -97,15 +97,15 @@ const CLEAR: Readonly<
   secureMonitoring: null,
 };
 
-export function lintClearText({ settings, listeners, locations }: Linted): void {
+export function lintClearText({ settings, listeners, locations }: LintInput): void {
   for (const { is, host: path, address } of listeners.filter(isPublic)) {
-    const said = CLEAR[is];
-    if (said === null) continue;
+    const warning = CLEAR_TEXT_WARNINGS[is];
+    if (warning === null) continue;
     const where = formatAddress(address);
     const isClear =
-      is === "monitoring" || locations.isMissing(said.block === null ? ["tls"] : [said.block, "tls"]);
+      is === "monitoring" || locations.isMissing(warning.block === null ? ["tls"] : [warning.block, "tls"]);
     if (isClear) {
-      const message = `${said.who} unencrypted on ${where}; ${said.write}, or listen on 127.0.0.1`;
+      const message = `${warning.who} unencrypted on ${where}; ${warning.write}, or listen on 127.0.0.1`;
       locations.danger("clear-text", path, message);
     } else if (is === "clients" && settings.allow_non_tls && settings.tls?.handshake_first !== true) {
       const message = `clients may still connect without TLS on ${where}; remove it when all clients use TLS`;
@@ -138,34 +138,34 @@ function lintClearLogins({ leafnodes }: Settings, locations: Locations): void {
 }
 
 /** Reports whether the users of accounts may log in from other machines, as clients or as leaf nodes. */
-function areUsersReachable(linted: Linted): boolean {
-  if (isReachable(linted, "clients")) return true;
-  const areLeafsReachable = isReachable(linted, "leafs") || isReachable(linted, "webSocket");
-  return areLeafsReachable && leafUsers(linted.settings).length === 0;
+function areUsersReachable(input: LintInput): boolean {
+  if (isReachable(input, "clients")) return true;
+  const areLeafsReachable = isReachable(input, "leafs") || isReachable(input, "webSocket");
+  return areLeafsReachable && leafUsers(input.settings).length === 0;
 }
 
-export function lintSharedToken(linted: Linted): void {
-  if (linted.settings.authorization?.token === undefined || !areUsersReachable(linted)) return;
+export function lintSharedToken(input: LintInput): void {
+  if (input.settings.authorization?.token === undefined || !areUsersReachable(input)) return;
   const message =
     "all clients share one token, which cannot be revoked for a single client; write users in accounts";
-  linted.locations.danger("shared-token", ["authorization", "token"], message);
+  input.locations.danger("shared-token", ["authorization", "token"], message);
 }
 
-export function lintPlainPasswords(linted: Linted): void {
-  const { settings, locations } = linted;
+export function lintPlainPasswords(input: LintInput): void {
+  const { settings, locations } = input;
   const plain: Path[] = [];
   const take = (password: string | undefined, path: Path): void => {
     // A password from an environment variable is not in the file.
     if (password === undefined || isHash(password) || locations.get(path)?.origin) return;
     plain.push(path);
   };
-  if (areUsersReachable(linted)) {
+  if (areUsersReachable(input)) {
     for (const { password, path } of writtenUsers(settings)) take(password, [...path, "password"]);
   }
-  if (isReachable(linted, "leafs") || isReachable(linted, "webSocket")) {
+  if (isReachable(input, "leafs") || isReachable(input, "webSocket")) {
     for (const { password, path } of leafUsers(settings)) take(password, path);
   }
-  if (isReachable(linted, "gateways") && mayGatewayHash(settings)) {
+  if (isReachable(input, "gateways") && mayGatewayHash(settings)) {
     take(settings.gateway?.authorization?.password, ["gateway", "authorization", "password"]);
   }
   const message =
@@ -200,12 +200,12 @@ function mayGatewayHash({ gateway }: Settings): boolean {
   );
 }
 
-export function lintSystemAccount({ settings, locations }: Linted): void {
+export function lintSystemAccount({ settings, locations }: LintInput): void {
   const { system_account: system, leafnodes, websocket, authorization } = settings;
   const users = writtenUsers(settings);
   const inside = users.filter(({ account }) => account === system);
   const isIn = (name: string | undefined): boolean => {
-    return name !== undefined && inside.some((user) => calledBy(user) === name);
+    return name !== undefined && inside.some((user) => loginNameOf(user) === name);
   };
   const why = `is in the system account, ${system}, which can monitor and control all servers`;
   if (isIn(settings.no_auth_user)) {
@@ -222,14 +222,14 @@ export function lintSystemAccount({ settings, locations }: Linted): void {
   }
   // Warn only if no other account accepts clients.
   const hasOthers = users.length > inside.length || authorization?.token !== undefined;
-  if (inside.length === 0 || hasOthers || admitsGuests(settings) || isOperated(locations)) return;
+  if (inside.length === 0 || hasOthers || admitsGuests(settings) || isOperatorMode(locations)) return;
   const message = `all users are in the system account, ${system}; give applications an account of their own`;
   locations.danger("system-account", inside[0]!.path, message);
 }
 
 const WRITE = "write ca_file with the authority that signed it, or pinned_certs";
 
-export function lintUnverified({ settings: { gateway, leafnodes }, locations }: Linted): void {
+export function lintUnverified({ settings: { gateway, leafnodes }, locations }: LintInput): void {
   const remotes: Path[] = [];
   for (const [at, { tls }] of (gateway?.gateways ?? []).entries()) {
     if (tls?.insecure) remotes.push(["gateway", "gateways", at, "tls", "insecure"]);

@@ -7,16 +7,16 @@ import { intersection } from "../../protocol/subject/match.ts";
 import type { RemoteSettings } from "../blocks/gateway-remotes.ts";
 import { listOf } from "../blocks/permissions.ts";
 import type { Path } from "../schema/diagnostic.ts";
-import type { Linted } from "./lint.ts";
+import type { LintInput } from "./lint.ts";
 
-const WAYS = ["export", "import"] as const;
-type Way = (typeof WAYS)[number];
+const DIRECTIONS = ["export", "import"] as const;
+type Direction = (typeof DIRECTIONS)[number];
 
 /**
  * A risk that an entry of an allow list creates if it overlaps one of `subjects`. The fields `export` and
  * `import` say what the other region can then do, for an entry in that direction.
  */
-interface Opening extends Partial<Record<Way, string>> {
+interface Risk extends Partial<Record<Direction, string>> {
   readonly subjects: readonly string[];
   readonly remedy: string;
 }
@@ -32,7 +32,7 @@ const SINGLE_CONSUMERS = "list single consumers that you create, as in docs/guid
 /**
  * The risks, most dangerous first, because each entry gets a warning only for the first risk that matches.
  */
-const OPENINGS: readonly Opening[] = [
+const RISKS: readonly Risk[] = [
   {
     subjects: ["_INBOX.>", "_R_.>"],
     export: "read the responses and fetched messages of clients here that use these inboxes",
@@ -99,12 +99,12 @@ const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT|SNAPSHOT)\.API\./;
 /** One pair of allow and deny lists, and the directions to which it applies. */
 interface Lists {
   readonly path: Path;
-  readonly ways: readonly Way[];
+  readonly directions: readonly Direction[];
   readonly allow: readonly string[];
   readonly filter: SubjectFilter;
 }
 
-export function lintAllowLists({ settings: { gateway }, locations }: Linted): void {
+export function lintAllowLists({ settings: { gateway }, locations }: LintInput): void {
   for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
     const path = ["gateway", "gateways", at];
     const common = listsOf(remote, path);
@@ -115,40 +115,50 @@ export function lintAllowLists({ settings: { gateway }, locations }: Linted): vo
     for (const lists of [...common, ...own.flat()]) {
       const applying = crossings.filter((crossing) => crossing.includes(lists));
       for (const entry of lists.allow) {
-        const warning = warningOf(entry, lists.ways, applying);
+        const warning = warningOf(entry, lists.directions, applying);
         if (warning !== null) locations.danger("wide-allow-list", [...lists.path, "allow"], warning);
       }
     }
   }
 }
 
-function listsOf(rules: Pick<RemoteSettings, "allow" | "deny" | Way>, path: Path): Lists[] {
-  const of = (written: RemoteSettings[Way], at: Path, ways: readonly Way[]): Lists => {
+function listsOf(rules: Pick<RemoteSettings, "allow" | "deny" | Direction>, path: Path): Lists[] {
+  const of = (written: RemoteSettings[Direction], at: Path, directions: readonly Direction[]): Lists => {
     const allow = written?.allow === undefined ? null : listOf(written.allow);
     const filter = new SubjectFilter({ allow, deny: listOf(written?.deny) });
     // An allow list with `>` deliberately allows everything, so its entries get no warning.
-    return { path: at, ways, allow: filter.hasAllowList ? allow! : [], filter };
+    return { path: at, directions, allow: filter.hasAllowList ? allow! : [], filter };
   };
-  return [of(rules, path, WAYS), ...WAYS.map((way) => of(rules[way], [...path, way], [way]))];
+  return [
+    of(rules, path, DIRECTIONS),
+    ...DIRECTIONS.map((direction) => of(rules[direction], [...path, direction], [direction])),
+  ];
 }
 
-function warningOf(entry: string, ways: readonly Way[], crossings: readonly Lists[][]): string | null {
-  for (const opening of OPENINGS) {
-    const parts = opening.subjects
+function warningOf(
+  entry: string,
+  directions: readonly Direction[],
+  crossings: readonly Lists[][],
+): string | null {
+  for (const risk of RISKS) {
+    const overlaps = risk.subjects
       .flatMap((subject) => intersection(entry, subject) ?? [])
-      .filter((part) => !NOT_API.test(part));
-    const effects = ways
-      .filter((way) => crossings.some((crossing) => parts.some((part) => passes(part, way, crossing))))
-      .flatMap((way) => opening[way] ?? []);
-    if (effects.length > 0) return `${entry} lets the region ${effects.join(", and ")}; ${opening.remedy}`;
+      .filter((overlap) => !NOT_API.test(overlap));
+    const effects = directions
+      .filter((direction) =>
+        crossings.some((crossing) => overlaps.some((overlap) => passes(overlap, direction, crossing))),
+      )
+      .flatMap((direction) => risk[direction] ?? []);
+    if (effects.length > 0) return `${entry} lets the region ${effects.join(", and ")}; ${risk.remedy}`;
   }
   return null;
 }
 
 /** Reports whether any subject that matches the pattern passes all lists for this direction. */
-function passes(pattern: string, way: Way, crossing: readonly Lists[]): boolean {
+function passes(pattern: string, direction: Direction, crossing: readonly Lists[]): boolean {
   const bytes = bytesOf(pattern);
   return crossing.every(
-    ({ ways, filter }) => !ways.includes(way) || filter.allowsInterest(bytes, 0, bytes.length),
+    ({ directions, filter }) =>
+      !directions.includes(direction) || filter.allowsInterest(bytes, 0, bytes.length),
   );
 }

@@ -3,14 +3,14 @@
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewaySettings } from "../blocks/gateway.ts";
 import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remotes.ts";
-import { rulesOf } from "../blocks/gateway-subjects.ts";
+import { rulesOf } from "../blocks/gateway-rules.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import type { Linted } from "./lint.ts";
+import type { LintInput } from "./lint.ts";
 
-export function lintUnreachable({ listeners, locations }: Linted): void {
+export function lintUnreachable({ listeners, locations }: LintInput): void {
   for (const listener of listeners) {
     const { advertise } = listener;
     if (advertise === null) continue;
@@ -37,25 +37,25 @@ function problemOf(host: string, isForOthers: boolean): string | null {
 /** If `gateways` lists at least this many other regions, all regions probably use the same list. */
 const SHARED_LIST_MIN = 2;
 
-export function lintUnknownGateways(linted: Linted): void {
-  const { gateway } = linted.settings;
+export function lintUnknownGateways(input: LintInput): void {
+  const { gateway } = input.settings;
   if (gateway === undefined || gateway.reject_unknown || othersOf(gateway).length === 0) return;
   // A tunnel always refuses regions that are not listed.
   if (gateway.tunnel !== undefined) return;
-  if (!isReachable(linted, "gateways")) return;
+  if (!isReachable(input, "gateways")) return;
   const message = "clusters that are not listed in gateways are accepted; write reject_unknown: true";
-  linted.locations.danger("unknown-gateways", ["gateway", "reject_unknown"], message);
+  input.locations.danger("unknown-gateways", ["gateway", "reject_unknown"], message);
 }
 
 /**
  * Warns if a region can pose as another one. The name that a peer gives selects its rules, and the peer can
  * give any name unless a login or certificate proves it.
  */
-export function lintUnprovenNames(linted: Linted): void {
-  const { gateway } = linted.settings;
-  if (gateway === undefined || !isReachable(linted, "gateways")) return;
+export function lintUnprovenNames(input: LintInput): void {
+  const { gateway } = input.settings;
+  if (gateway === undefined || !isReachable(input, "gateways")) return;
   if (gateway.tls?.verify_cert_and_check_known_urls === true) return;
-  lintUnprovenRegion(gateway, linted.locations);
+  lintUnprovenRegion(gateway, input.locations);
   const others = othersOf(gateway);
   if (others.length < SHARED_LIST_MIN) return;
   const canPose = (remote: RemoteSettings): boolean =>
@@ -66,7 +66,7 @@ export function lintUnprovenNames(linted: Linted): void {
     ? "write authorization: {user: NAME, password: ...} here, and the same login in its URL for this cluster"
     : "write a login into each of its URLs, so that it does not get the one of gateway.authorization";
   const message = `${unproven.name} can bypass its rules with the name of another cluster; ${remedy}`;
-  linted.locations.danger(
+  input.locations.danger(
     "unproven-name",
     ["gateway", "gateways", (gateway.gateways ?? []).indexOf(unproven)],
     message,
@@ -117,7 +117,7 @@ function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
  * Warns if `gateways` has no entry for our own region. If each region lists itself too, all regions can use
  * an identical list, and no region can be left out of one list by mistake.
  */
-export function lintUnlistedSelf({ settings: { gateway }, locations }: Linted): void {
+export function lintUnlistedSelf({ settings: { gateway }, locations }: LintInput): void {
   if (gateway === undefined) return;
   const { name, gateways = [] } = gateway;
   const others = othersOf(gateway);
@@ -141,13 +141,13 @@ export function lintSelfConnections({
   settings: { gateway, leafnodes },
   listeners,
   locations,
-}: Linted): void {
+}: LintInput): void {
   if (gateway !== undefined) lintOwnGateway(gateway, listeners, locations);
   const own = addressesOf(listeners, "leafs");
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
     const url = remote.disabled
       ? undefined
-      : leafUrlsOf(remote).find(({ host, port }) => own.has(key({ host, port })));
+      : leafUrlsOf(remote).find(({ host, port }) => own.has(addressKey({ host, port })));
     if (url === undefined) continue;
     const path = ["leafnodes", "remotes", at, remote.urls === undefined ? "url" : "urls"];
     locations.danger(
@@ -174,7 +174,7 @@ function lintOwnGateway(
   }
   const own = addressesOf(listeners, "gateways");
   const ours = gateways.filter((entry) => isOurs(gateway, entry.name)).flatMap(urlsOf);
-  for (const { host, port } of ours) own.add(key({ host, port }));
+  for (const { host, port } of ours) own.add(addressKey({ host, port }));
   for (const [at, entry] of gateways.entries()) {
     const path = ["gateway", "gateways", at];
     if (isOurs(gateway, entry.name) && rulesOf(entry, "") !== null) {
@@ -191,7 +191,7 @@ function lintOwnGateway(
       locations.danger("oneself", [...path, "name"], message);
       continue;
     }
-    const url = urlsOf(entry).find(({ host, port }) => own.has(key({ host, port })));
+    const url = urlsOf(entry).find(({ host, port }) => own.has(addressKey({ host, port })));
     if (url === undefined) continue;
     const where = formatAddress(url);
     const message = `${where} is an address of this cluster, ${name}; write one of ${entry.name}`;
@@ -206,15 +206,16 @@ function addressesOf(listeners: readonly ConfiguredListener[], is: ConfiguredLis
     if (listener.is !== is) continue;
     const { host, port } = listener.address;
     if (port === 0) continue;
-    own.add(key({ host, port }));
-    if (/^(0\.0\.0\.0|::)$/.test(host)) own.add(key({ host: "localhost", port }));
+    own.add(addressKey({ host, port }));
+    if (/^(0\.0\.0\.0|::)$/.test(host)) own.add(addressKey({ host: "localhost", port }));
     const advertised = listener.advertise?.address;
-    if (advertised !== undefined) own.add(key({ host: advertised.host, port: advertised.port ?? port }));
+    if (advertised !== undefined)
+      own.add(addressKey({ host: advertised.host, port: advertised.port ?? port }));
   }
   return own;
 }
 
-function key({ host, port }: BoundAddress): string {
+function addressKey({ host, port }: BoundAddress): string {
   // Treat only 127.0.0.1 and ::1 as localhost: other addresses in 127.0.0.0/8 may belong to another server.
   return `${/^(127\.0\.0\.1|::1)$/.test(host) ? "localhost" : host.toLowerCase()}:${port}`;
 }
@@ -224,7 +225,7 @@ interface Remote {
   readonly urls?: readonly unknown[] | undefined;
 }
 
-export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: Linted): void {
+export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: LintInput): void {
   const single: Record<"gateways" | "remotes", Path[]> = { gateways: [], remotes: [] };
   const take = (remote: Remote, urls: readonly { readonly host: string }[], path: Path): void => {
     const [first] = urls;
@@ -255,7 +256,7 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
  * Warns if a sidecar cannot read its cluster's imports. Both clusters would then apply an import, even if
  * only the importing account crosses regions.
  */
-export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: Linted): void {
+export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: LintInput): void {
   if (gateway === undefined || leafnodes === undefined || leafnodes.cluster_has_no_imports) return;
   const remotes = (leafnodes.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
   if (remotes.length === 0 || remotes.some(({ inspect }) => inspect)) return;

@@ -23,14 +23,14 @@ import {
 } from "./links.ts";
 
 /** The input to every check. */
-export interface Linted {
+export interface LintInput {
   readonly settings: Settings;
   readonly listeners: readonly ConfiguredListener[];
   readonly locations: Locations;
 }
 
 /** The check for each kind of danger. */
-const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
+const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
   "clear-text": lintClearText,
   anybody: lintNoCredentials,
   unverified: lintUnverified,
@@ -50,15 +50,15 @@ const LINTS: Readonly<Record<Danger, (linted: Linted) => void>> = {
 
 /** Adds a warning to `locations` for every dangerous setting. The checks look only at the configuration. */
 export function lint(settings: Settings, locations: Locations): void {
-  const linted = { settings, listeners: listenersOf(settings), locations };
-  for (const check of Object.values(LINTS)) check(linted);
+  const input = { settings, listeners: listenersOf(settings), locations };
+  for (const check of Object.values(LINTS)) check(input);
 }
 
 /** nats-server also warns above this size. Unit: bytes. Source: MAX_PAYLOAD_MAX_SIZE in server/const.go. */
-const PAYLOAD_BYTES_WISE = 8 * 1024 * 1024;
+const LARGE_PAYLOAD_BYTES = 8 * 1024 * 1024;
 
-function lintLargePayload({ settings: { max_payload: bytes }, locations }: Linted): void {
-  if (bytes <= PAYLOAD_BYTES_WISE) return;
+function lintLargePayload({ settings: { max_payload: bytes }, locations }: LintInput): void {
+  if (bytes <= LARGE_PAYLOAD_BYTES) return;
   const message =
     `${bytes} bytes: messages over 8MB delay all others on a link; write 8MB or less, and split ` +
     "large messages";

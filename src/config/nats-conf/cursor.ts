@@ -64,7 +64,7 @@ export class ConfCursor {
   }
 
   /** Reads a comment if one starts here. Throws if a slash does not start a comment. */
-  comment(): Remark | null {
+  comment(): LineComment | null {
     const start = this.at;
     const first = this.peek();
     if (first !== HASH && first !== SLASH) return null;
@@ -80,15 +80,15 @@ export class ConfCursor {
 }
 
 /** A comment in the file. `isAlone` is true if nothing precedes it on its line. */
-interface Remark {
+interface LineComment {
   readonly text: string;
   readonly line: number;
   readonly isAlone: boolean;
 }
 
 /** Collects the comments of a block until the entry they belong to is known. */
-export class Remarks {
-  #waiting: Remark[] = [];
+export class PendingComments {
+  #waiting: LineComment[] = [];
   #last: Commented | null = null;
   #lastLine = 0;
 
@@ -98,19 +98,19 @@ export class Remarks {
     this.#lastLine = line;
   }
 
-  add(remark: Remark): void {
-    const isTrailing = !remark.isAlone && this.#last !== null && this.#lastLine === remark.line;
-    if (!isTrailing) this.#waiting.push(remark);
-    else if (this.#last!.trailing === null) this.#last!.trailing = remark.text;
+  add(comment: LineComment): void {
+    const isTrailing = !comment.isAlone && this.#last !== null && this.#lastLine === comment.line;
+    if (!isTrailing) this.#waiting.push(comment);
+    else if (this.#last!.trailing === null) this.#last!.trailing = comment.text;
   }
 
   /** Removes and returns the collected comments, split into those directly above `line` and earlier ones. */
-  above(line: number): { readonly near: string[]; readonly far: string[] } {
+  above(line: number): { readonly adjacent: string[]; readonly earlier: string[] } {
     let from = this.#waiting.length;
     for (let wanted = line - 1; from > 0 && this.#waiting[from - 1]!.line === wanted; wanted--) from -= 1;
     const texts = this.#waiting.map(({ text }) => text);
     this.#waiting = [];
-    return { near: texts.slice(from), far: texts.slice(0, from) };
+    return { adjacent: texts.slice(from), earlier: texts.slice(0, from) };
   }
 }
 

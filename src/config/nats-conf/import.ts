@@ -46,7 +46,7 @@ export function importNatsConf(text: string, source: ConfSource): Imported {
   const converted = (_map: ConfMap, _kind: ValueKind, path: Path) => printer.converted.get(formatPath(path))!;
   try {
     const { warnings } = readWritten((locations) => writtenConf(root, locations, converted), source);
-    return { yaml, notes, diagnostics: warnings, isUsable: !printer.hasGuard };
+    return { yaml, notes, diagnostics: warnings, isUsable: !printer.hasRefusedKey };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { yaml, notes, diagnostics: error.diagnostics, isUsable: false };
@@ -65,7 +65,7 @@ const KEPT =
   "it may restrict access, so the line is kept and the server does not start with it; remove it if nothing needs it";
 
 /** Unsupported keys that restrict who may connect, or what may be read or sent. */
-const GUARDS: ReadonlySet<string> = new Set([
+const ACCESS_KEYS: ReadonlySet<string> = new Set([
   ...["auth_callout", "auth_hook", "proxy_required", "authorization", "authentication"],
   ...["user", "username", "password", "pass", "token"],
   ...[
@@ -82,7 +82,7 @@ const GUARDS: ReadonlySet<string> = new Set([
 ]);
 
 /** Blocks that control access. An unknown key in one of them is assumed to restrict access. */
-const GUARDED: ReadonlySet<string | number> = new Set([
+const ACCESS_BLOCKS: ReadonlySet<string | number> = new Set([
   ...["authorization", "users", "permissions", "default_permissions", "publish", "subscribe", "tls"],
   "exports",
 ]);
@@ -91,14 +91,14 @@ const GUARDED: ReadonlySet<string | number> = new Set([
 function restrictsAccess(key: string, block: Path, isUnknown: boolean): boolean {
   if (block[0] === "resolver") return true;
   const around = block.findLast((step) => typeof step === "string") ?? "";
-  return isUnknown ? GUARDED.has(around) : GUARDS.has(key.toLowerCase());
+  return isUnknown ? ACCESS_BLOCKS.has(around) : ACCESS_KEYS.has(key.toLowerCase());
 }
 
 class YamlPrinter {
   /** The entries of each map that Isthmus understands, by the path of the map. */
   readonly converted = new Map<string, readonly ConfEntry[]>();
   /** Whether the YAML has a key that Isthmus refuses. */
-  hasGuard = false;
+  hasRefusedKey = false;
 
   constructor(
     readonly notes: Locations,
@@ -153,7 +153,7 @@ class YamlPrinter {
     const isError = reportOtherKey(block, entry, path, this.notes);
     if (!isError || !restrictsAccess(key, path, unsupportedKey(block, key) === null)) return false;
     this.notes.at(location, [...path, key], KEPT, "warning");
-    this.hasGuard = true;
+    this.hasRefusedKey = true;
     return true;
   }
 

@@ -3,7 +3,7 @@
 // conf/parse.go.
 
 import { ConfigurationError } from "../schema/diagnostic.ts";
-import { ConfCursor, END, isNewLine, isSpace, Remarks } from "./cursor.ts";
+import { ConfCursor, END, isNewLine, isSpace, PendingComments } from "./cursor.ts";
 import { fileBeside, readBetweenQuotes, readIncludeName, readScalar } from "./scalars.ts";
 import {
   type ConfEntry,
@@ -63,7 +63,7 @@ type VariableScope = Map<string, { readonly entry: ConfEntry; readonly sized: Si
 interface OpenMap {
   readonly entries: ConfEntry[];
   readonly scope: VariableScope;
-  readonly remarks: Remarks;
+  readonly pending: PendingComments;
   values: number;
   height: number;
 }
@@ -101,8 +101,8 @@ class ConfParser {
       const next = cursor.peek();
       if (next === END && isBraced) throw cursor.fault("the brace is not closed; write } at its end", start);
       if (next === END) return;
-      const remark = cursor.comment();
-      if (remark !== null) block.remarks.add(remark);
+      const comment = cursor.comment();
+      if (comment !== null) block.pending.add(comment);
       else if (next === BRACE) {
         if (isBraced) throw cursor.fault("a map needs a key before its brace");
         cursor.at += 1;
@@ -112,7 +112,7 @@ class ConfParser {
       else if (isStrayEnd(cursor)) return;
       else {
         this.#readEntry(block, false);
-        endEntry(cursor, block.remarks, isBraced ? "braced" : "top");
+        endEntry(cursor, block.pending, isBraced ? "braced" : "top");
       }
     }
   }
@@ -130,11 +130,11 @@ class ConfParser {
       if (next === END) throw cursor.fault("the map is not closed; write } at its end", start);
       if (next === BRACE_END) break;
       if (next === BRACKET_END) throw cursor.fault("unmatched bracket; a map ends with }");
-      const remark = cursor.comment();
-      if (remark !== null) block.remarks.add(remark);
+      const comment = cursor.comment();
+      if (comment !== null) block.pending.add(comment);
       else {
         this.#readEntry(block, true);
-        endEntry(cursor, block.remarks, "map");
+        endEntry(cursor, block.pending, "map");
       }
     }
     cursor.at += 1;
@@ -151,7 +151,7 @@ class ConfParser {
     this.#descend();
     cursor.at += 1;
     const items: ConfItem[] = [];
-    const remarks = new Remarks();
+    const pending = new PendingComments();
     let [values, height] = [1, 0];
     for (;;) {
       cursor.skipSpaces();
@@ -159,19 +159,19 @@ class ConfParser {
       if (next === BRACKET_END) break;
       if (next === END) throw cursor.fault("the list is not closed; write ] at its end", start);
       if (next === COMMA) throw cursor.fault("expected a value before the comma");
-      const remark = cursor.comment();
-      if (remark !== null) {
-        remarks.add(remark);
+      const comment = cursor.comment();
+      if (comment !== null) {
+        pending.add(comment);
         continue;
       }
       const { line } = cursor.location();
       const sized = this.#readValue(true);
-      const item: ConfItem = { value: sized.value, comments: remarks.above(line).near, trailing: null };
+      const item: ConfItem = { value: sized.value, comments: pending.above(line).adjacent, trailing: null };
       items.push(item);
       values += sized.values;
       height = Math.max(height, sized.height);
-      remarks.follow(item, cursor.location().line);
-      endItem(cursor, remarks);
+      pending.follow(item, cursor.location().line);
+      endItem(cursor, pending);
     }
     cursor.at += 1;
     this.#depth -= 1;
@@ -183,12 +183,12 @@ class ConfParser {
     const { cursor } = this;
     const start = cursor.at;
     const location = cursor.location();
-    const { near, far } = block.remarks.above(location.line);
-    if (this.#blocks.length === 1 && block.entries.length === 0) this.head = far;
+    const { adjacent, earlier } = block.pending.above(location.line);
+    if (this.#blocks.length === 1 && block.entries.length === 0) this.head = earlier;
     const isQuoted = cursor.peek() === QUOTE || cursor.peek() === APOSTROPHE;
     const key = isQuoted ? readBetweenQuotes(cursor) : bareKey(cursor);
     if (!isQuoted && key.toLowerCase() === "include" && isSpace(cursor.peek())) {
-      this.#include(block, near);
+      this.#include(block, adjacent);
       return;
     }
     cursor.skipSpaces();
@@ -200,9 +200,16 @@ class ConfParser {
     const isMissing = next === END ? !isSeparated : isInMap && (next === COMMA || next === BRACE_END);
     if (isMissing) throw cursor.fault("the key has no value; write KEY: VALUE", start);
     const sized = this.#readValue(false);
-    const entry = { key, location, value: sized.value, comments: near, trailing: null, isVariable: false };
+    const entry = {
+      key,
+      location,
+      value: sized.value,
+      comments: adjacent,
+      trailing: null,
+      isVariable: false,
+    };
     add(block, entry, sized);
-    block.remarks.follow(entry, cursor.location().line);
+    block.pending.follow(entry, cursor.location().line);
   }
 
   #readValue(inList: boolean): Sized {
@@ -301,7 +308,13 @@ class ConfParser {
   }
 
   #open(): OpenMap {
-    const block: OpenMap = { entries: [], scope: new Map(), remarks: new Remarks(), values: 1, height: 0 };
+    const block: OpenMap = {
+      entries: [],
+      scope: new Map(),
+      pending: new PendingComments(),
+      values: 1,
+      height: 0,
+    };
     this.#blocks.push(block);
     return block;
   }
@@ -330,14 +343,14 @@ function bareKey(cursor: ConfCursor): string {
 }
 
 /** Reads the separator between a value and the next key. */
-function endEntry(cursor: ConfCursor, remarks: Remarks, where: "top" | "braced" | "map"): void {
+function endEntry(cursor: ConfCursor, pending: PendingComments, where: "top" | "braced" | "map"): void {
   for (;;) {
     cursor.skipBlanks();
     const next = cursor.peek();
     if (next === END && where !== "top") return;
-    const remark = cursor.comment();
-    if (remark !== null) {
-      remarks.add(remark);
+    const comment = cursor.comment();
+    if (comment !== null) {
+      pending.add(comment);
       continue;
     }
     const isEnd = next === BRACE_END && where !== "top";
@@ -352,13 +365,13 @@ function endEntry(cursor: ConfCursor, remarks: Remarks, where: "top" | "braced" 
 }
 
 /** Reads the separator after an item of a list. */
-function endItem(cursor: ConfCursor, remarks: Remarks): void {
+function endItem(cursor: ConfCursor, pending: PendingComments): void {
   for (;;) {
     cursor.skipBlanks();
     const next = cursor.peek();
-    const remark = cursor.comment();
-    if (remark !== null) {
-      remarks.add(remark);
+    const comment = cursor.comment();
+    if (comment !== null) {
+      pending.add(comment);
       continue;
     }
     if (next === BRACKET_END || next === END) return;

@@ -57,7 +57,7 @@ function readVerbatim(cursor: ConfCursor): ConfScalar {
 
 function readQuoted(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
-  const parts = new Parts(cursor, start + 1);
+  const parts = new StringBuilder(cursor, start + 1);
   cursor.at += 1;
   for (;;) {
     const next = cursor.peek();
@@ -90,7 +90,7 @@ function readBlock(cursor: ConfCursor): ConfScalar {
 /** Reads an unquoted string that begins at `start`. The cursor may already have passed its first
  *  characters. */
 function readBare(cursor: ConfCursor, start: number): ScalarOrReference {
-  const parts = new Parts(cursor, start);
+  const parts = new StringBuilder(cursor, start);
   const isFresh = cursor.at === start;
   for (;;) {
     const next = cursor.peek();
@@ -124,7 +124,12 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   ...{ false: false, off: false, no: false },
 };
 
-function bareValue(cursor: ConfCursor, start: number, parts: Parts, isFresh: boolean): ScalarOrReference {
+function bareValue(
+  cursor: ConfCursor,
+  start: number,
+  parts: StringBuilder,
+  isFresh: boolean,
+): ScalarOrReference {
   const value = parts.value();
   if (parts.hasEscapes || !isFresh) return text(cursor, start, value);
   const lower = value.toLowerCase();
@@ -236,7 +241,7 @@ function isValidTime(fields: readonly number[]): boolean {
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", '"': '"', "\\": "\\" };
 
 /** Builds a string from literal runs and escape sequences. */
-class Parts {
+class StringBuilder {
   readonly #parts: string[] = [];
   /** Bytes of consecutive \x escapes, which together may form one character. */
   #bytes: number[] = [];

@@ -34,10 +34,10 @@ const OWN_LOGIN = {
 /** The CA files for leaf node connections. Both ends trust only the CA of their own region, which
  *  `certificates.sh --region` creates. They must not trust ca.crt, the root CA, because it would validate the
  *  certificates of all regions. */
-const REGION_AUTHORITY = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
+const REGION_CA = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
 
 /** The CA file with which sidecars verify a leaf node listener that the cluster already had. */
-const CLUSTER_AUTHORITY = "cluster-ca.crt";
+const CLUSTER_CA = "cluster-ca.crt";
 
 export interface SidecarRequest extends RegionRequest {
   /** This cluster's region. It must be a key in `regions`. */
@@ -109,7 +109,7 @@ function addListener(root: ConfKey, more: readonly string[]): void {
   // Without `verify`, anyone with a client's credentials could log in as a leaf node, and such a login can
   // make the cluster close the sidecars' connections.
   const files = `cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}"`;
-  const tls = `tls { ${files}, ca_file: "${REGION_AUTHORITY.atCluster}", verify: true }`;
+  const tls = `tls { ${files}, ca_file: "${REGION_CA.atCluster}", verify: true }`;
   const host = leaf.get("host", "net").exists ? `port: ${LEAF_PORT}` : `listen: 0.0.0.0:${LEAF_PORT}`;
   if (leaf.get("tls").exists)
     leaf.get("tls").refuse("is unused without a port, and the sidecars' listener needs its own; remove it");
@@ -131,7 +131,7 @@ function hubTlsOf(leaf: ConfKey): object | undefined {
   const isOurs = !tls.exists || tls.get("cert_file").secret === CLUSTER_TLS.cert_file;
   return {
     ...(!tls.exists || tls.get("verify").isOn ? OWN_TLS : {}),
-    ca_file: isOurs ? REGION_AUTHORITY.atSidecar : CLUSTER_AUTHORITY,
+    ca_file: isOurs ? REGION_CA.atSidecar : CLUSTER_CA,
     handshake_first: tls.get("handshake_first", "first", "immediate").isOn || undefined,
   };
 }
@@ -187,9 +187,9 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
         "mappings of an operator's accounts were not checked; `isthmus status` on a sidecar lists problems.",
     hasOperator(root) &&
       `Deny the other users to publish to ${CONNECTION_LISTS}, which shows how to disturb the sidecars; see SECURITY.md.`,
-    yaml.includes(CLUSTER_AUTHORITY) &&
-      `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
-    yaml.includes(REGION_AUTHORITY.atSidecar) &&
+    yaml.includes(CLUSTER_CA) &&
+      `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_CA}.`,
+    yaml.includes(REGION_CA.atSidecar) &&
       `The sidecars and nats-servers need certificates of \`certificates.sh --region ${request.region}\`.`,
     changed.length > 0 &&
       `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, ` +

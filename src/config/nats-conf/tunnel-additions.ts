@@ -3,7 +3,7 @@
 
 import { isMap, isSeq, parseDocument } from "yaml";
 import type { GatewayConfiguration } from "../blocks/gateway.ts";
-import { RULES } from "../blocks/gateway-subjects.ts";
+import { RULES } from "../blocks/gateway-rules.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { alternative, type ValueKind } from "../schema/schema.ts";
 import type { OpenedValue, WrittenEntry, WrittenValue } from "../schema/written.ts";

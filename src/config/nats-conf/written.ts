@@ -114,9 +114,9 @@ function meansDefault({ key, value }: ConfEntry, block: BlockKind): boolean {
 }
 
 /** nats-server's DEFAULT_HOST. */
-const EVERYWHERE = "0.0.0.0";
+const ALL_ADDRESSES = "0.0.0.0";
 
-const REMARK = [" nats-server listens on all addresses by default; here this must be configured."];
+const HOST_COMMENT = [" nats-server listens on all addresses by default; here this must be configured."];
 
 /** Returns a listener block's entries, with nats-server's default host made explicit. */
 function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): readonly ConfEntry[] {
@@ -128,18 +128,18 @@ function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): read
     const entry = entries[listen]!;
     const value = withHostIn(entry.value);
     if (value === null) return entries;
-    return entries.with(listen, { ...entry, value, comments: [...entry.comments, ...REMARK] });
+    return entries.with(listen, { ...entry, value, comments: [...entry.comments, ...HOST_COMMENT] });
   }
   const port = indexOf("port");
   const hasDefaultPort = block === SETTINGS || block.keys["port"]!.default !== undefined;
   if (port < 0 && !hasDefaultPort) return entries;
   const location = entries[port]?.location ?? ofMap;
-  const value = { is: "text", value: EVERYWHERE, location, variable: null } as const;
+  const value = { is: "text", value: ALL_ADDRESSES, location, variable: null } as const;
   const host = {
     key: "host",
     location,
     value,
-    comments: REMARK,
+    comments: HOST_COMMENT,
     trailing: null,
     isVariable: false,
   };
@@ -151,5 +151,5 @@ function withHostIn(value: ConfValue): ConfValue | null {
   const { location } = value;
   const written = value.is === "integer" ? `:${value.value}` : value.is === "text" ? value.value : "";
   if (!written.startsWith(":")) return null;
-  return { is: "text", value: `${EVERYWHERE}${written}`, location, variable: null };
+  return { is: "text", value: `${ALL_ADDRESSES}${written}`, location, variable: null };
 }

@@ -87,7 +87,7 @@ export function formatPath(path: Path): string {
 }
 
 /** The location and origin of one value in the text. */
-export interface Spot {
+export interface KeyLocation {
   /** The key's location. For a list entry, it is the entry's location. */
   readonly key: FileLocation;
   readonly value: FileLocation;
@@ -100,37 +100,37 @@ const DIAGNOSTICS_MAX = 200;
 
 /** Records where each key was written, and collects the diagnostics that refer to those keys. */
 export class Locations {
-  readonly #spots = new Map<string, Spot>();
-  readonly #broken = new Set<string>();
+  readonly #keys = new Map<string, KeyLocation>();
+  readonly #invalid = new Set<string>();
   readonly #diagnostics: Diagnostic[] = [];
   #leftOut = 0;
   #leftOutErrors = 0;
 
   constructor(readonly file: string) {}
 
-  set(path: Path, spot: Spot): void {
-    this.#spots.set(formatPath(path), spot);
+  set(path: Path, found: KeyLocation): void {
+    this.#keys.set(formatPath(path), found);
   }
 
-  get(path: Path): Spot | null {
-    return this.#spots.get(formatPath(path)) ?? null;
+  get(path: Path): KeyLocation | null {
+    return this.#keys.get(formatPath(path)) ?? null;
   }
 
   /** Reports whether the key is in the file or on the command line, whether or not its value is valid. */
   isGiven(path: Path): boolean {
-    return this.#spots.has(formatPath(path));
+    return this.#keys.has(formatPath(path));
   }
 
   /** Marks an invalid value that already has a diagnostic, so that none of its keys is reported as
    *  missing. */
-  markBroken(path: Path): void {
-    this.#broken.add(formatPath(path));
+  markInvalid(path: Path): void {
+    this.#invalid.add(formatPath(path));
   }
 
   /** Reports whether the key is absent. Returns false inside an invalid block, to avoid follow-up errors. */
   isMissing(path: Path): boolean {
     for (let length = 0; length < path.length; length++) {
-      if (this.#broken.has(formatPath(path.slice(0, length)))) return false;
+      if (this.#invalid.has(formatPath(path.slice(0, length)))) return false;
     }
     return !this.isGiven(path);
   }
@@ -138,9 +138,9 @@ export class Locations {
   /** Records a diagnostic about a value. If the key is absent, it is reported at the nearest enclosing
    *  block. */
   onValue(path: Path, message: string, severity: Severity = "error", details: Details = {}): void {
-    const spot = this.#nearest(path);
-    const exact = spot !== null && spot === this.get(path);
-    this.at(exact ? spot.value : (spot?.key ?? this.nowhere), path, message, severity, details);
+    const found = this.#nearest(path);
+    const exact = found !== null && found === this.get(path);
+    this.at(exact ? found.value : (found?.key ?? this.nowhere), path, message, severity, details);
   }
 
   /** Records a diagnostic about a key, independent of its value. */
@@ -207,10 +207,10 @@ export class Locations {
     return { file: this.file, line: 0, column: 0 };
   }
 
-  #nearest(path: Path): Spot | null {
+  #nearest(path: Path): KeyLocation | null {
     for (let length = path.length; length >= 0; length--) {
-      const spot = this.get(path.slice(0, length));
-      if (spot !== null) return spot;
+      const found = this.get(path.slice(0, length));
+      if (found !== null) return found;
     }
     return null;
   }

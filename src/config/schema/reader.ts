@@ -69,7 +69,7 @@ export class SettingsReader {
   }
 
   #value(expected: ValueKind, opened: OpenedValue | null, path: Path): unknown {
-    if (opened === null) return this.locations.markBroken(path);
+    if (opened === null) return this.locations.markInvalid(path);
     const kind = alternative(expected, opened.is);
     if (kind.is === "scalar" && opened.is === "scalar") return this.#scalar(kind, opened, path);
     if (kind.is === "list" && opened.is === "list") return this.#list(kind.entry, opened.items, path);
@@ -156,7 +156,7 @@ export class SettingsReader {
 
   #scalar(kind: ScalarKind, written: OpenedScalar, path: Path): unknown {
     const opened = kind.secret === "in URL" ? this.#withVariables(written, path) : written;
-    if (opened === null) return this.locations.markBroken(path);
+    if (opened === null) return this.locations.markInvalid(path);
     if (opened.origin !== null)
       this.locations.set(path, { ...this.locations.get(path)!, origin: opened.origin });
     const outcome = readScalar(kind, opened.value);
@@ -168,7 +168,7 @@ export class SettingsReader {
 
   #refuse(kind: ValueKind, opened: OpenedValue, problem: string, path: Path): undefined {
     this.locations.onValue(path, wrongValue(kind, opened, problem), "error", { allowed: [kind.wants] });
-    this.locations.markBroken(path);
+    this.locations.markInvalid(path);
   }
 
   /**

@@ -10,7 +10,7 @@ import {
   type ExportSettings,
   exportFor,
   type ImportSettings,
-  localForm,
+  localSubjectOf,
   type MappingsSettings,
   subjectCovers,
   subjectsCollide,
@@ -44,7 +44,7 @@ function checkExport(
   locations: Locations,
 ): void {
   const { stream, service, accounts } = written;
-  checkEither(stream, service, path, locations);
+  checkStreamOrService(stream, service, path, locations);
   for (const key of ["response_type", "threshold"] as const) {
     if (stream === undefined || written[key] === undefined) continue;
     locations.onKey([...path, key], "cannot be combined with stream");
@@ -65,7 +65,7 @@ function noAccount(name: string): string {
 }
 
 /** Requires exactly one of `stream` and `service`. */
-function checkEither(stream: unknown, service: unknown, path: Path, locations: Locations): void {
+function checkStreamOrService(stream: unknown, service: unknown, path: Path, locations: Locations): void {
   if (stream !== undefined && service !== undefined) {
     locations.onKey([...path, "service"], "cannot be combined with stream; write two entries");
     return;
@@ -87,7 +87,7 @@ function checkImports(
   for (const [at, written] of imports.entries()) {
     const path = [...block, "imports", at];
     const { stream, service, prefix, to, share } = written;
-    checkEither(stream, service, path, locations);
+    checkStreamOrService(stream, service, path, locations);
     const kind = stream !== undefined ? "stream" : "service";
     const source = stream ?? service;
     if (source === undefined || (stream !== undefined && service !== undefined)) continue;
@@ -125,8 +125,8 @@ function checkImports(
         `${what} does not export it to this account; add ${account} there`,
       );
     }
-    checkForm(written, kind, subject, path, locations);
-    const local = kind === "stream" ? subject : localForm(written);
+    checkLocalSubject(written, kind, subject, path, locations);
+    const local = kind === "stream" ? subject : localSubjectOf(written);
     const key = `${kind} ${exporter} ${local}`;
     if (seen.has(key)) locations.onValue(path, `the ${kind} ${local} of ${exporter} is imported twice`);
     seen.add(key);
@@ -134,7 +134,7 @@ function checkImports(
 }
 
 /** Checks that an import's local subject is valid and uses every wildcard in the exported subject. */
-function checkForm(
+function checkLocalSubject(
   written: ImportSettings,
   kind: "stream" | "service",
   subject: string,
@@ -147,7 +147,7 @@ function checkForm(
     locations.onValue([...path, "prefix"], "a prefix cannot have wildcards");
     return;
   }
-  const local = localForm(written);
+  const local = localSubjectOf(written);
   if (!isSubject(local)) {
     locations.onValue([...path, key], "not a subject: tokens are separated by dots and have no spaces");
     return;
@@ -235,7 +235,7 @@ function edgesOf(imports: readonly ImportSettings[], kind: ExportKind): Edge[] {
   return imports.flatMap((each) => {
     const { account: exporter, subject } = each[kind] ?? {};
     if (exporter === undefined || subject === undefined) return [];
-    return [{ exporter, subject, local: withWildcards(localForm(each)).pattern }];
+    return [{ exporter, subject, local: withWildcards(localSubjectOf(each)).pattern }];
   });
 }
 

@@ -98,7 +98,7 @@ export const CURVES: Readonly<Record<string, string>> = {
 /** Curves that nats-server supports and the runtime lacks. */
 const ABSENT_CURVES: ReadonlySet<string> = new Set(["SecP256r1MLKEM768", "SecP384r1MLKEM1024"]);
 
-export const CHOICES = {
+export const CIPHER_KEYS = {
   min_version: key(tlsVersion(), "Minimum TLS version, 1.2 or 1.3.", { default: "1.2" }),
   cipher_suites: key(
     list(cipherSuite(), "a list of cipher suites", "[TLS_...]"),
@@ -113,10 +113,10 @@ export const CHOICES = {
   ),
 };
 
-export type ChosenTls = ValuesOf<typeof CHOICES>;
+export type CipherSettings = ValuesOf<typeof CIPHER_KEYS>;
 
 /** Checks the cipher suites and curves of any tls block. */
-export function checkChoices(tls: ChosenTls, path: Path, locations: Locations): void {
+export function checkCiphers(tls: CipherSettings, path: Path, locations: Locations): void {
   const { cipher_suites: suites, curve_preferences: curves } = tls;
   for (const [key, list] of [
     ["cipher_suites", suites],
@@ -146,7 +146,7 @@ interface VersionAndCiphers {
 }
 
 /** If only TLS 1.3 suites are configured, TLS 1.2 is disabled, as in nats-server. */
-export function versionAndCiphers({ min_version, cipher_suites }: ChosenTls): VersionAndCiphers {
+export function versionAndCiphers({ min_version, cipher_suites }: CipherSettings): VersionAndCiphers {
   if (cipher_suites === undefined) return { minVersion: min_version, ciphers: null };
   const ciphers = cipher_suites.flatMap((name) => CIPHER_SUITES[name]?.openssl ?? []);
   return ciphers.length === 0 ? { minVersion: "1.3", ciphers: null } : { minVersion: min_version, ciphers };
