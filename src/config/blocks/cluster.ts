@@ -26,6 +26,7 @@ import {
 } from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
+import { checkLogin } from "./gateway-login.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
@@ -207,14 +208,9 @@ function checkSameName({ gateway }: Settings, { name }: ClusterSettings, locatio
 
 function checkAuthorization({ authorization }: ClusterSettings, locations: Locations): void {
   if (authorization === undefined) return;
-  const { user, password } = authorization;
+  const { password } = authorization;
   const path = [...HERE, "authorization"];
-  if (user === undefined && password !== undefined && locations.isMissing([...path, "user"])) {
-    locations.onValue([...path, "user"], "a password without a user; write user: NAME");
-  }
-  if (user !== undefined && password === undefined && locations.isMissing([...path, "password"])) {
-    locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
-  }
+  checkLogin(authorization, path, false, locations);
   if (password === undefined || !isHash(password)) return;
   const message = "a hash cannot be sent to other servers; write the password, or $NAME of a variable";
   locations.onValue([...path, "password"], message, "warning");
