@@ -1,8 +1,8 @@
 // The admin socket: its file, and the operations that it offers.
 
-import { accessSync, constants, existsSync, lstatSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, lstatSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { UnixPeers } from "../connection/linux/unix-peers.ts";
+import { type UnixPeer, UnixPeers } from "../connection/linux/unix-peers.ts";
 import { isListening, SERVICE_SOCKET, usualSockets } from "../connection/net/unix-socket.ts";
 import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
@@ -11,7 +11,6 @@ import { AdminServer, json } from "../monitoring/admin-server.ts";
 import type { TimeBudget } from "../monitoring/query/time-budget.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
 import type { IsthmusServer } from "./appliance.ts";
-import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
 import { Taps } from "./taps.ts";
 
@@ -23,6 +22,9 @@ const ANSWER_MILLIS = 20;
 
 /** Prefix of admin operations; other paths are monitoring endpoints. */
 const ADMIN_PREFIX = "/-/";
+
+/** The login uid of a process that belongs to no login. */
+const NO_LOGIN = 4_294_967_295;
 
 export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): AdminServer {
   const others = (request: Request, share: TimeBudget): Response | Promise<Response> => {
@@ -139,4 +141,33 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     activeServer: () => appliance.core?.pair?.status.active ?? "",
     superCluster: () => control.superCluster,
   };
+}
+
+/** `peers`: the processes that are connected; one of them sent the request. */
+function askerOf(peers: readonly UnixPeer[]): string {
+  if (peers.length === 0) return "an unknown process";
+  return [...new Set(peers.map(described))].join(" or ");
+}
+
+function described({ pid, uid }: UnixPeer): string {
+  const login = Number(textOf(`/proc/${pid}/loginuid`) || NO_LOGIN);
+  // Also name the login user if the person has switched users, for example with sudo.
+  const before = login === NO_LOGIN || login === uid ? "" : `, logged in as ${userOf(login)}`;
+  return `${userOf(uid)}${before} (process ${pid})`;
+}
+
+function userOf(uid: number): string {
+  const line = textOf("/etc/passwd")
+    .split("\n")
+    .find((entry) => entry.split(":")[2] === String(uid));
+  return line === undefined ? `user ${uid}` : `user ${uid} "${line.split(":")[0]}"`;
+}
+
+/** "" if the file cannot be read. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
 }

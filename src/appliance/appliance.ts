@@ -25,7 +25,7 @@ import type { PlannedCause } from "../router/sidecar/failover/status.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import type { Core } from "../server/router-core.ts";
 import { TunnelCore } from "../server/tunnel-core.ts";
-import { accountSource } from "./account-source.ts";
+import { accountSource } from "./account-files.ts";
 import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";

@@ -5,21 +5,31 @@ import type { Change } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { SocketDiag } from "../connection/linux/socket-diag.ts";
 import type { Driver } from "../connection/net/driver.ts";
+import type { Problem } from "../monitoring/api/shapes/servers.ts";
 import type { History } from "../monitoring/history/history.ts";
 import type { MonitorSource } from "../monitoring/query/source.ts";
 import { TimeBudget } from "../monitoring/query/time-budget.ts";
 import { type RouteFault, RouteWatch } from "../monitoring/status/delivery/route-watch.ts";
 import { ProblemLosses } from "../monitoring/status/incidents/problem-losses.ts";
 import { LoginProbes, type RefusedLogin } from "../monitoring/status/login-probes.ts";
+import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/status/problems/log.ts";
+import { type ProblemSource, problemsOfServer } from "../monitoring/status/problems/problems.ts";
 import type { SelfCheckResults } from "../monitoring/status/problems/process.ts";
+import { learnIncidents } from "../monitoring/status/problems/region-losses.ts";
+import { REPORT_MILLIS, ReportSender } from "../monitoring/status/problems/report-sender.ts";
 import { StoppedTraffic, type TrafficStop } from "../monitoring/status/stopped-traffic.ts";
 import type { Load } from "./control.ts";
 import { FileCheck } from "./file-check.ts";
 import { probeTargets } from "./probe-targets.ts";
-import { watchProblems } from "./problem-watch.ts";
 import type { CertificateWatch } from "./secrets/certificate-watch.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 import { CHECK_MILLIS } from "./secrets/watched-files.ts";
+
+/**
+ * Computing the problems is expensive with many leaf node remotes. With more remotes than this, reports are
+ * sent only every PROBLEM_CHECK_MILLIS.
+ */
+const QUICK_REMOTES_MAX = 200;
 
 /** The parts of the server that a reload replaces. */
 interface InUse {
@@ -118,4 +128,30 @@ function watchRoutes(core: MonitorSource["core"], ports: readonly number[]): Rou
 
 function certificatesOf({ uses }: TlsContexts): Set<string | null> {
   return new Set(uses.flatMap(({ context: { files } }) => [files.cert, files.ca]));
+}
+
+/**
+ * Starts the timer, which the caller must clear. `flush` must send the bytes that were written to
+ * connections. `record` is called with the list of problems every PROBLEM_CHECK_MILLIS.
+ */
+function watchProblems(
+  source: ProblemSource & Pick<MonitorSource, "incidents">,
+  flush: () => void,
+  record: (problems: readonly Problem[]) => void,
+): Timer {
+  const log = new ProblemLog(source.core.world.log);
+  const sender = new ReportSender(source.core, source.incidents);
+  let ticks = 0;
+  return setInterval(() => {
+    const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
+    if (!isChecked && source.core.isQuiet) return;
+    learnIncidents(source.core, source.incidents);
+    if (!isChecked && (source.core.leafs?.remotes.all.length ?? 0) > QUICK_REMOTES_MAX) return;
+    const problems = isChecked ? problemsOfServer(source) : null;
+    sender.send(() => problems ?? problemsOfServer(source), source.selfChecks?.certificateChanges);
+    flush();
+    if (problems === null) return;
+    log.check(problems, source.core.pair?.status.role === "standby", source.core.now());
+    record(problems);
+  }, REPORT_MILLIS).unref();
 }
