@@ -18,7 +18,7 @@ import { Taps } from "./taps.ts";
 const SOCKET_UMASK = 0o177;
 
 /** Delay before a requested stop, so that the response is sent first. */
-const ANSWER_MILLIS = 20;
+const STOP_DELAY_MILLIS = 20;
 
 /** Prefix of admin operations; other paths are monitoring endpoints. */
 const ADMIN_PREFIX = "/-/";
@@ -73,8 +73,8 @@ export class AdminSocket {
   #logCommand(request: Request, log: Log): void {
     const { pathname, search } = requestUrl(request);
     if (!pathname.startsWith(ADMIN_PREFIX) || (request.method === "GET" && pathname !== LOGGED_GET)) return;
-    const asker = askerOf(this.#peers?.at(this.#path) ?? []);
-    log.info(`Admin request ${request.method} ${pathname}${search} from ${asker}`);
+    const sender = describeSender(this.#peers?.at(this.#path) ?? []);
+    log.info(`Admin request ${request.method} ${pathname}${search} from ${sender}`);
   }
 
   async stop(): Promise<void> {
@@ -126,7 +126,7 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     plan: (text) => control.plan(text),
     reopen: () => control.reopenLog(),
     lameDuck: () => control.lameDuck(),
-    stop: () => void setTimeout(() => void appliance.stop(), ANSWER_MILLIS),
+    stop: () => void setTimeout(() => void appliance.stop(), STOP_DELAY_MILLIS),
     logLevel: () => log.level,
     setLogLevel(level) {
       log.info(`Log level changed from ${log.level} to ${level}`);
@@ -144,27 +144,27 @@ function adminActions(appliance: IsthmusServer): AdminActions {
 }
 
 /** `peers`: the processes that are connected; one of them sent the request. */
-function askerOf(peers: readonly UnixPeer[]): string {
+function describeSender(peers: readonly UnixPeer[]): string {
   if (peers.length === 0) return "an unknown process";
-  return [...new Set(peers.map(described))].join(" or ");
+  return [...new Set(peers.map(describePeer))].join(" or ");
 }
 
-function described({ pid, uid }: UnixPeer): string {
-  const login = Number(textOf(`/proc/${pid}/loginuid`) || NO_LOGIN);
+function describePeer({ pid, uid }: UnixPeer): string {
+  const login = Number(readOrEmpty(`/proc/${pid}/loginuid`) || NO_LOGIN);
   // Also name the login user if the person has switched users, for example with sudo.
   const before = login === NO_LOGIN || login === uid ? "" : `, logged in as ${userOf(login)}`;
   return `${userOf(uid)}${before} (process ${pid})`;
 }
 
 function userOf(uid: number): string {
-  const line = textOf("/etc/passwd")
+  const line = readOrEmpty("/etc/passwd")
     .split("\n")
     .find((entry) => entry.split(":")[2] === String(uid));
   return line === undefined ? `user ${uid}` : `user ${uid} "${line.split(":")[0]}"`;
 }
 
 /** "" if the file cannot be read. */
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {

@@ -126,7 +126,7 @@ export class Control {
   /** If the nats-server has restarted, applies the keys of nats.conf that have waited for that. */
   onServerInfo(info: LocalServerInfo): void {
     this.predecessors?.update(info);
-    if (this.snapshot?.heard(info.id, this.server.log)) void this.reloadSecrets();
+    if (this.snapshot?.onServerId(info.id, this.server.log)) void this.reloadSecrets();
   }
 
   #queueReload(what: Reloaded): Promise<ReloadResult> {

@@ -33,7 +33,7 @@ export class Snapshot {
   }
 
   /** Returns true if this is not the server that the settings are from, so that nats.conf must be applied. */
-  heard(serverId: string, log: Log): boolean {
+  onServerId(serverId: string, log: Log): boolean {
     if (serverId === this.#serverId) return false;
     const hasRestarted = this.#serverId !== "";
     this.#serverId = serverId;

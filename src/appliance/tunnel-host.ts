@@ -39,7 +39,7 @@ export async function prepareHost(
   if (conf === null) requireSameHop(path, gateway);
   else requireOwnFile(path, conf.source.file);
   const { host } = hopAddress(gateway.tunnel!.hop!, gateway.name);
-  keepCertificate(certFile, keyFile, host);
+  ensureCertificate(certFile, keyFile, host);
   const shown = new ServerCertificate(`${path}.server.crt`, keyFile, host, gateway.tls, replaceFile);
   const serverFile = { path, certFile: shown.path, keyFile, caFile: certFile, advertise };
   if (conf !== null) replaceFile(path, serverFileText(conf, gateway, serverFile));
@@ -144,15 +144,15 @@ function whyNoListener(address: BoundAddress): string | null {
 }
 
 /** A certificate that fits is kept, because a running nats-server trusts no other. */
-function keepCertificate(certFile: string, keyFile: string, host: string): void {
+function ensureCertificate(certFile: string, keyFile: string, host: string): void {
   const [cert, key] = [readFile(certFile), readFile(keyFile)];
-  if ("text" in cert && "text" in key && fits(cert.text, key.text, host)) return;
+  if ("text" in cert && "text" in key && isUsable(cert.text, key.text, host)) return;
   const next = newKey();
   replaceFile(keyFile, next);
   replaceFile(certFile, issue(next, "authority", [host]));
 }
 
-function fits(cert: string, key: string, host: string): boolean {
+function isUsable(cert: string, key: string, host: string): boolean {
   try {
     const certificate = new X509Certificate(cert);
     return certificate.checkPrivateKey(createPrivateKey(key)) && certificate.checkIP(host) !== undefined;

@@ -63,16 +63,16 @@ describe("the snapshot", () => {
     writeConf("port: 7222");
     const first = restored();
     const { configuration } = load(first, "old");
-    expect(first.heard("ONE", log)).toBe(false);
+    expect(first.onServerId("ONE", log)).toBe(false);
     writeConf("port: 7223");
     const second = restored();
-    expect(second.heard("ONE", log)).toBe(false);
+    expect(second.onServerId("ONE", log)).toBe(false);
     const resumed = load(second, "new");
     expect(resumed.configuration).toEqual(configuration);
     expect(resumed.waitingKeys).toEqual(["gateway.authorization", "gateway.port"]);
 
     const third = restored();
-    expect(third.heard("TWO", log)).toBe(true);
+    expect(third.onServerId("TWO", log)).toBe(true);
     third.applied(resumed, log);
     expect(load(third, "new").settings.gateway).toMatchObject({
       port: 7223,

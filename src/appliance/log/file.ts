@@ -89,17 +89,17 @@ export class LogFile implements LogTarget {
     // Each rotation gets a later time than the previous one, so that file names sort in order even if there
     // are several rotations within a millisecond.
     this.#rotatedAt = Math.max(Date.now(), this.#rotatedAt + 0.001);
-    const aside = `${this.path}.${stamp(this.#rotatedAt)}`;
-    let isAside = false;
+    const backup = `${this.path}.${stamp(this.#rotatedAt)}`;
+    let isBackup = false;
     try {
-      renameSync(this.path, aside);
-      isAside = true;
+      renameSync(this.path, backup);
+      isBackup = true;
       this.reopen();
-      this.report(`Rotated log, backup saved as ${JSON.stringify(aside)}`);
+      this.report(`Rotated log, backup saved as ${JSON.stringify(backup)}`);
       this.#purge();
     } catch (error) {
       // If the new file could not be opened, for example for lack of descriptors, rename the old one back.
-      if (isAside && !existsSync(this.path)) renameSync(aside, this.path);
+      if (isBackup && !existsSync(this.path)) renameSync(backup, this.path);
       this.#bytes = 0; // Retries after another sizeLimit bytes.
       this.report(`Unable to rotate the log file: ${(error as Error).message}`);
     }
@@ -110,9 +110,10 @@ export class LogFile implements LogTarget {
     if (filesMax === null) return;
     const folder = dirname(this.path);
     const start = `${basename(this.path)}.`;
-    const isAside = (name: string): boolean => name.startsWith(start) && STAMP.test(name.slice(start.length));
-    const asides = readdirSync(folder).filter(isAside).sort();
-    for (const name of asides.slice(0, Math.max(0, asides.length - (filesMax - 1)))) {
+    const isBackup = (name: string): boolean =>
+      name.startsWith(start) && STAMP.test(name.slice(start.length));
+    const backups = readdirSync(folder).filter(isBackup).sort();
+    for (const name of backups.slice(0, Math.max(0, backups.length - (filesMax - 1)))) {
       rmSync(join(folder, name), { force: true });
       this.report(`Purged log file ${JSON.stringify(name)}`);
     }

@@ -51,11 +51,11 @@ export class CertificateWatch {
     this.#watched.push(...byFiles.values());
   }
 
-  start(lookMillis: Millis = CHECK_MILLIS): void {
+  start(intervalMillis: Millis = CHECK_MILLIS): void {
     // The files may have changed after the contexts were made from them.
     for (const { watched } of this.#watched) watched.readAgain();
     this.#warn();
-    this.#timer = setInterval(() => this.check(), lookMillis);
+    this.#timer = setInterval(() => this.check(), intervalMillis);
   }
 
   stop(): void {

@@ -9,7 +9,7 @@ import type { LeafRemoteOptions } from "../../router/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../../router/leaf/remotes.ts";
 import type { Pair } from "../../router/sidecar/failover/failover.ts";
 import type { Core } from "../../server/router-core.ts";
-import { type CredentialsSet, readCredentials, type TenantCheck } from "./credentials.ts";
+import { type CredentialsSet, readCredentials, type AccountChangeCheck } from "./credentials.ts";
 import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
 /**
@@ -86,7 +86,7 @@ export class CredentialsWatch {
    * to correct a mistake: the cluster has never accepted the old file, or another server already uses the new
    * account under this name.
    */
-  readonly #mayChange: TenantCheck = (account, clusterAccount) => {
+  readonly #mayChange: AccountChangeCheck = (account, clusterAccount) => {
     const { gateways, leafs } = this.server.router!;
     if (gateways?.identities.isExpected(account, clusterAccount) === true) return true;
     const hasForwarded = leafs?.remotes.all.some(
@@ -149,7 +149,7 @@ export class CredentialsWatch {
   }
 }
 
-async function readInSlices(before: CredentialsSet, mayChange: TenantCheck): Promise<CredentialsSet> {
+async function readInSlices(before: CredentialsSet, mayChange: AccountChangeCheck): Promise<CredentialsSet> {
   const reading = readCredentials(before.configuration, before, true, mayChange);
   for (; ; await Bun.sleep(SLICE_MILLIS)) {
     const read = runSlice(reading, SLICE_MILLIS, () => performance.now());

@@ -28,7 +28,7 @@ export interface CredentialsSet {
   readonly listings: ReadonlyMap<string, readonly string[]>;
 }
 
-export type TenantCheck = (account: string, clusterAccount: string) => boolean;
+export type AccountChangeCheck = (account: string, clusterAccount: string) => boolean;
 
 /** A remote whose credentials are still being chosen. */
 interface Candidate {
@@ -41,15 +41,15 @@ interface Candidate {
 
 /**
  * Reads the files that have changed since `before`. Throws an Error that names the file if an account's own
- * file (not one of a folder) is unusable and there are no previous credentials. With `isPatient`, an account
+ * file (not one of a folder) is unusable and there are no previous credentials. With `delaysRemoval`, an account
  * is removed only when two consecutive scans have not found its file, because some tools delete a file before
  * they rewrite it. `mayChange` decides whether a file may now belong to another account of the cluster.
  */
 export function* readCredentials(
   configuration: CredentialsSet["configuration"],
   before: CredentialsSet | null = null,
-  isPatient = false,
-  mayChange: TenantCheck = () => false,
+  delaysRemoval = false,
+  mayChange: AccountChangeCheck = () => false,
 ): Sliced<CredentialsSet> {
   const entries = (configuration.leaf?.remotes ?? []).map(({ tls: _, proxyTls: _proxy, ...entry }) => entry);
   const [contents, listings] = [new Map<string, FileContent>(), new Map<string, readonly string[]>()];
@@ -77,7 +77,7 @@ export function* readCredentials(
       const earlier = before?.listings.get(folder) ?? [];
       const listed = accountsIn(folder, statuses) ?? earlier;
       listings.set(folder, listed);
-      for (const account of isPatient ? [...new Set([...listed, ...earlier])].sort() : listed) {
+      for (const account of delaysRemoval ? [...new Set([...listed, ...earlier])].sort() : listed) {
         const credentialsFile = folder + account + ENDING;
         if (taken.has(account) || named.has(credentialsFile)) continue;
         taken.add(account);
@@ -133,7 +133,7 @@ function choose(
   { credentialsFile: file, account, inspect }: Candidate["remote"],
   content: FileContent["content"] | null,
   previous: LeafCredentials | null,
-  mayChange: TenantCheck,
+  mayChange: AccountChangeCheck,
 ): Pick<Candidate, "credentials" | "fault"> {
   if (typeof content === "string") return { credentials: previous, fault: content };
   const [from, to] = [previous?.clusterAccount, content?.clusterAccount];

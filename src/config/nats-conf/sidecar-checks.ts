@@ -3,7 +3,7 @@
 
 import { NATS_VERSION } from "../../lib/version.ts";
 import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";
-import { trafficKeptBy } from "../../router/sidecar/inspector/wide-imports.ts";
+import { trafficBlockedBy } from "../../router/sidecar/inspector/wide-imports.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import { systemAccountOf } from "./sidecar-logins.ts";
@@ -97,7 +97,7 @@ function checkImport(entry: ConfKey, system: string, hasJetStream: boolean): voi
       );
     return;
   }
-  const traffic = trafficKeptBy({ type, subject }, hasJetStream);
+  const traffic = trafficBlockedBy({ type, subject }, hasJetStream);
   if (traffic !== null)
     entry.warn(`keeps this account's own ${traffic} from crossing; import fewer subjects, see ${IMPORTS}`);
 }

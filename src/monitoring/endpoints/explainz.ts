@@ -119,7 +119,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   // In a sidecar, `from=client` means a client of the cluster. The cluster's stream imports do not affect
   // messages from our own leaf nodes.
   const isFromCluster = from === "client" || (sender !== null && leadsToHub(sender));
-  const imports = core.inspector.keeping(name, bytesOf(subject));
+  const imports = core.inspector.blockingImports(name, bytesOf(subject));
   const blockedBy = imports.filter(({ type }) => type !== "stream" || isFromCluster || from === "gateway");
   const isBlocked = isFromCluster && blockedBy.some(({ type }) => type === "stream");
   const found = isBlocked ? omitEmpty({ gateways: blockedByImport(explained.gateways ?? []) }) : explained;

@@ -19,7 +19,7 @@ export type AccountMember = ClientSession | LeafAccepted;
 
 /** How a connection logged in, so that the login can be checked again. */
 export interface Admission {
-  readonly said: Credentials;
+  readonly credentials: Credentials;
   readonly login: Pick<Login, "account" | "publish" | "subscribe" | "responses" | "signedBy">;
   /** The configured password or hash that the login matched; "": none. */
   readonly proof: string;
@@ -70,11 +70,11 @@ export class AccountConnections {
 
   /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` is
    *  called for each connection; it must close a connection that is no longer allowed, and return false for
-   *  it. `kept` is called for each remaining connection. */
+   *  it. `onRemaining` is called for each remaining connection. */
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
-    kept: (member: AccountMember) => void,
+    onRemaining: (member: AccountMember) => void,
     stays = (_member: AccountMember) => true,
   ): void {
     const group = this.#groups.get(account);
@@ -89,7 +89,7 @@ export class AccountConnections {
         ? leafsMax >= 0 && leafs > leafsMax
         : connections >= 0 && clients + leafs > connections;
       if (isOver) member.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
-      else kept(member);
+      else onRemaining(member);
     }
   }
 

@@ -29,7 +29,7 @@ export class ConfiguredUsers {
   readonly system: number;
   readonly #users = new Map<string, UserOptions>();
   readonly #keys = new Map<string, UserOptions>();
-  readonly #names: Names<UserOptions>;
+  readonly #usersByName: UsersByName<UserOptions>;
   readonly #unknownUsers: UnknownUsers;
 
   constructor(
@@ -43,7 +43,7 @@ export class ConfiguredUsers {
       if (user.user !== null) this.#users.set(user.user, user);
       if (user.nkey != null) this.#keys.set(user.nkey, user);
     }
-    this.#names = new Names(options.users);
+    this.#usersByName = new UsersByName(options.users);
     this.#unknownUsers = new UnknownUsers(options.users, names.seed);
   }
 
@@ -82,7 +82,7 @@ export class ConfiguredUsers {
    *  token, password. With `mapsCertificates` the certificate names the user. Source: nats-server 2.15,
    *  auth.go, processClientOrLeafAuthentication. */
   login(
-    asked: Credentials,
+    credentials: Credentials,
     from: ConnectingPeer,
     matches: AskPassword,
     mapsCertificates = this.#mapsCertificates(from.webSocket),
@@ -91,53 +91,56 @@ export class ConfiguredUsers {
     const { token } = this.options;
     const noAuthUser = this.#noAuthUser(webSocket);
     if (this.isOpen) return this.#global();
-    if (asked.nkey !== "" && this.#keys.size > 0) {
-      const user = this.#keys.get(asked.nkey);
+    if (credentials.nkey !== "" && this.#keys.size > 0) {
+      const user = this.#keys.get(credentials.nkey);
       // The no_auth_user can log in without any credentials, so its nkey needs no signature either.
-      if (user !== undefined && asked.nkey === noAuthUser) return this.#loginOf(user, from);
-      return user !== undefined && isSigned(asked, from) ? this.#loginOf(user, from, asked.nkey) : null;
+      if (user !== undefined && credentials.nkey === noAuthUser) return this.#loginOf(user, from);
+      return user !== undefined && isSigned(credentials, from)
+        ? this.#loginOf(user, from, credentials.nkey)
+        : null;
     }
-    if (mapsCertificates && this.#users.size > 0) return this.#mapped(from, asked.pass, matches);
-    if (asked.user === "" && asked.pass === "" && asked.token === "") {
+    if (mapsCertificates && this.#users.size > 0)
+      return this.#loginByCertificate(from, credentials.pass, matches);
+    if (credentials.user === "" && credentials.pass === "" && credentials.token === "") {
       const user = this.#users.get(noAuthUser ?? "") ?? this.#keys.get(noAuthUser ?? "");
       if (noAuthUser !== null) return user === undefined ? null : this.#loginOf(user, from);
       if (this.options.admitsGuests === true) return this.#global();
     }
-    if (token !== null && asked.token !== "")
-      return allowed(matches(asked.token, token), () => this.#global());
-    const user = this.#users.get(asked.user);
-    return this.#unknownUsers.login(user, asked, matches, (known) => this.#loginOf(known, from));
+    if (token !== null && credentials.token !== "")
+      return allowed(matches(credentials.token, token), () => this.#global());
+    const user = this.#users.get(credentials.user);
+    return this.#unknownUsers.login(user, credentials, matches, (known) => this.#loginOf(known, from));
   }
 
   /** Like login, but for a leaf node. If leaf nodes have their own nkey or users, only those may log in.
    *  Source: isLeafNodeAuthorized, in the same file. */
   leafLogin(
     own: LeafAuthorization | null,
-    asked: Credentials,
+    credentials: Credentials,
     from: ConnectingPeer,
     mapsCertificates: boolean,
     matches: AskPassword,
   ): LoginAnswer {
     if (own !== null && own.nkey !== null) {
-      const right = asked.nkey === own.nkey && isSigned(asked, from);
-      return right ? { ...this.#bound(own.nkey, own.account), signedBy: own.nkey } : null;
+      const right = credentials.nkey === own.nkey && isSigned(credentials, from);
+      return right ? { ...this.#unrestricted(own.nkey, own.account), signedBy: own.nkey } : null;
     }
     if (own !== null && own.users.length > 0) {
       const user = mapsCertificates
-        ? new Names(own.users).first(userNamesOf(from.certificate))
-        : own.users.find((each) => each.user === asked.user);
-      return new UnknownUsers(own.users, this.names.seed).login(user, asked, matches, (known) =>
-        this.#bound(known.user, known.account ?? own.account),
+        ? new UsersByName(own.users).first(userNamesOf(from.certificate))
+        : own.users.find((each) => each.user === credentials.user);
+      return new UnknownUsers(own.users, this.names.seed).login(user, credentials, matches, (known) =>
+        this.#unrestricted(known.user, known.account ?? own.account),
       );
     }
     return own !== null && this.isOpen
-      ? this.#bound("", own.account)
-      : this.login(asked, from, matches, mapsCertificates);
+      ? this.#unrestricted("", own.account)
+      : this.login(credentials, from, matches, mapsCertificates);
   }
 
   /** Logs in as the first user that the certificate names. If the user has a password, it must match too. */
-  #mapped(from: ConnectingPeer, password: string, matches: AskPassword): LoginAnswer {
-    const user = ofCertificate(from.certificate, this.#names);
+  #loginByCertificate(from: ConnectingPeer, password: string, matches: AskPassword): LoginAnswer {
+    const user = userOfCertificate(from.certificate, this.#usersByName);
     if (user === undefined) return null;
     const isRight = user.password === null || matches(password, user.password);
     return allowed(isRight, () => this.#loginOf(user, from));
@@ -156,13 +159,13 @@ export class ConfiguredUsers {
     };
   }
 
-  #bound(user: string, account: string | null): Login {
+  #unrestricted(user: string, account: string | null): Login {
     const id = this.names.idOf(account ?? GLOBAL_ACCOUNT);
     return { account: id, user, publish: null, subscribe: null };
   }
 
   #global(): Login {
-    return this.#bound("", null);
+    return this.#unrestricted("", null);
   }
 }
 
@@ -204,7 +207,7 @@ class UnknownUsers {
 }
 
 /** Users by the names that certificates may contain. */
-class Names<U extends { readonly user: string | null }> {
+class UsersByName<U extends { readonly user: string | null }> {
   readonly plain = new Map<string, U>();
   /** Users whose name is a certificate subject, in a normalized spelling. */
   readonly subjects = new Map<string, U>();
@@ -226,9 +229,9 @@ class Names<U extends { readonly user: string | null }> {
 
 /** Tries the e-mail, DNS and URI names, then the subject in any spelling, then its literal texts. Users of
  *  `leafnodes.authorization` and of gateways do not have the second step. */
-function ofCertificate<U extends { readonly user: string | null }>(
+function userOfCertificate<U extends { readonly user: string | null }>(
   certificate: CertificateNames | null,
-  names: Names<U>,
+  names: UsersByName<U>,
 ): U | undefined {
   if (certificate === null) return undefined;
   const { subject = "" } = certificate;

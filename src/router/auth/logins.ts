@@ -19,7 +19,7 @@ import { type AccountsOptions, boundsOf } from "./options.ts";
 interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
   readonly options: { readonly accounts: AccountsOptions };
   readonly users: ConfiguredUsers;
-  readonly operator: { login(said: Credentials, from: AccountMember): LoginAnswer } | null;
+  readonly operator: { login(credentials: Credentials, from: AccountMember): LoginAnswer } | null;
   readonly leafs: { readonly options: LeafOptions } | null;
 }
 
@@ -37,19 +37,23 @@ export class Logins {
   }
 
   /** The login for these credentials, with the limits of its account; null if they are refused. */
-  login(said: Credentials, from: AccountMember): LoginAnswer {
+  login(credentials: Credentials, from: AccountMember): LoginAnswer {
     const { operator, accounts, options } = this.core;
-    if (operator !== null) return operator.login(said, from);
-    const { login, proof } = this.#configured(said, from, this.passwords.checkFor(from));
+    if (operator !== null) return operator.login(credentials, from);
+    const { login, proof } = this.#configured(credentials, from, this.passwords.checkFor(from));
     if (login === null || login === "waits") return login;
     const account = accounts.text(login.account);
     const limits = boundsOf(options.accounts, account);
-    return { ...login, limits, isFull: !this.members.admit(from, account, limits, { said, login, proof }) };
+    return {
+      ...login,
+      limits,
+      isFull: !this.members.admit(from, account, limits, { credentials, login, proof }),
+    };
   }
 
   /** Logs in as a configured user. Also returns `proof`, the configured password that matched; "" if none was
    *  needed. */
-  #configured(said: Credentials, from: ConnectingPeer, check: AskPassword) {
+  #configured(credentials: Credentials, from: ConnectingPeer, check: AskPassword) {
     const { users, leafs } = this.core;
     const { authorization = null, verifyAndMap = false } = leafs?.options.listen ?? {};
     let proof = "";
@@ -60,8 +64,8 @@ export class Logins {
     };
     const login =
       from.kind === Kind.Leaf
-        ? users.leafLogin(authorization, said, from, verifyAndMap, matches)
-        : users.login(said, from, matches);
+        ? users.leafLogin(authorization, credentials, from, verifyAndMap, matches)
+        : users.login(credentials, from, matches);
     return { login, proof };
   }
 
@@ -76,8 +80,8 @@ export class Logins {
     // In operator mode, the accounts' JWTs decide who may log in. Only connections without a JWT of their own
     // depend on the configuration, because they log in with the JWT in `default_sentinel`.
     const sentinel = options.accounts.operator?.sentinel ?? null;
-    for (const [member, { said }] of this.members.admissions) {
-      if (said.jwt === "" && member.identity?.jwt !== sentinel)
+    for (const [member, { credentials }] of this.members.admissions) {
+      if (credentials.jwt === "" && member.identity?.jwt !== sentinel)
         closeMember(member, "default_sentinel has changed");
     }
   }
@@ -88,17 +92,22 @@ export class Logins {
     const { nonce, webSocket, kind, certificate } = member;
     const from = { nonce, webSocket, kind, certificate, signedBy: admission.login.signedBy };
     this.passwords.repeat(member, admission.proof || null, (check) => {
-      const { login, proof } = this.#configured(admission.said, from, check);
+      const { login, proof } = this.#configured(admission.credentials, from, check);
       if (login !== "waits") this.#decided(member, admission, login, proof);
     });
   }
 
-  #decided(member: AccountMember, { said, login }: Admission, again: Login | null, proof: string): void {
+  #decided(
+    member: AccountMember,
+    { credentials, login }: Admission,
+    again: Login | null,
+    proof: string,
+  ): void {
     if (again === null) return closeMember(member, "its login is no longer valid");
     const account = this.core.accounts.text(again.account);
     if (again.account !== login.account)
       return closeMember(member, `its user now belongs to account "${account}"`);
-    this.members.admissions.set(member, { said, login: again, proof });
+    this.members.admissions.set(member, { credentials, login: again, proof });
     member.user = again.user;
     const rights = rightsOf(again);
     if (isDeepStrictEqual(rightsOf(login), rights)) return;

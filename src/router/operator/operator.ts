@@ -16,7 +16,7 @@ import type { OperatorOptions } from "../auth/options.ts";
 import { trafficOf } from "./account-traffic.ts";
 import type { OperatorContext } from "./context.ts";
 import { type AccountFile, AccountResolver } from "./resolver.ts";
-import { answerClaims, SystemHubs, SystemPeers } from "./resolver-peers.ts";
+import { serveResolverRequests, SystemHubs, SystemPeers } from "./resolver-peers.ts";
 
 export interface KnownAccount {
   readonly claims: AccountClaims;
@@ -32,7 +32,7 @@ interface AccountFetch {
   readonly logins: AccountMember[];
 }
 
-const MILLIS = 1_000;
+const MILLIS_PER_SECOND = 1_000;
 
 /** Time during which an account that was not found is not fetched again. */
 const MISSING_MILLIS: Millis = 1_000;
@@ -51,13 +51,13 @@ export class Operator {
   readonly #fetches = new FairShare(FETCHES_MAX);
   readonly #waiting = new FairShare(WAITING_LOGINS_MAX);
   /** Accounts that were not found recently, and until when they are not fetched again. */
-  readonly #absent = new Map<string, Millis>();
+  readonly #notFoundUntil = new Map<string, Millis>();
   /** When the newest JWT of each account arrived. */
-  readonly #takenAt = new Map<string, Millis>();
+  readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
   /** When accounts expire, for those that do. */
-  readonly #ends = new Map<string, Millis>();
+  readonly #expiries = new Map<string, Millis>();
   /** The account that could not be fetched. It is set only while the logins that waited for it are
    *  resumed. */
   #missing = "";
@@ -81,7 +81,7 @@ export class Operator {
     const claimsOf = (key: string) => this.resolver.store.claims(key);
     this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
     this.#storeAll(this.resolver.read(), preload);
-    answerClaims(core.system, this.resolver, log);
+    serveResolverRequests(core.system, this.resolver, log);
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
   }
 
@@ -109,7 +109,7 @@ export class Operator {
       const claims = this.#trust.signedAccount(jwt);
       if (isRefusal(claims)) this.core.world.log.error(`Account JWT rejected: ${claims.text}`);
       else {
-        const stored = this.#keep(jwt, claims);
+        const stored = this.#store(jwt, claims);
         if (stored === "unkept")
           this.core.world.log.error(`Account ${claims.subject}: unable to store its JWT`);
         taken.push({ key: claims.subject, stored });
@@ -123,30 +123,33 @@ export class Operator {
   account(key: string): KnownAccount | null {
     const claims = this.resolver.store.claims(key);
     const jwt = this.resolver.store.jwt(key);
-    return claims === null || jwt === null ? null : { claims, jwt, receivedAt: this.#takenAt.get(key) ?? 0 };
+    return claims === null || jwt === null
+      ? null
+      : { claims, jwt, receivedAt: this.#receivedAt.get(key) ?? 0 };
   }
 
-  login(asked: Credentials, from: AccountMember): LoginAnswer {
-    const jwt = asked.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : asked.jwt;
+  login(credentials: Credentials, from: AccountMember): LoginAnswer {
+    const jwt =
+      credentials.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : credentials.jwt;
     if (jwt === "") return null;
     const key = this.#trust.issuerAccountOf(jwt);
     if (key === null) return this.#refused(from, "the JWT names no permitted account");
     const claims = this.#claims(key);
-    if (claims === null) return this.#ask(key, { jwt, sig: asked.sig }, from);
+    if (claims === null) return this.#awaitAccount(key, { jwt, sig: credentials.sig }, from);
     const nowSeconds = this.#nowSeconds();
     const user = this.#trust.user(jwt, claims, {
       nonce: from.nonce,
-      signature: asked.sig,
+      signature: credentials.sig,
       connectionType: connectionTypeOf(from),
       sourceIp: from.remote.ip,
       nowSeconds,
     });
     if (isRefusal(user)) return this.#refused(from, user.text);
-    const account = this.#own(claims);
+    const account = this.#addLocal(claims);
     if (account === 0) return this.#refused(from, "maximum number of accounts exceeded");
     const { publish, subscribe, allowResponses: responses } = user;
     const login = { account, publish, subscribe, responses };
-    const admission = { said: asked, login, proof: "" };
+    const admission = { credentials, login, proof: "" };
     const isFull = !this.core.logins.members.admit(from, key, claims.limits, admission);
     const limits = connectionLimits(user, claims);
     return { ...login, user: user.userKey, limits, isFull, identity: { user, jwt } };
@@ -155,7 +158,7 @@ export class Operator {
   /** Fetches the account if it is unknown. Called when another server of this cluster has interest in it:
    *  regions may send its messages to any of our servers, so this one must know it too. */
   needed(key: string): void {
-    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
+    const isAbsent = (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
     if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
   }
 
@@ -163,7 +166,7 @@ export class Operator {
   fetched(key: string, jwt: string | null, why: string): void {
     const waiting = this.#fetching.get(key);
     if (waiting === undefined) return;
-    const problem = jwt === null ? why : this.#take(jwt, key);
+    const problem = jwt === null ? why : this.#verifyAndStore(jwt, key);
     if (problem !== null) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
     this.#finishFetch(key, waiting, problem !== null);
   }
@@ -186,8 +189,8 @@ export class Operator {
   /** Closes all connections of a deleted account. Source: nats-server 2.15, removeCb. */
   #deleted(key: string): void {
     const { core } = this;
-    this.#takenAt.delete(key);
-    this.#ends.delete(key);
+    this.#receivedAt.delete(key);
+    this.#expiries.delete(key);
     this.#known.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
@@ -198,7 +201,7 @@ export class Operator {
   /** When tick must be called next. */
   get deadline(): Millis {
     let earliest = NEVER;
-    for (const at of this.#ends.values())
+    for (const at of this.#expiries.values())
       earliest = Math.min(earliest, timeOfDate(this.core.world.clock, at));
     for (const { until } of this.#fetching.values()) earliest = Math.min(earliest, until);
     return Math.min(earliest, this.#imports.deadline, this.resolver.deadline);
@@ -209,16 +212,16 @@ export class Operator {
     if (this.#hubs.hasNew()) this.resolver.catchUp(now);
     this.resolver.tick(now);
     const date = dateOf(this.core.world.clock);
-    for (const [key, at] of this.#ends) {
+    for (const [key, at] of this.#expiries) {
       if (at > date) continue;
-      this.#ends.delete(key);
+      this.#expiries.delete(key);
       this.#review(key);
     }
     for (const [key, { until }] of this.#fetching) if (until <= now) this.fetched(key, null, "no answer");
   }
 
   #nowSeconds(): number {
-    return Math.floor(dateOf(this.core.world.clock) / MILLIS);
+    return Math.floor(dateOf(this.core.world.clock) / MILLIS_PER_SECOND);
   }
 
   #refused({ name }: AccountMember, why: string): null {
@@ -230,14 +233,14 @@ export class Operator {
    *  newer JWT can be fetched. */
   #claims(key: string): AccountClaims | null {
     const claims = this.resolver.store.claims(key);
-    const isOver = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
-    return isOver && key !== this.#missing && this.#canFetch(key) ? null : claims;
+    const isExpired = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
+    return isExpired && key !== this.#missing && this.#canFetch(key) ? null : claims;
   }
 
   /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
    *  and the fetches that they cause are limited by source address. */
-  #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
-    const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
+  #awaitAccount(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
+    const isAbsent = (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
     if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
       return this.#refused(from, `account ${key} is unknown`);
     }
@@ -283,18 +286,18 @@ export class Operator {
   }
 
   #rememberMissing(key: string, until: Millis): void {
-    this.#absent.delete(key);
-    this.#absent.set(key, until);
-    const [oldest] = this.#absent.keys();
-    if (this.#absent.size > MISSING_MAX) this.#absent.delete(oldest!);
+    this.#notFoundUntil.delete(key);
+    this.#notFoundUntil.set(key, until);
+    const [oldest] = this.#notFoundUntil.keys();
+    if (this.#notFoundUntil.size > MISSING_MAX) this.#notFoundUntil.delete(oldest!);
   }
 
   /** Verifies and stores a JWT, which must belong to the account `wanted`. Returns why the JWT is refused, or
    *  null. */
-  #take(jwt: string, wanted: string): string | null {
+  #verifyAndStore(jwt: string, wanted: string): string | null {
     const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
     if (isRefusal(claims)) return claims.text;
-    const stored = this.#keep(jwt, claims);
+    const stored = this.#store(jwt, claims);
     if (stored === "full") return "maximum number of accounts exceeded";
     if (stored === "older") return "a newer JWT of this account is in use";
     if (stored === "unkept") return "unable to store the JWT";
@@ -307,7 +310,7 @@ export class Operator {
     if (stored === "changed") this.#review(key);
   }
 
-  #keep(jwt: string, claims: AccountClaims): Stored {
+  #store(jwt: string, claims: AccountClaims): Stored {
     const stored = this.resolver.store.put(jwt, claims);
     if (stored !== "added" && stored !== "changed") return stored;
     this.resolver.cached(claims.subject);
@@ -316,14 +319,14 @@ export class Operator {
 
   /** Registers claims that are in the store. false: there is no room for another account. */
   #register(claims: AccountClaims): boolean {
-    this.#takenAt.set(claims.subject, dateOf(this.core.world.clock));
-    if (claims.expires > 0) this.#ends.set(claims.subject, claims.expires * MILLIS);
-    else this.#ends.delete(claims.subject);
-    return this.#own(claims) !== 0;
+    this.#receivedAt.set(claims.subject, dateOf(this.core.world.clock));
+    if (claims.expires > 0) this.#expiries.set(claims.subject, claims.expires * MILLIS_PER_SECOND);
+    else this.#expiries.delete(claims.subject);
+    return this.#addLocal(claims) !== 0;
   }
 
   /** Adds the account to the local accounts and returns its id; 0 if there is no room. */
-  #own({ subject: key }: AccountClaims): number {
+  #addLocal({ subject: key }: AccountClaims): number {
     const { accounts, users, generations } = this.core;
     const account = accounts.intern(key);
     if (account === 0) return 0;
@@ -342,12 +345,12 @@ export class Operator {
     this.core.logins.members.review(
       key,
       claims.limits,
-      (member) => this.#regrant(member, claims),
-      (member) => this.#stays(member, claims),
+      (member) => this.#updatePermissions(member, claims),
+      (member) => this.#revalidate(member, claims),
     );
   }
 
-  #stays(member: AccountMember, claims: AccountClaims): boolean {
+  #revalidate(member: AccountMember, claims: AccountClaims): boolean {
     if (member.identity === null) return false;
     const refusal = this.#trust.review(member.identity.user, claims, this.#nowSeconds());
     if (refusal === null) return true;
@@ -356,7 +359,7 @@ export class Operator {
     return false;
   }
 
-  #regrant(member: AccountMember, claims: AccountClaims): void {
+  #updatePermissions(member: AccountMember, claims: AccountClaims): void {
     const { user } = member.identity!;
     const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     member.changePermissions(connectionLimits(user, claims), permissions);
@@ -373,7 +376,7 @@ function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
 /** Keeps the imports between accounts up to date when a JWT changes or an activation token expires. */
 class AccountImports {
   /** Earliest expiry of an activation, by importing account. */
-  readonly #ends = new Map<string, Millis>();
+  readonly #expiries = new Map<string, Millis>();
   /** Importing accounts, by exporting account. */
   readonly #importers = new Map<string, Set<string>>();
 
@@ -381,7 +384,7 @@ class AccountImports {
     private readonly core: OperatorContext,
     private readonly claimsOf: (key: string) => AccountClaims | null,
     /** Called for an exporting account that is not known yet. */
-    private readonly want: (key: string) => void,
+    private readonly fetch: (key: string) => void,
   ) {}
 
   /** Called when an account has a new JWT. */
@@ -392,21 +395,21 @@ class AccountImports {
 
   get deadline(): Millis {
     let earliest = NEVER;
-    for (const at of this.#ends.values()) earliest = Math.min(earliest, at);
+    for (const at of this.#expiries.values()) earliest = Math.min(earliest, at);
     return timeOfDate(this.core.world.clock, earliest);
   }
 
   tick(): void {
     const date = dateOf(this.core.world.clock);
-    for (const [key, at] of this.#ends) if (at <= date) this.#update(key);
+    for (const [key, at] of this.#expiries) if (at <= date) this.#update(key);
   }
 
   #update(key: string): void {
     const claims = this.claimsOf(key);
     if (claims === null) return;
     const { clock, log } = this.core.world;
-    for (const { account } of claims.imports) this.#imports(key, account);
-    const nowSeconds = Math.floor(dateOf(clock) / MILLIS);
+    for (const { account } of claims.imports) this.#addImporter(key, account);
+    const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { options, until, refused } = trafficOf(
       claims,
       this.claimsOf,
@@ -414,19 +417,19 @@ class AccountImports {
       this.core.options.accounts.systemAccount,
     );
     for (const why of refused) log.warn(`Account ${key}: ${why}`);
-    if (until > 0) this.#ends.set(key, until * MILLIS);
-    else this.#ends.delete(key);
+    if (until > 0) this.#expiries.set(key, until * MILLIS_PER_SECOND);
+    else this.#expiries.delete(key);
     this.core.traffic.set(options);
     this.core.stale(this.core.accounts.idOf(key));
   }
 
-  #imports(importer: string, exporter: string): void {
+  #addImporter(importer: string, exporter: string): void {
     let importers = this.#importers.get(exporter);
     if (importers === undefined) {
       importers = new Set();
       this.#importers.set(exporter, importers);
     }
     importers.add(importer);
-    if (this.claimsOf(exporter) === null) this.want(exporter);
+    if (this.claimsOf(exporter) === null) this.fetch(exporter);
   }
 }

@@ -19,7 +19,7 @@ const INBOX_CHARACTERS = 22;
 export class SystemPeers implements ResolverPeers {
   readonly #inbox: string;
   readonly #open = new Map<string, OnReply>();
-  #asked = 0;
+  #requestCount = 0;
 
   constructor(
     private readonly system: System,
@@ -34,7 +34,7 @@ export class SystemPeers implements ResolverPeers {
   }
 
   request(subject: string, payload: Uint8Array, onReply: OnReply): void {
-    const reply = `${this.#inbox}.${++this.#asked}`;
+    const reply = `${this.#inbox}.${++this.#requestCount}`;
     this.#open.set(reply, onReply);
     const [oldest] = this.#open.keys();
     if (this.#open.size > OPEN_MAX && oldest !== undefined) this.#open.delete(oldest);
@@ -66,17 +66,17 @@ export class SystemHubs {
 }
 
 /** Subscribes the resolver to the requests of other resolvers and of tools such as nsc. */
-export function answerClaims(system: System, resolver: AccountResolver, log: Log): void {
-  const asked = ({ subject, reply, payload }: InternalMessage): void => {
+export function serveResolverRequests(system: System, resolver: AccountResolver, log: Log): void {
+  const onRequest = ({ subject, reply, payload }: InternalMessage): void => {
     const answered = resolver.answerRequest(subject, payload);
     if (answered === null) return;
     if (answered.refusal !== null) log.warn(`Account JWT rejected: ${answered.refusal.text}`);
     if (reply.length > 0) for (const text of answered.replies) system.publish(reply, text);
   };
-  for (const subject of RESOLVER_SUBJECTS) system.subscribe(subject, asked);
+  for (const subject of RESOLVER_SUBJECTS) system.subscribe(subject, onRequest);
   // A pack request asks for all account JWTs of a resolver. Only a `full` resolver answers such requests from
   // other servers; any other resolver answers only this server's clients and leaf nodes. The requester needs
   // the answer of only one resolver, but accepts several.
-  if (resolver.isFull) system.subscribe(RESOLVER_PACK, asked);
-  else system.subscribeHere(RESOLVER_PACK, asked);
+  if (resolver.isFull) system.subscribe(RESOLVER_PACK, onRequest);
+  else system.subscribeHere(RESOLVER_PACK, onRequest);
 }

@@ -36,7 +36,7 @@ export interface AccountDisk extends JwtStorage {
   load(): readonly AccountFile[];
 }
 
-const MILLIS = 1_000;
+const MILLIS_PER_SECOND = 1_000;
 
 export class AccountResolver {
   readonly store: ResolverStore;
@@ -102,7 +102,12 @@ export class AccountResolver {
     const { trust, store, server } = this;
     const allowDelete = isCache || (this.options?.allowDelete ?? false);
     const host = { trust, store, server, isCache, allowDelete };
-    const answered = answerRequest(request, payload, host, Math.floor(dateOf(this.clock) / MILLIS));
+    const answered = answerRequest(
+      request,
+      payload,
+      host,
+      Math.floor(dateOf(this.clock) / MILLIS_PER_SECOND),
+    );
     this.#report(answered.changed, answered.deleted);
     return answered;
   }
@@ -123,10 +128,10 @@ export class AccountResolver {
 
   /** Asks the other resolvers; `found` is called with the first JWT that arrives. */
   lookUp(key: string, found: (jwt: string) => void): void {
-    let isOver = false;
+    let isDone = false;
     this.peers?.request(lookupSubject(key), new Uint8Array(0), (payload) => {
-      if (isOver || payload.length === 0) return;
-      isOver = true;
+      if (isDone || payload.length === 0) return;
+      isDone = true;
       found(textOf(payload));
     });
   }

@@ -60,10 +60,10 @@ export class AccountIdentities implements IdentityEvents {
   readonly #last = new Map<string, AccountIdentity>();
   /** The identities that each region has sent. They are stored only for shared accounts that we have or had,
    *  so a region cannot make the map grow. */
-  readonly #ofRegions = new WeakMap<GatewayInbound, Map<string, AccountIdentity>>();
+  readonly #regionIdentities = new WeakMap<GatewayInbound, Map<string, AccountIdentity>>();
   /** The peer's identities. They are kept after the peer has gone, so that a failover does not admit an
    *  account that was refused because of them. */
-  readonly #ofPeer = new Map<string, Statement>();
+  readonly #peerIdentities = new Map<string, Statement>();
 
   constructor(
     private readonly core: IdentitiesContext,
@@ -164,7 +164,7 @@ export class AccountIdentities implements IdentityEvents {
       }
     }
     for (const session of this.gateways.inbounds) {
-      const known = this.#ofRegions.get(session);
+      const known = this.#regionIdentities.get(session);
       for (const name of known?.keys() ?? []) if (!this.#shares(session.gateway, name)) known!.delete(name);
     }
   }
@@ -184,7 +184,7 @@ export class AccountIdentities implements IdentityEvents {
 
   #admits(session: GatewayInbound, name: string): boolean {
     if (!this.#compares(session)) return true;
-    const [own, theirs] = [this.#own.get(name), this.#ofRegions.get(session)?.get(name)];
+    const [own, theirs] = [this.#own.get(name), this.#regionIdentities.get(session)?.get(name)];
     return isKnown(own) && isKnown(theirs) && !differ(own, theirs);
   }
 
@@ -192,8 +192,8 @@ export class AccountIdentities implements IdentityEvents {
     const { gateway } = session;
     if (!this.#compares(session)) return;
     if (arePeers(this.gateways.options.identity.gateway, gateway)) {
-      if (identity === "removed") this.#ofPeer.delete(name);
-      else if (identity !== "unknown") this.#ofPeer.set(name, { gateway, identity });
+      if (identity === "removed") this.#peerIdentities.delete(name);
+      else if (identity !== "unknown") this.#peerIdentities.set(name, { gateway, identity });
     } else this.#receivedFromRegion(session, name, identity);
     const dispute = this.#disputeWithPeer(name);
     if (dispute === null) return;
@@ -202,8 +202,8 @@ export class AccountIdentities implements IdentityEvents {
   }
 
   #receivedFromRegion(session: GatewayInbound, name: string, identity: AccountIdentity): void {
-    const known = this.#ofRegions.get(session) ?? new Map<string, AccountIdentity>();
-    this.#ofRegions.set(session, known);
+    const known = this.#regionIdentities.get(session) ?? new Map<string, AccountIdentity>();
+    this.#regionIdentities.set(session, known);
     if (identity === "removed") return void known.delete(name);
     const isNew = !known.has(name);
     // Keep identities of removed accounts too: such an account stays open on this connection, and may be
@@ -229,7 +229,7 @@ export class AccountIdentities implements IdentityEvents {
    *  agreement. */
   #review(session: GatewayInbound, name: string, isChanged = false): void {
     if (session.closing !== null || !this.#compares(session) || !this.#own.has(name)) return;
-    const theirs = this.#ofRegions.get(session)?.get(name);
+    const theirs = this.#regionIdentities.get(session)?.get(name);
     const account = this.core.accounts.idOf(name);
     const state = session.accounts.state(account);
     const mustClose = isChanged ? !this.#admits(session, name) : differ(this.#own.get(name), theirs);
@@ -245,12 +245,12 @@ export class AccountIdentities implements IdentityEvents {
   /** Whether the named remote gateway has sent an identity for the account, and so has that account. It may
    *  not have sent the account's interest yet. */
   isAt(gateway: string, name: string): boolean {
-    return this.#regionsOn(name).some((each) => each.gateway === gateway);
+    return this.#regionStatements(name).some((each) => each.gateway === gateway);
   }
 
   /** Whether the named remote gateway has a different identity for the account. */
   differsAt(gateway: string, name: string): boolean {
-    return this.#regionsOn(name).some(
+    return this.#regionStatements(name).some(
       (each) => each.gateway === gateway && differ(this.#own.get(name), each.identity),
     );
   }
@@ -259,9 +259,9 @@ export class AccountIdentities implements IdentityEvents {
    *  `key`, and no region has our current identity. The test is made with and without the untrusted regions,
    *  so that such a region cannot prevent a true result by sending our current identity. */
   isExpected(name: string, key: string): boolean {
-    return [this.#witnessesOn(name), this.#regionsOn(name)].some((regions) => {
+    return [this.#trustedStatements(name), this.#regionStatements(name)].some((regions) => {
       const isUsed = regions.some(({ identity }) => identity === this.keyOf(name));
-      return !isUsed && [this.#ofPeer.get(name), ...regions].some((each) => each?.identity === key);
+      return !isUsed && [this.#peerIdentities.get(name), ...regions].some((each) => each?.identity === key);
     });
   }
 
@@ -270,7 +270,7 @@ export class AccountIdentities implements IdentityEvents {
   *mismatches(): Iterable<{ readonly account: string; readonly about: string; readonly reason: string }> {
     for (const [account, own] of this.#own) {
       if (!isAccountKey(own)) continue;
-      const all = this.#regionsOn(account);
+      const all = this.#regionStatements(account);
       const agreeing = all.filter(({ identity }) => identity === own).map(({ gateway }) => regionOf(gateway));
       const other = all.find(
         (each) => differ(own, each.identity) && !agreeing.includes(regionOf(each.gateway)),
@@ -281,9 +281,9 @@ export class AccountIdentities implements IdentityEvents {
   }
 
   #disputeWithPeer(name: string): string | null {
-    const [own, peer] = [this.#own.get(name), this.#ofPeer.get(name)];
+    const [own, peer] = [this.#own.get(name), this.#peerIdentities.get(name)];
     if (peer === undefined || !differ(own, peer.identity)) return null;
-    const stated = this.#witnessesOn(name).map(({ identity }) => identity);
+    const stated = this.#trustedStatements(name).map(({ identity }) => identity);
     return stated.includes(own!) && !stated.includes(peer.identity) ? null : this.#describe(name, peer);
   }
 
@@ -292,7 +292,7 @@ export class AccountIdentities implements IdentityEvents {
   #describe(name: string, other: Statement): string {
     const own = this.#own.get(name);
     const file = loginOf(this.#remotes.get(name)!);
-    const thirds = this.#witnessesOn(name).filter(
+    const thirds = this.#trustedStatements(name).filter(
       ({ gateway }) => regionOf(gateway) !== regionOf(other.gateway),
     );
     const [withUs, withOther] = [own, other.identity].map((key) =>
@@ -306,14 +306,14 @@ export class AccountIdentities implements IdentityEvents {
       : facts;
   }
 
-  #witnessesOn(name: string): Statement[] {
-    return this.#regionsOn(name).filter(({ isUntrusted }) => !isUntrusted);
+  #trustedStatements(name: string): Statement[] {
+    return this.#regionStatements(name).filter(({ isUntrusted }) => !isUntrusted);
   }
 
-  #regionsOn(name: string): Statement[] {
+  #regionStatements(name: string): Statement[] {
     const found: Statement[] = [];
     for (const session of this.gateways.inbounds) {
-      const identity = this.#ofRegions.get(session)?.get(name);
+      const identity = this.#regionIdentities.get(session)?.get(name);
       if (identity === undefined) continue;
       const { tag } = session.rules.in(this.core.accounts.idOf(name));
       found.push({ gateway: session.gateway, identity, isUntrusted: tag !== null });

@@ -2,7 +2,7 @@
 // shows the loss with real servers.
 
 import { expect, test } from "bun:test";
-import { trafficKeptBy } from "../../../src/router/sidecar/inspector/wide-imports.ts";
+import { trafficBlockedBy } from "../../../src/router/sidecar/inspector/wide-imports.ts";
 
 test.each([
   ["stream", ">", "responses"],
@@ -15,8 +15,8 @@ test.each([
   ["stream", "$JS.S.*", "messages to mirrors and sources"],
   ["service", "$O.*.M.>", "writes to object stores"],
 ] as const)("the %s %s keeps the account's own %s", (type, subject, traffic) => {
-  expect(trafficKeptBy({ type, subject }, true)).toBe(traffic);
-  expect(trafficKeptBy({ type, subject }, false)).toBe(traffic === "responses" ? traffic : null);
+  expect(trafficBlockedBy({ type, subject }, true)).toBe(traffic);
+  expect(trafficBlockedBy({ type, subject }, false)).toBe(traffic === "responses" ? traffic : null);
 });
 
 test.each([
@@ -30,5 +30,5 @@ test.each([
   ["service", "$JS.*.API.>"],
   ["service", "$O.files.>"],
 ] as const)("the %s %s keeps nothing", (type, subject) => {
-  expect(trafficKeptBy({ type, subject }, true)).toBeNull();
+  expect(trafficBlockedBy({ type, subject }, true)).toBeNull();
 });

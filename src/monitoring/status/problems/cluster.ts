@@ -8,7 +8,7 @@ import { COLUMNS } from "../../../router/inter-server/receivers.ts";
 import type { HubSession } from "../../../router/leaf/hub-session.ts";
 import type { ClusterImport } from "../../../router/leaf/import-rule.ts";
 import { forwardsAsSpoke } from "../../../router/sidecar/cluster-account.ts";
-import { trafficKeptBy } from "../../../router/sidecar/inspector/wide-imports.ts";
+import { trafficBlockedBy } from "../../../router/sidecar/inspector/wide-imports.ts";
 import type { Core } from "../../../server/router-core.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
@@ -46,9 +46,9 @@ function* accountSettings({ inspector }: Core): Iterable<Found> {
   for (const { name: account, details, session } of inspector.accounts) {
     if (details === null || session === null) continue;
     const { repeatedMapping, trackedService, systemImport, hasJetStream } = details;
-    const wide = session.rule.imports.find((each) => trafficKeptBy(each, hasJetStream) !== null);
+    const wide = session.rule.imports.find((each) => trafficBlockedBy(each, hasJetStream) !== null);
     if (wide !== undefined) {
-      const reason = `it imports the ${wide.type} "${wide.subject}", so its own ${trafficKeptBy(wide, hasJetStream)} on these subjects do not cross`;
+      const reason = `it imports the ${wide.type} "${wide.subject}", so its own ${trafficBlockedBy(wide, hasJetStream)} on these subjects do not cross`;
       yield { kind: "import too wide", account, reason };
     }
     if (systemImport !== null) {

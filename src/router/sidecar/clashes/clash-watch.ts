@@ -77,7 +77,7 @@ export class ClashWatch {
   }
 
   /** Handles the report in a heartbeat of the active server. */
-  heard(report: readonly ReportedClash[], now: Millis): void {
+  onReport(report: readonly ReportedClash[], now: Millis): void {
     const { accounts, clashes } = this.core;
     for (const [name, pattern, leftMillis, word, ...regions] of report) {
       const account = accounts.idOf(name);

@@ -72,9 +72,9 @@ export class Clash {
   decide(): boolean {
     const regions = [...this.claims.keys()];
     const trusted = this.regionsOf("trusted");
-    const keeper = trusted.length > 1 ? undefined : (trusted[0] ?? this.regionsOf("listed")[0]);
+    const winner = trusted.length > 1 ? undefined : (trusted[0] ?? this.regionsOf("listed")[0]);
     const before = this.blocked;
-    this.blocked = regions.filter((region) => region !== keeper);
+    this.blocked = regions.filter((region) => region !== winner);
     return before.length !== this.blocked.length || before.some((region, i) => region !== this.blocked[i]);
   }
 

@@ -36,7 +36,7 @@ export type RegionEvent =
   /** The peer is not active, and this server is next to take over. */
   | "noLeader"
   /** The peer may have taken over already, or it should take over because this server can forward nothing. */
-  | "unsure"
+  | "uncertain"
   /** A command, a stop, a reload or a better standby makes this server stand down for its peer. */
   | "yielded";
 
@@ -44,7 +44,7 @@ export type RegionEvent =
 export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
   candidate: { superseded: "standby", noLeader: "active" },
   standby: { noLeader: "active" },
-  active: { superseded: "standby", unsure: "candidate", yielded: "standby" },
+  active: { superseded: "standby", uncertain: "candidate", yielded: "standby" },
 };
 
 /** What the server sees at one step. */
@@ -145,11 +145,11 @@ export class Election {
     if (this.peer?.heartbeat == null) return false;
     const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
     const isThere = isLinked || (isForwarding && this.role !== "active");
-    return isThere && now - seenAt < ABSENT_MILLIS && this.#wantsUs(heartbeat);
+    return isThere && now - seenAt < ABSENT_MILLIS && this.#acceptsUs(heartbeat);
   }
 
   /** Whether the author of the heartbeat has this server as its peer, or has none. */
-  #wantsUs({ peer }: Heartbeat): boolean {
+  #acceptsUs({ peer }: Heartbeat): boolean {
     return peer === "" || peer === this.name;
   }
 
@@ -165,10 +165,10 @@ export class Election {
   /** Returns false if the author is a server of the region, but not the peer. */
   onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): boolean {
     if (!this.#isPaired(now)) {
-      const wantsUs = this.#wantsUs(heartbeat);
-      if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
+      const acceptsUs = this.#acceptsUs(heartbeat);
+      if (!acceptsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
       // A third server follows only an active server. An idle one may be one of the pair, just restarted.
-      if (heartbeat.role === "active" || (wantsUs && !this.#isThird(now))) this.#adopt(name);
+      if (heartbeat.role === "active" || (acceptsUs && !this.#isThird(now))) this.#adopt(name);
     } else if (name !== this.peer!.name) this.#third = { name, at: now };
     if (name !== this.peer?.name) return false;
     this.peer.onHeartbeat(heartbeat, now);
@@ -207,7 +207,7 @@ export class Election {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
       return `this server is not active${active}`;
     }
-    const standby = this.#ablePeer(now);
+    const standby = this.#eligibleStandby(now);
     if (standby === null) return "there is no standby that is connected to this server and to the cluster";
     // After a stop, the standby takes over whatever it is missing.
     if (cause !== "stop") {
@@ -269,7 +269,7 @@ export class Election {
   readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
     superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
     noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
-    unsure: (seen) => this.#whyUnsure(seen),
+    uncertain: (seen) => this.#whyUncertain(seen),
     yielded: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
   };
 
@@ -288,8 +288,8 @@ export class Election {
   #advanceTimers(seen: Situation): void {
     const { now, reach } = seen;
     const { leader, replaced } = this;
-    const isSucceeded = leader !== null && (leader.isForwarding || leader.term > this.term);
-    if (isSucceeded || now - this.since >= DEFER_MILLIS) this.isYielding = false;
+    const isReplaced = leader !== null && (leader.isForwarding || leader.term > this.term);
+    if (isReplaced || now - this.since >= DEFER_MILLIS) this.isYielding = false;
     const awake = this.awakeMillis(seen.readUntil);
     const hasNoCluster = reach.accountsUp === 0;
     // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
@@ -345,7 +345,7 @@ export class Election {
   #isOurTurn({ now, reach }: Situation): boolean {
     if (this.#leaderlessMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < SUSPECT_MILLIS) return false;
-    const other = this.#ablePeer(now);
+    const other = this.#eligibleStandby(now);
     if (other === null) return true;
     if (this.isYielding !== other.isYielding) return other.isYielding;
     const order = compareReach(reach, other);
@@ -353,7 +353,7 @@ export class Election {
   }
 
   /** Returns why the peer may be taking over from this server; null if that is ruled out. */
-  #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
+  #whyUncertain({ now, reach, isForwarding }: Situation): ChangeCause | null {
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
     // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
@@ -384,13 +384,13 @@ export class Election {
   #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
     // Rule 14: ignore down accounts while logins progress. A failover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
-    const standby = this.#ablePeer(now, DEGRADED_MILLIS);
+    const standby = this.#eligibleStandby(now, DEGRADED_MILLIS);
     if (standby === null || compareReach(reach, standby) <= 0) return [];
     return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);
   }
 
   /** Returns the peer's recent heartbeat if it could take over; else null. */
-  #ablePeer(now: Millis, withinMillis?: Millis): Heartbeat | null {
+  #eligibleStandby(now: Millis, withinMillis?: Millis): Heartbeat | null {
     const heartbeat = this.peer?.idleHeartbeat(now, withinMillis) ?? null;
     return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;
   }

@@ -13,7 +13,7 @@ import { FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLI
 
 /** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
  *  server for so long that it stands down. */
-export const IN_FLIGHT_MAX = 100;
+export const ACTIVATIONS_MAX = 100;
 
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
@@ -33,17 +33,17 @@ export class Fencing {
     private readonly done: () => void,
   ) {}
 
-  /** Activates the connections; at most IN_FLIGHT_MAX begin to forward in one call. Returns "ready" if more
+  /** Activates the connections; at most ACTIVATIONS_MAX begin to forward in one call. Returns "ready" if more
    *  could begin at once, "waiting" if some wait for a fence or a timer, and "none" if all are settled. */
   activateAll(hubs: readonly Hub[], now: Millis): "none" | "waiting" | "ready" {
     const unsettled = hubs.filter((hub) => !isSettled(hub, this.election.term));
-    let begun = 0;
+    let started = 0;
     for (const hub of unsettled) {
       const { ready } = hub.session;
-      if (ready || begun < IN_FLIGHT_MAX) this.activate(hub, now);
-      if (!ready && hub.session.ready) begun++;
+      if (ready || started < ACTIVATIONS_MAX) this.activate(hub, now);
+      if (!ready && hub.session.ready) started++;
     }
-    return begun === IN_FLIGHT_MAX ? "ready" : unsettled.length > 0 ? "waiting" : "none";
+    return started === ACTIVATIONS_MAX ? "ready" : unsettled.length > 0 ? "waiting" : "none";
   }
 
   /** Fences the rivals, and then lets the connection forward. Call it at each step of the active server. */
@@ -98,14 +98,15 @@ export class Fencing {
     // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. With
     // many accounts it ends its claims one after the other, so we wait longer while it makes progress.
     const { rivalSince } = hub.fence;
-    const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
+    const haveStoodDown =
+      rivals.length > 0 && rivals.every(({ gateway }) => this.#hasStoodDown(gateway, now));
     const isEnding = now - Math.max(rivalSince, this.#claimEndedAt) < HEARTBEAT_MILLIS;
-    if (haveLeft && isEnding && now - rivalSince < FAILOVER_TIMEOUT_MILLIS) return;
+    if (haveStoodDown && isEnding && now - rivalSince < FAILOVER_TIMEOUT_MILLIS) return;
     hub.fence.term = term;
     const targets: Target[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
       const target = { gateway: replaced.name, presence: { ...replaced.login, hub: "" }, isFenced: false };
-      if (!this.#isOut(hub, target, now)) targets.push(target);
+      if (!this.#isDisconnected(hub, target, now)) targets.push(target);
     }
     // Any client can forge a claim, so a claim that is not credible is fenced only this once.
     for (const claim of rivals) claim.isFenced = !isCredible(claim);
@@ -136,7 +137,7 @@ export class Fencing {
       // A fence may wait in a queue, so this is checked again just before its login. A late fence must not
       // close a connection that the rival has opened since.
       const isNeeded = (): boolean =>
-        this.election.role === "active" && !this.#isOut(hub, target, this.host.core.now());
+        this.election.role === "active" && !this.#isDisconnected(hub, target, this.host.core.now());
       host.remotes.fence(entry, { seat: target.presence, isNeeded }, (hasLoggedIn) => {
         target.isFenced ||= hasLoggedIn;
         if (--latest.running === 0) this.done();
@@ -148,7 +149,7 @@ export class Fencing {
   #rivalsAt(hub: Hub, now: Millis): Claim[] {
     const isRival = (claim: Claim): boolean =>
       this.election.mayBePeer(claim.gateway, now)
-        ? claim.isAuthentic || !this.#hasLeft(claim.gateway, now)
+        ? claim.isAuthentic || !this.#hasStoodDown(claim.gateway, now)
         : isCredible(claim) && hub.sharesRegion(claim.presence);
     return hub.claims
       .filter((claim) => !claim.isFenced && isRival(claim))
@@ -159,15 +160,15 @@ export class Fencing {
   /** Whether the peer needs no fence: the cluster has removed its claim to the account, and the peer has
    *  either said that it has left or ended its gateway connections. This check matters with many accounts,
    *  where a crashed peer can count as silent before we have read the removals of all its claims. */
-  #isOut(hub: Hub, { gateway }: Target, now: Millis): boolean {
+  #isDisconnected(hub: Hub, { gateway }: Target, now: Millis): boolean {
     const { peer } = this.election;
     if (peer?.name !== gateway || !hub.removed.has(gateway)) return false;
-    if (this.#hasLeft(gateway, now)) return !hub.shows(gateway);
+    if (this.#hasStoodDown(gateway, now)) return !hub.shows(gateway);
     // A claim with an unknown MAC may come from the peer after a restart.
     return !peer.isLinked && hub.claims.every((claim) => claim.gateway !== gateway);
   }
 
-  #hasLeft(gateway: string, now: Millis): boolean {
+  #hasStoodDown(gateway: string, now: Millis): boolean {
     const { peer } = this.election;
     return peer?.name === gateway && peer.idleHeartbeat(now) !== null;
   }

@@ -33,7 +33,7 @@ export interface FailoverHost {
    *  from heartbeats. */
   readonly clashes: {
     readonly report: readonly ReportedClash[];
-    heard(report: readonly ReportedClash[], now: Millis): void;
+    onReport(report: readonly ReportedClash[], now: Millis): void;
   };
 
   // ---- the cluster ----

@@ -123,16 +123,16 @@ export class Pair {
     this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, cluster.count * PAUSE_MILLIS_PER_HUB));
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     const before = election.role;
-    const heard = election.peer?.recentHeartbeat(now) ?? null;
+    const heartbeat = election.peer?.recentHeartbeat(now) ?? null;
     cluster.advanceTimers(election.awakeMillis(this.host.readUntil()), now);
-    const doubted = before === "standby" ? (heard?.missing ?? []) : [];
-    const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
+    const suspect = before === "standby" ? (heartbeat?.missing ?? []) : [];
+    const seen = this.#situation(this.#ownReach.review(this.isForwarding, suspect, now), now);
     const event = election.step(seen);
     if (event !== null) this.#roleChanged(before, now);
     const { leader } = election;
     // The peer may take over without waiting for the drain if it gets no more heartbeats.
-    const isOvertaken = !election.isYielding || leader?.isLinked !== true;
-    if (this.#drain?.tick(now, isOvertaken) === true) this.#drain = null;
+    const mustEndDrain = !election.isYielding || leader?.isLinked !== true;
+    if (this.#drain?.tick(now, mustEndDrain) === true) this.#drain = null;
     if (now >= this.#scansAt) this.#scan(now);
     cluster.send(now);
     const reach = event === null ? seen.reach : this.#reach;
@@ -295,7 +295,7 @@ export class Pair {
     const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - SUSPECT_MILLIS));
     if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
     if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
-    if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
+    if (election.role !== "active") host.clashes.onReport(heartbeat.clashes ?? [], now);
     if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
     // Step at once only if the peer's role has changed. With a step for each heartbeat, a busy server would
     // never catch up with the peer's latest heartbeat.

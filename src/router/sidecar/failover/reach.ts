@@ -47,7 +47,7 @@ export function regionsBehind(one: Reach, other: Reach): readonly string[] {
 /** Measures the reach of this server. */
 export class OwnReach {
   /** On a standby: the regions that the active server is missing. */
-  #doubted: readonly string[] = [];
+  #suspect: readonly string[] = [];
   /** The regions that this server was missing within RETURN_MILLIS, and when. */
   readonly #missedAt = new Map<string, Millis>();
 
@@ -71,14 +71,14 @@ export class OwnReach {
     return down.map(({ options }) => options.account);
   }
 
-  /** Measures the reach for a step. `doubted`: on a standby, the regions that the active server is missing.
+  /** Measures the reach for a step. `suspect`: on a standby, the regions that the active server is missing.
    *  The links of a standby have no traffic and look healthy long after a failure, so the links to these
    *  regions get a PING. */
-  review(isForwarding: boolean, doubted: readonly string[], now: Millis): Reach {
+  review(isForwarding: boolean, suspect: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
-    const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
+    const isNew = (region: string): boolean => suspect.includes(region) && !this.#suspect.includes(region);
     for (const one of this.host.outbounds()) if (isNew(regionOf(one.gateway))) one.sync();
-    this.#doubted = doubted;
+    this.#suspect = suspect;
     const reach = this.measure(isForwarding);
     for (const region of reach.missing) this.#missedAt.set(region, now);
     return reach;
@@ -97,13 +97,13 @@ export class OwnReach {
     const connected = host.outbounds().filter(isConnected);
     const reached = this.#reachedBy(connected);
     const answered =
-      this.#doubted.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
-    const isSure = (name: string): boolean =>
-      !this.#doubted.includes(name) || (answered.includes(name) && !this.#missedAt.has(name));
+      this.#suspect.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
+    const isConfirmed = (name: string): boolean =>
+      !this.#suspect.includes(name) || (answered.includes(name) && !this.#missedAt.has(name));
     const regions = new Set(host.configuredGateways().map(regionOf));
     regions.delete(regionOf(host.name));
     return {
-      reaches: [...regions].filter((name) => reached.includes(name) && isSure(name)),
+      reaches: [...regions].filter((name) => reached.includes(name) && isConfirmed(name)),
       missing: [...regions].filter((name) => !reached.includes(name)),
     };
   }

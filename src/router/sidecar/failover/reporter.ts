@@ -109,9 +109,9 @@ export class Reporter {
     const { leader, cause: own } = this.election;
     const before = this.#active;
     // Only a heartbeat says why the peer took over.
-    const said =
+    const reported =
       leader === null ? own : (leader.recentHeartbeat(now)?.cause ?? (before === "" ? "start" : "silent"));
-    const cause = said === "start" && before !== "" ? "conflict" : said;
+    const cause = reported === "start" && before !== "" ? "conflict" : reported;
     this.#active = active;
     this.#since = now;
     this.#cause = cause;

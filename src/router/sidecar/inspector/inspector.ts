@@ -112,7 +112,7 @@ export class Inspector {
 
   /** Returns the imports that keep messages on this literal subject, in the local account `name`, from
    *  crossing to other regions. */
-  keeping(name: string, subject: Uint8Array) {
+  blockingImports(name: string, subject: Uint8Array) {
     const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
     return (session?.rule.matching(subject) ?? []).map(({ exporter, ...rest }) => ({
       ...rest,

@@ -19,7 +19,10 @@ const JETSTREAM_TRAFFIC = Object.entries({
  * `entry.subject` is the subject as the importing account sees it. An import of one stream, consumer or
  * bucket by its name does not count, because that name is the exporter's.
  */
-export function trafficKeptBy(entry: Omit<ClusterImport, "exporter">, hasJetStream: boolean): string | null {
+export function trafficBlockedBy(
+  entry: Omit<ClusterImport, "exporter">,
+  hasJetStream: boolean,
+): string | null {
   if (overlapsInboxes(entry.subject)) return "responses";
   if (!hasJetStream || passesForOwnConsumers(entry)) return null;
   const isCovered = (pattern: string): boolean => intersection(entry.subject, pattern) === pattern;

@@ -4,7 +4,7 @@
 import { expect, spyOn, test } from "bun:test";
 import type { Millis } from "../../../../src/lib/clock.ts";
 import { LOGINS_MAX } from "../../../../src/router/leaf/login-queue.ts";
-import { IN_FLIGHT_MAX } from "../../../../src/router/sidecar/failover/fence.ts";
+import { ACTIVATIONS_MAX } from "../../../../src/router/sidecar/failover/fence.ts";
 import { heartbeatLine } from "../../../../src/router/sidecar/failover/heartbeat.ts";
 import { leafInfoOf } from "../../../support/test-server.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
@@ -145,7 +145,7 @@ test("a server that takes over begins with a hundred connections in a step", () 
   for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
   scene.says = STOOD_DOWN;
   scene.pass(50);
-  expect([forwarding(), scene.pass(1_000).logins(), forwarding()]).toEqual([IN_FLIGHT_MAX, [], 250]);
+  expect([forwarding(), scene.pass(1_000).logins(), forwarding()]).toEqual([ACTIVATIONS_MAX, [], 250]);
 });
 
 test("it fences no claim while the other server is still ending them one by one", () => {

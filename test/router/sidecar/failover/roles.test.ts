@@ -13,7 +13,7 @@ const CAUSES: Record<RegionEvent, (scene: Scene) => void> = {
   noLeader: (scene) => {
     scene.says = { role: "standby", term: 1, cause: "yield" };
   },
-  unsure: (scene) => {
+  uncertain: (scene) => {
     scene.says = null;
     scene.server.now += 5_000;
   },
