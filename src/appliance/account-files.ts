@@ -1,5 +1,6 @@
-// Directory of account JWTs in the layout of nats-server's full resolver. Files are named `<public key>.jwt`,
-// and `<public key>.jwt.deleted` for deleted accounts. Source: client-and-auth.md §4.1, nats-server 2.15.
+// Gives the core its account JWTs in operator mode, from a directory or from a URL. The directory has the
+// layout of nats-server's full resolver: files are named `<public key>.jwt`, or `<public key>.jwt.deleted`
+// for deleted accounts. Source: client-and-auth.md §4.1, nats-server 2.15.
 
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX } from "../access/jwt/limits.ts";
@@ -18,7 +19,8 @@ const FILE_MODE = 0o640;
 const PROBLEMS_MAX = 100;
 
 export class AccountFiles implements AccountDisk {
-  /** Creates the directory if it does not exist. Throws an Error that names it if it cannot be used. */
+  /** Creates the directory if it does not exist. Throws an Error that names the directory if it is
+   *  unusable. */
   constructor(
     private readonly dir: string,
     private readonly renamesDeleted: boolean,

@@ -1,4 +1,5 @@
-// The admin socket: its file, and the operations that it offers.
+// The admin socket. This file manages the socket's file, connects its operations to the server, and logs who
+// has requested them.
 
 import { accessSync, constants, existsSync, lstatSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
@@ -14,7 +15,7 @@ import type { IsthmusServer } from "./appliance.ts";
 import { stateOf } from "./state.ts";
 import { Taps } from "./taps.ts";
 
-/** The umask while the socket is created: only our user may open it. */
+/** The umask while the socket is created, so that only our user can open it. */
 const SOCKET_UMASK = 0o177;
 
 /** Delay before a requested stop, so that the response is sent first. */
@@ -38,7 +39,7 @@ export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): A
 /** The only GET request that is logged, because a tap reveals messages. */
 const LOGGED_GET = "/-/tap";
 
-/** The socket of an admin server. It logs who sent which command. */
+/** The Unix socket on which an admin server listens. Each command is logged with its sender. */
 export class AdminSocket {
   readonly #peers = UnixPeers.open();
   readonly #path: string;
@@ -143,7 +144,8 @@ function adminActions(appliance: IsthmusServer): AdminActions {
   };
 }
 
-/** `peers`: the processes that are connected; one of them sent the request. */
+/** Describes the user and process behind a request, as far as the operating system reveals them. `peers`
+ *  lists all connected processes, one of which sent the request. */
 function describeSender(peers: readonly UnixPeer[]): string {
   if (peers.length === 0) return "an unknown process";
   return [...new Set(peers.map(describePeer))].join(" or ");
@@ -163,7 +165,6 @@ function userOf(uid: number): string {
   return line === undefined ? `user ${uid}` : `user ${uid} "${line.split(":")[0]}"`;
 }
 
-/** "" if the file cannot be read. */
 function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, "utf8");

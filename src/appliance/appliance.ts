@@ -1,4 +1,5 @@
-// One running server: starts, reloads and stops all its parts. It opens its listeners before it dials.
+// One running server. It starts, reloads and stops all parts of the process, and opens its listeners before
+// it dials.
 
 import type { Configuration } from "../config/blocks/config.ts";
 import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
@@ -54,7 +55,7 @@ type RouterCode = typeof import("./router.ts");
 /** The parts created from a configuration. */
 interface StartedParts {
   readonly core: AnyCore;
-  /** Also serves the admin socket, with or without a monitoring port. */
+  /** The monitor exists even without a monitoring port, because it also serves the admin socket. */
   readonly monitor: MonitorServer;
   /** Both are null in a tunnel. */
   readonly router: RouterCode | null;
@@ -88,8 +89,8 @@ export class IsthmusServer {
   /** null before the start. */
   #started: StartedParts | null = null;
 
-  /** Opens no listener yet. `load` must read `file` again. Throws an Error that names a tls block with
-   *  unusable files. */
+  /** No listener is opened until start(). `load` must read `file` again. Throws an Error that names the tls
+   *  block if its files are unusable. */
   constructor(loaded: Loaded, load: Load, file: string | null = null) {
     const { configuration } = loaded;
     this.#loaded = loaded;
@@ -191,12 +192,12 @@ export class IsthmusServer {
     return () => answer().finally(() => this.#driver.planTurn());
   }
 
-  /** The message core; null before the start. */
+  /** The router's or tunnel's core; null before the start. */
   get core(): AnyCore | null {
     return this.#started?.core ?? null;
   }
 
-  /** The same, but null in a tunnel. */
+  /** The router's core; null in a tunnel and before the start. */
   get router(): Core | null {
     return this.core?.isTunnel === false ? this.core : null;
   }
@@ -259,7 +260,8 @@ export class IsthmusServer {
     this.#driver.planTurn();
   }
 
-  /** Flushes output buffers, then closes everything. Further calls return the same promise. */
+  /** Yields to a standby if there is one, flushes the output buffers, and closes everything. Further calls
+   *  return the same promise. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     this.#stopped.then(this.#end.resolve, this.#end.reject);
@@ -284,7 +286,8 @@ export class IsthmusServer {
     this.log.info("Server Exiting..");
   }
 
-  /** What would change with this configuration. Throws an Error if a reload would refuse its files. */
+  /** Returns what a reload with this configuration would change. Throws an Error if the reload would refuse
+   *  its certificates or credentials. */
   planOf(next: Loaded): Change[] {
     const changes = planOf(this.#loaded, next);
     if (changes.every(({ effect }) => effect !== "restart")) this.#checkFiles(next.configuration);
@@ -298,15 +301,15 @@ export class IsthmusServer {
     return { tls, credentials: this.#credentials.read(configuration) };
   }
 
-  /** Applies other credentials to the configuration in use. The file is not read. */
+  /** Applies new credentials to the configuration in use, without reading the configuration file. */
   useCredentials(credentials: CredentialsSet): void {
     const configuration = withPorts(this.#loaded.configuration, this.#listeners.ports);
     this.core?.reconfigure(coreOptions(configuration, this.#serverId, credentials));
     this.#driver.turn();
   }
 
-  /** Applies another configuration completely or not at all. Returns the changes; throws an Error with the
-   *  reason if nothing was changed, such as a key that needs a restart or an unusable file. */
+  /** Applies a new configuration completely or not at all, and returns the changes. Throws an Error if the
+   *  configuration is refused, for example because a key needs a restart or a file is unusable. */
   async reload(next: Loaded): Promise<AppliedPlan> {
     const started = this.#started;
     if (started === null) throw new Error("the server is still starting");

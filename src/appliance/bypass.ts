@@ -1,5 +1,6 @@
-// What becomes of the nats-server's file (`--write`) when its tunnel cannot start. The file must not change
-// while a server runs with it, because that server reads it again at each reload.
+// Handles the nats-server's generated configuration file (`--write`) when the tunnel cannot start. In
+// *bypass*, the file makes the server use its own gateways, without a tunnel. The file must not change while
+// a server runs with it, because that server reads it again at each reload.
 
 import { rmSync } from "node:fs";
 import { loadClusterFile, readFile } from "../config/load.ts";
@@ -14,7 +15,7 @@ const OTHER_LOOPBACK = "127.191.255.254";
 
 export interface ServerFiles {
   readonly natsConf: string;
-  /** The file of `--write`. */
+  /** The path that `--write` names. */
   readonly path: string;
   readonly environment: EnvironmentVariables;
 }
@@ -22,16 +23,15 @@ export interface ServerFiles {
 /** How a nats-server runs with the file: through the loopback hop, or with its own gateways. */
 export type ServerMode = "tunnel" | "bypass";
 
-/**
- * Returns null if no nats-server runs with the file. A server is recognized by its gateway listener, so one
- * that is still starting is missed. So is a server in bypass whose nats.conf we cannot parse.
- */
+/** Returns the mode of the nats-server that runs with the file; null if there is none. A server is recognized
+ *  by its gateway listener. This misses a server that is still starting, and a server in bypass whose
+ *  nats.conf we cannot parse. */
 export async function runningServerOf(files: ServerFiles): Promise<ServerMode | null> {
   const text = ownTextAt(files.path);
   if (text === null) return null;
   const hop = hopAddressIn(text);
   if (hop === null) return (await isGatewayPortInUse(files)) ? "bypass" : null;
-  // Another program that listens on all addresses would block the second address too.
+  // If the second address is in use too, the port belongs to another program that listens on all addresses.
   return isInUse(hop) && !isInUse({ ...hop, host: OTHER_LOOPBACK }) ? "tunnel" : null;
 }
 

@@ -25,7 +25,8 @@ import type { Snapshot } from "./snapshot.ts";
  */
 export type Load = (instead: Pick<LoadRequest, "text" | "texts" | "isReload">) => Promise<Loaded>;
 
-/** secrets: only the files with secrets, which include the nats.conf of a tunnel. */
+/** What a reload reads. "secrets" reads only the files that contain secrets, which include a tunnel's
+ *  nats.conf. */
 type Reloaded = "file" | "secrets";
 
 /**
@@ -56,11 +57,11 @@ interface Controlled {
 const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 
 export class Control {
-  /** Gets the result of each reload; null before the start. */
+  /** Records the result of each reload; null before the start. */
   history: History | null = null;
-  /** Only a tunnel has one. */
+  /** It is null in a router. */
   superCluster: SuperClusterMonitor | null = null;
-  /** Only a tunnel beside its nats-server has these. */
+  /** Both are null unless this is a tunnel on its nats-server's host. */
   snapshot: Snapshot | null = null;
   predecessors: Predecessors | null = null;
   /**
@@ -73,7 +74,7 @@ export class Control {
   #warnings: Loaded["warnings"] = [];
   #lastLoad: Promise<unknown> = Promise.resolve();
   #lastReload: Promise<unknown> = Promise.resolve();
-  /** The reload that has not begun yet. */
+  /** The queued reload that has not started yet, if any. */
   #nextReload: Promise<ReloadResult> | null = null;
   readonly #trials = new TimeBudget();
   readonly #secrets = new SecretWatch((files) => {
@@ -168,8 +169,8 @@ export class Control {
     return errorLines(await this.reload()).join("\n") || null;
   }
 
-  /** What a reload would change, with the current file or with this text instead. If rules change,
-   *  `traffic` says what they would do to the counted traffic. */
+  /** Returns what a reload would change, using `text` in place of the file if it is given. If the rules
+   *  change, `traffic` says how the new rules would have affected the last hour's traffic. */
   plan(text?: string): Promise<ReloadResult> {
     return attempt(async () => {
       const next = await this.#queueLoad({ text });
@@ -213,6 +214,7 @@ export class Control {
 
 function ignore(): void {}
 
+/** Runs `act`, and converts an exception into a failed result. */
 export async function attempt(act: () => Promise<AppliedPlan>): Promise<ReloadResult> {
   try {
     return await act();
@@ -234,7 +236,7 @@ export function publicError(result: Exclude<ReloadResult, AppliedPlan>): string 
   return `an error in ${file}${line > 0 ? `, line ${line}` : ""}; see the log, or run isthmus check`;
 }
 
-/** Empty if the result is a list of changes. */
+/** Returns the result's error messages; none if the reload succeeded. */
 function errorLines(result: ReloadResult): readonly string[] {
   if ("changes" in result) return [];
   return "why" in result ? [result.why] : result.diagnostics.map(formatDiagnostic);

@@ -21,7 +21,7 @@ import { type CredentialsSet, readCredentials } from "./secrets/credentials.ts";
 /** Number of slots in the cache of resolved subjects. */
 const CACHE_SLOTS = 65_536;
 
-/** What every INFO says of this server. */
+/** The fields that describe this server in every INFO. */
 interface ServerIdentity {
   readonly serverId: string;
   readonly serverName: string;

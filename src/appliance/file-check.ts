@@ -1,5 +1,5 @@
-// Compares the configuration on disk with the one in use, whenever its files have changed. A mistake there
-// would otherwise show only at the next restart. Nothing is applied.
+// Checks the configuration on disk whenever its files change, and compares it with the configuration in use.
+// Without this check, a mistake would show only at the next restart. Nothing is applied.
 
 import { statSync } from "node:fs";
 import { type Change, planOf } from "../config/plan.ts";

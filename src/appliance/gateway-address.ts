@@ -1,4 +1,4 @@
-// The address at which other clusters reach this server.
+// Determines the address at which other clusters reach this server.
 
 import { networkInterfaces } from "node:os";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";

@@ -1,4 +1,4 @@
-// The protocol listeners: opened at the start, changed by a reload.
+// Opens the listeners for NATS connections at the start, and changes them at a reload.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "../config/blocks/config.ts";
@@ -14,7 +14,7 @@ import { Stage } from "../lib/staged.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
-/** Names in log lines. */
+/** The listeners' names in log lines. */
 const LOG_NAMES = {
   gateway: "gateway",
   leaf: "leafnode",
@@ -31,7 +31,7 @@ const NO_PORTS: Ports = { client: 0, gateway: 0, leaf: 0, route: 0, webSocket: 0
 
 export class Listeners {
   #ports = NO_PORTS;
-  /** null: no listener is open. */
+  /** The configuration of the open listeners; null before the start. */
   #opened: Configuration | null = null;
 
   constructor(
@@ -39,13 +39,14 @@ export class Listeners {
     private readonly log: Log,
   ) {}
 
-  /** The ports in use, also where any free port was configured. */
+  /** The ports in use, including those that the operating system chose. */
   get ports(): Ports {
     return this.#ports;
   }
 
-  /** Opens new listeners; `use` closes those no longer configured, and then updates `ports`. Throws an Error
-   *  that names the listener that cannot be opened, and then leaves none of the new ones open. */
+  /** Opens the new listeners. The returned `use` closes the listeners that are no longer configured, and
+   *  updates `ports`. If a listener cannot be opened, closes the new ones again and throws an Error that
+   *  names it. */
   stage(next: Configuration, tls: TlsContexts): { ports: Ports; use(): void; drop(): void } {
     const stage = new Stage();
     const ports = { ...NO_PORTS };

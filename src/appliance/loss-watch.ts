@@ -8,16 +8,17 @@ import { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.t
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
 const CHECK_MILLIS: Millis = 1_000;
-/** A quiet tunnel is checked only at every fifth time. */
+/** An idle tunnel is checked only once in this many intervals. */
 const QUIET_TICKS = 5;
 
 export class LossWatch {
-  /** Only a tunnel has one. */
+  /** It is null in a router. */
   readonly superCluster: SuperClusterMonitor | null;
   readonly #file: StateFile | null;
   readonly #timer: Timer;
 
-  /** Reads the state file, and begins to check. `flush` must send what was written to sockets. */
+  /** Reads the state file and starts the checks. `flush` must send the output that was written to
+   *  connections. */
   constructor(
     source: MonitorSource,
     private readonly incidents: Incidents,

@@ -11,7 +11,7 @@ import type { PeerCertificate, TlsFigures } from "../monitoring/query/source.ts"
 import type { MonitorOptions, MonitorPorts } from "../monitoring/server.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
-/** null: the connection has no TLS. */
+/** Returns a connection's TLS details for monitoring; null if it has no TLS. */
 export function connectionTls(tls: TlsDetails | null): TlsFigures | null {
   if (tls === null) return null;
   const { peer, ...rest } = tls;
@@ -34,7 +34,7 @@ export function monitorOptions({ monitor }: Configuration, { clients }: TlsConte
   return { clear, secure, basePath };
 }
 
-/** Logs each new address. */
+/** Logs each monitoring address that is new or has changed. */
 export function logMonitoringListeners(
   log: Log,
   before: Configuration | null,

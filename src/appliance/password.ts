@@ -1,13 +1,14 @@
-// Password check: in constant time for plain text, on another thread for bcrypt hashes.
+// Checks passwords. Plain text is compared in constant time, and bcrypt hashes are verified on another
+// thread.
 
 import { allOf, isHash } from "../access/accounts/passwords.ts";
 import { isSameSecret } from "../lib/digest.ts";
 
-/** Maximum number of concurrent hash computations: leaves one core for messages. */
+/** The maximum number of concurrent hash computations. It leaves one processor core for messages. */
 export const PASSWORD_THREADS = Math.max(1, navigator.hardwareConcurrency - 1);
 
-/** `wanted`: all accepted passwords, each in plain text or as a bcrypt hash, as in nats-server's
- *  configuration. */
+/** Returns whether `given` matches, or a function that finds out if a hash must be computed. `wanted` has all
+ *  accepted passwords, each in plain text or as a bcrypt hash, as in nats-server's configuration. */
 export function passwordMatches(given: string, wanted: string): boolean | (() => Promise<boolean>) {
   const answers = allOf(wanted).map((one) => matches(given, one));
   if (answers.includes(true)) return true;

@@ -1,5 +1,5 @@
-// The file that puts the servers of a cluster in an order. If their tunnels fail at the same time, each host
-// waits for those before it, so that the servers do not all restart into bypass together.
+// Writes the file that lists a nats-server's predecessors in its cluster. If several tunnels fail at the same
+// time, each host waits for its predecessors, so that the servers do not all restart into bypass together.
 
 import { readFile } from "../config/load.ts";
 import { parseGatewayUrl } from "../connection/gateway/options.ts";
@@ -12,14 +12,14 @@ const HOST = /^[\w.:][\w.:%-]*$/;
 export class Predecessors {
   #text: string | null;
 
-  /** The file stays when the tunnel exits, because it is needed then. */
+  /** The file is not removed when the tunnel exits, because that is when it is needed. */
   constructor(private readonly path: string) {
     const file = readFile(path);
     this.#text = "text" in file ? file.text : null;
   }
 
-  /** Writes a line `HOST PORT` for each gateway address that sorts before the server's own. They are compared
-   *  as they are advertised, so that all hosts find the same order. */
+  /** Writes a line `HOST PORT` for each gateway address that sorts before the server's own. The advertised
+   *  addresses are compared, so that all hosts arrive at the same order. */
   update({ address, clusterAddresses }: LocalServerInfo): void {
     const before = [...new Set(clusterAddresses)].filter((other) => other < address).sort();
     const urls = before.slice(0, REGION_URL_MAX).flatMap((other) => parseGatewayUrl(other) ?? []);

@@ -6,7 +6,7 @@ import { printableLines } from "../lib/printable.ts";
 import { errorText } from "../lib/unexpected.ts";
 import type { Control } from "./control.ts";
 
-/** Go's names, which nats-server logs. */
+/** Go's names for the signals, which nats-server uses in its log. */
 const NAMES = {
   SIGINT: "interrupt",
   SIGTERM: "terminated",

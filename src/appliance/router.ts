@@ -1,5 +1,5 @@
-// What the server needs only as a router. It is loaded on demand, because the code alone would cost a tunnel
-// megabytes of memory.
+// Exports the code that only a router needs. It is loaded on demand, because it would cost a tunnel megabytes
+// of memory.
 
 export { startSystemAccount } from "../monitoring/system-account/service.ts";
 export { wouldInterrupt } from "../server/interruptions.ts";

@@ -1,4 +1,4 @@
-// Files that describe the running process: its process id and its ports. They are removed when it stops.
+// Writes the pid file and the ports file, and removes them when the process stops.
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import type { MonitorPorts } from "../monitoring/server.ts";
 type Texts = ReadonlyMap<string, string>;
 
 export class RunFiles {
-  /** The written files by path. */
+  /** The text of each written file, by path. */
   #written: Texts = new Map();
 
   constructor(private readonly log: Log) {}
@@ -78,7 +78,8 @@ function textsOf(configuration: Configuration, ports: Ports, monitor: MonitorPor
   return texts;
 }
 
-/** nats-server's keys and two of our own. Source: nats-server 2.15, Ports in server.go. */
+/** Returns the content of the ports file, which has nats-server's keys and two of our own. Source:
+ *  nats-server 2.15, Ports in server.go. */
 function portsFields(
   { client, cluster, gateway, leaf, webSocket, monitor: monitoring }: Configuration,
   ports: Ports,

@@ -1,5 +1,5 @@
-// The timers with which a server looks for its own problems: in its state, in its files on disk, in the
-// logins that it will need next, in its traffic after a reload, and in the routes of a tunnel's nats-server.
+// Runs the periodic checks with which a server finds its own problems. They cover its state, its files on
+// disk, its next logins, its traffic after a reload, and the routes of a tunnel's nats-server.
 
 import type { Change } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
@@ -130,10 +130,9 @@ function certificatesOf({ uses }: TlsContexts): Set<string | null> {
   return new Set(uses.flatMap(({ context: { files } }) => [files.cert, files.ca]));
 }
 
-/**
- * Starts the timer, which the caller must clear. `flush` must send the bytes that were written to
- * connections. `record` is called with the list of problems every PROBLEM_CHECK_MILLIS.
- */
+/** Starts the timer that sends the list of problems to other servers and to the log. The caller must clear
+ *  it. `flush` must send the output that was written to connections. `record` is called with the list every
+ *  PROBLEM_CHECK_MILLIS. */
 function watchProblems(
   source: ProblemSource & Pick<MonitorSource, "incidents">,
   flush: () => void,

@@ -20,23 +20,24 @@ import { SecretWatch } from "./secrets/secret-watch.ts";
 import { tlsOptions } from "./secrets/tls-contexts.ts";
 import { stateOf } from "./secrets/watched-files.ts";
 
-/** null if the gateways have no TLS. */
+/** The tls block of the real gateway certificate; null if the gateways have no TLS. */
 type RealFiles = TlsConfiguration | null;
 
 export class ServerCertificate {
   /** The digest of the public key, as in `pinned_certs`. */
   readonly pin: string;
   readonly #key: string;
-  /** Notices the changes that the system does not report, such as those behind a symbolic link. */
+  /** Polls for changes that inotify does not report, such as those behind a symbolic link. */
   readonly #poll = new SecretWatch(() => this.#update());
   #watchers: FSWatcher[] = [];
-  /** The real files whose date is shown. */
+  /** The real certificate files whose expiry date the generated certificate has. */
   #shown: TlsFiles | null = null;
   /** The host name that a renewal must keep; null for none. */
   #advertised: string | null = null;
 
-  /** Writes the certificate to `path` with `write`, for the key in `keyFile` and the server's loopback
-   *  address `host`. Throws the error of `write` unless the file already has a certificate for that key. */
+  /** Uses `write` to store the certificate at `path`. It is issued for the key in `keyFile` and for `host`,
+   *  the server's loopback address. An error from `write` is thrown only if the file does not already have a
+   *  certificate for that key. */
   constructor(
     readonly path: string,
     keyFile: string,
@@ -50,11 +51,13 @@ export class ServerCertificate {
     this.#update();
   }
 
-  /** From now on, writes the certificate again whenever these files are renewed. It does so at once, because
-   *  the script that renews them usually reloads the server next. Does not keep the process alive. */
+  /** Watches the real files, and writes the certificate again whenever they are renewed. It does so at once,
+   *  because the script that renews them usually reloads the server next. The watch does not keep the process
+   *  alive. */
   follow(real: RealFiles, advertised: string | null = null): void {
     this.real = real;
-    // A renewal that was refused for its issuer is accepted once that is in the CA file.
+    // Watch the CA file too: a certificate from an unknown issuer becomes acceptable when the issuer is
+    // added.
     const files = [real?.certFile, real?.keyFile, real?.caFile].filter((file) => file != null);
     this.#poll.watch(files);
     for (const watcher of this.#watchers) watcher.close();
@@ -65,7 +68,8 @@ export class ServerCertificate {
     this.#advertised = advertised;
   }
 
-  /** The old date stays while the real files cannot be used, as it does when a server's reload fails. */
+  /** Updates the expiry date. The old date stays while the real files are unusable, as it does when a
+   *  nats-server's reload fails. */
   #update(): void {
     const { real, path } = this;
     const expiry = real === null ? NO_EXPIRY : this.#acceptedExpiry(real);
@@ -77,7 +81,8 @@ export class ServerCertificate {
     }
   }
 
-  /** Returns null if the tunnel refuses these files as a renewal, and so keeps the previous certificate. */
+  /** Returns the real certificate's expiry; null if the tunnel would refuse these files and keep the previous
+   *  certificate. */
   #acceptedExpiry(tls: TlsConfiguration): Millis | null {
     try {
       const files = tlsOptions(tls);

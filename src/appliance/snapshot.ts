@@ -1,5 +1,5 @@
-// Remembers the gateway settings with which the nats-server of this host has started, also across a restart
-// of its tunnel. An edit of nats.conf must wait for the server's restart, as it does without a tunnel.
+// Remembers the gateway settings with which this host's nats-server started, even across a restart of the
+// tunnel. An edit of nats.conf must wait for the server's restart, as it does without a tunnel.
 
 import { readFile } from "../config/load.ts";
 import type { LoadedTunnel, ServerSettings } from "../config/nats-conf/server-settings.ts";
@@ -7,14 +7,15 @@ import type { Loaded } from "../config/read/read.ts";
 import type { Log } from "../lib/log.ts";
 import { replaceFile } from "./tunnel-host.ts";
 
-/** After an upgrade, the file is from the previous version. Raise this whenever ServerSettings or the tree
- *  of a parsed nats.conf changes; a file in another format is ignored. */
+/** The version of the file's format. Increase it whenever ServerSettings or the tree of a parsed nats.conf
+ *  changes, because after an upgrade the file was written by the previous release. A file in another format
+ *  is ignored. */
 const FORMAT = 1;
 
 export class Snapshot {
-  /** null from a start of the nats-server until the tunnel has applied nats.conf again. */
+  /** It is null from the nats-server's start until the tunnel has applied nats.conf again. */
   settings: ServerSettings | null = null;
-  /** "" until the server has greeted the tunnel. */
+  /** It is "" until the server has sent its INFO to the tunnel. */
   #serverId = "";
 
   /** `path` is null if the settings are kept only in memory. */
@@ -32,7 +33,8 @@ export class Snapshot {
     }
   }
 
-  /** Returns true if this is not the server that the settings are from, so that nats.conf must be applied. */
+  /** Records the nats-server's id. Returns true if the server has restarted, so that nats.conf must be
+   *  applied again. */
   onServerId(serverId: string, log: Log): boolean {
     if (serverId === this.#serverId) return false;
     const hasRestarted = this.#serverId !== "";
@@ -42,10 +44,11 @@ export class Snapshot {
     return hasRestarted;
   }
 
-  /** Call it with each configuration that is in use, so that a withdrawn pin does not return at a restart. */
+  /** Call it with each configuration that is applied, so that a removed `pinned_certs` entry does not return
+   *  when the tunnel restarts. */
   applied(loaded: Loaded, log: Log): void {
     const { serverSettings, isOfNewServer } = loaded as LoadedTunnel;
-    // This load began before the server restarted, and another one follows.
+    // Ignore a load that started before the server restarted. Another load follows.
     if (this.settings === null && !isOfNewServer) return;
     this.settings = serverSettings;
     this.#save(log);
@@ -58,7 +61,7 @@ export class Snapshot {
       replaceFile(path, JSON.stringify({ format: FORMAT, serverId: this.#serverId, settings }, replace));
     } catch (error) {
       log.warn(`A restart of the tunnel will apply all edits of nats.conf: ${(error as Error).message}`);
-      // An outdated file could bring back a withdrawn pin.
+      // An outdated file could bring back a removed `pinned_certs` entry.
       void Bun.file(path)
         .delete()
         .catch(() => {});

@@ -13,8 +13,8 @@ import type { AnyCore } from "../server/any-core.ts";
 
 const FILE_NAME = "isthmus-state.json";
 
-/** SAVE_MILLIS is the longest time between two writes. While the incidents or the ledgers change much, the
- *  file is written every INCIDENT_SAVE_MILLIS. */
+/** The file is written every SAVE_MILLIS, or every INCIDENT_SAVE_MILLIS while there are changes that a crash
+ *  should not lose. */
 const SAVE_MILLIS: Millis = 60_000;
 const INCIDENT_SAVE_MILLIS: Millis = 5_000;
 
@@ -82,7 +82,7 @@ export class StateFile {
     return this.#begin(utimes(this.path, date, date).catch(() => {}));
   }
 
-  /** Changes with what a crash should not lose. */
+  /** A number that changes whenever there is new state that a crash should not lose. */
   get #version(): number {
     const { incidents, superCluster } = this;
     return (
@@ -136,7 +136,7 @@ export class StateFile {
   }
 }
 
-/** Throws the system's error, or one for a file that is too large or not regular. */
+/** Reads a file. Throws the system's error, or an Error if the file is too large or is not a regular file. */
 function readBounded(path: string): { text: string; modifiedAt: Millis } {
   // Opening a pipe would otherwise wait for its writer.
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);

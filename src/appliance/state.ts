@@ -1,4 +1,4 @@
-// Snapshot of the server's internal state for diagnosis. SIGQUIT prints it, and bug reports include it.
+// Collects the server's internal state for diagnosis. SIGQUIT prints it, and bug reports include it.
 
 import type { Session } from "../connection/session/session.ts";
 import { pick } from "../monitoring/query/pick.ts";
@@ -11,7 +11,7 @@ import type { IsthmusServer } from "./appliance.ts";
 const SESSIONS_MAX = 50;
 const ACCOUNTS_MAX = 100;
 
-/** Plain values, ready for JSON. Contains no secrets. */
+/** Returns plain values that can be serialized as JSON. They contain no secrets. */
 export function* stateOf(appliance: IsthmusServer): Sliced<object> {
   const { core } = appliance;
   return {

@@ -1,4 +1,4 @@
-// Tells systemd that the server has started, that it still runs, and what it does. Source: sd_notify(3).
+// Sends systemd the start notification, the watchdog's keepalives and a status line. Source: sd_notify(3).
 
 import { openUnixDatagram } from "../connection/linux/unix-datagram.ts";
 import { printable } from "../lib/printable.ts";

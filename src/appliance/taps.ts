@@ -1,4 +1,5 @@
-// A tap on a connection as JSON lines, for the admin socket. It ends when the client disconnects.
+// Streams a connection's protocol events to a client of the admin socket, as JSON lines. Such a *tap* ends
+// when the client disconnects.
 
 import { dateOf } from "../lib/clock.ts";
 import type { AnyCore } from "../server/any-core.ts";
@@ -37,7 +38,7 @@ export class Taps {
   }
 }
 
-/** null if there is no such link. `done` is called once, at the end. */
+/** Returns null if the link does not exist or already has a tap. `done` is called once, when the tap ends. */
 function tapStream(
   core: AnyCore,
   options: TapStreamOptions,

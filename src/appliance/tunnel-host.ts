@@ -21,11 +21,10 @@ import { ServerCertificate } from "./server-certificate.ts";
 
 const LOOPBACK_CONNECT_MILLIS = 3_000;
 
-/**
- * Writes the nats-server's file to `path`, and the certificate of the loopback hop beside it. Returns a
- * function that completes each loaded configuration with what was found here. Throws an Error that names the
- * address or file which cannot be used. `conf` is null if a nats-server runs with the file, which then stays.
- */
+/** Writes the nats-server's configuration file to `path`, and the loopback hop's certificate beside it.
+ *  Returns a function that adds the addresses and certificates from this host to each loaded configuration.
+ *  Throws an Error that names an unusable address or file. `conf` is null if a nats-server already runs with
+ *  the file, which is then left unchanged. */
 export async function prepareHost(
   conf: ClusterFile | null,
   gateway: GatewayConfiguration,
@@ -33,7 +32,8 @@ export async function prepareHost(
 ): Promise<(loaded: Loaded) => Loaded> {
   await checkLoopbackHop(gateway);
   const listen = await boundAddress(gateway.listen);
-  // A nats-server advertises a name as it is written, and its certificate may be for that name only.
+  // Do not resolve a host name here: a nats-server advertises it as written, and its certificate may be valid
+  // only for that name.
   const advertise = gatewayAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   if (conf === null) requireSameHop(path, gateway);
@@ -51,7 +51,7 @@ export async function prepareHost(
   return (loaded) => {
     const next = loaded.configuration.gateway!;
     shown.follow(next.tls, advertise?.host);
-    // The addresses stay those of the written file.
+    // Keep the addresses that were written to the nats-server's file.
     const { hop, clusterUrls } = gateway.tunnel!;
     const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
     const serverName = loaded.configuration.serverName ?? hostname();
@@ -61,7 +61,7 @@ export async function prepareHost(
   };
 }
 
-/** Throws an Error if `path` is a file of the user. */
+/** Throws an Error if `path` is nats.conf, or another existing file that no tunnel has written. */
 export function requireOwnFile(path: string, natsConf: string): void {
   const before = readFile(path);
   const isForeign = "text" in before ? !before.text.startsWith(OWN_FILE) : existsSync(path);
@@ -76,15 +76,15 @@ function requireSameHop(path: string, { name, tunnel }: GatewayConfiguration): v
   );
 }
 
-/** Several tunnels may write into one folder. */
+/** Creates a state folder that is named after `path`, because several tunnels may share the parent folder. */
 function stateFolderBeside(path: string): string {
   const folder = `${resolve(path)}.state`;
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   return folder;
 }
 
-/** Returns the address on which a nats-server listens. Go takes IPv6 too for 0.0.0.0, and the first IPv4
- *  address of a name. */
+/** Returns the address on which a nats-server would listen. For 0.0.0.0, Go also listens on IPv6. For a host
+ *  name, it uses the first IPv4 address. */
 export async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress> {
   if (host === "0.0.0.0")
     return { host: whyNoListener({ host: "::", port: 0 }) === null ? "::" : host, port };
@@ -94,7 +94,8 @@ export async function boundAddress({ host, port }: BoundAddress): Promise<BoundA
   return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
 }
 
-/** The nats-server may be running and have its address, so the ports are tried at another one. */
+/** Throws an Error if the loopback hop cannot work. The ports are tested on a spare address, because a
+ *  running nats-server may already listen on its own. */
 async function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): Promise<void> {
   const hop = tunnel!.hop!;
   const hosts = new Set(
@@ -115,7 +116,7 @@ async function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration)
     );
 }
 
-/** A filter that drops packets on the loopback interface would cut off a nats-server that looks healthy. */
+/** Tests for a firewall that drops loopback packets, which would cut off a nats-server that looks healthy. */
 async function isReachable({ host, port }: BoundAddress): Promise<boolean> {
   const socket = { data() {} };
   const listener = Bun.listen({ hostname: host, port, socket });
@@ -143,7 +144,8 @@ function whyNoListener(address: BoundAddress): string | null {
   }
 }
 
-/** A certificate that fits is kept, because a running nats-server trusts no other. */
+/** Creates the hop's key and certificate. Usable ones are kept, because a running nats-server trusts no
+ *  others. */
 function ensureCertificate(certFile: string, keyFile: string, host: string): void {
   const [cert, key] = [readFile(certFile), readFile(keyFile)];
   if ("text" in cert && "text" in key && isUsable(cert.text, key.text, host)) return;
@@ -162,7 +164,8 @@ function isUsable(cert: string, key: string, host: string): boolean {
   }
 }
 
-/** A reader sees the old text or the new one, and only our user may read it. */
+/** Replaces a file atomically, and makes it readable only by our user. Throws an Error that names the
+ *  file. */
 export function replaceFile(path: string, text: string): void {
   const draft = `${path}.new`;
   try {

@@ -13,10 +13,8 @@ import type { TunnelCore } from "../server/tunnel-core.ts";
 /** How often to poll for the end of a yield. The election limits how long a yield lasts. */
 const POLL_MILLIS: Millis = 20;
 
-/**
- * How long a reload waits for a standby. A standby that has just been reloaded itself needs about a second
- * until the nats-servers have dialed it again.
- */
+/** How long a reload waits for a standby that can take over. A standby that has just reloaded its own
+ *  configuration needs about a second until the nats-servers have dialed it again. */
 const STANDBY_MILLIS: Millis = 3_000;
 const RETRY_MILLIS: Millis = 100;
 
@@ -24,12 +22,10 @@ const NO_STANDBY = 'there is no standby: gateway.name does not have the form "re
 const TUNNELS_ARE_ACTIVE =
   "a tunnel has no standby, because all tunnels are active; stop it, and its connections move to the others";
 
-/**
- * Stands down, and resolves to null when the standby has taken over, or else to the reason why it has not.
- * `planTurn` schedules the sending of what was written to connections. The yield is refused unless the digest
- * of the standby's rules equals `rules` (default: the digest of this server's rules). A stop skips this
- * check, because the standby would take over after the stop anyway.
- */
+/** Stands down for the standby. Resolves to null when the standby has taken over, or else to the reason why
+ *  it has not. `planTurn` must schedule a flush of the connections' output. The yield is refused unless the
+ *  digest of the standby's rules equals `rules`, which defaults to the digest of this server's rules. A stop
+ *  skips this check, because the standby would take over after the stop anyway. */
 export async function yieldRole(
   core: Pick<Core, "isTunnel" | "pair" | "gateways" | "rulesDigest"> | TunnelCore | null,
   cause: PlannedCause,

@@ -1,7 +1,7 @@
-// Destinations of log lines: standard error, or a file with rotation by size that can be reopened. Source:
-// nats-server 2.15, logger/log.go. All calls are synchronous, so that an exit or crash loses no line. We use
-// no rotation library: rotating-file-stream 4 drops what is queued at the exit, and pino-roll writes to
-// numbered files only.
+// The destinations of log lines: standard error, or a file that is rotated by size and can be reopened. All
+// calls are synchronous, so that an exit or crash loses no line. No rotation library is used, because
+// rotating-file-stream 4 drops queued lines at the exit, and pino-roll writes only to numbered files. Source:
+// nats-server 2.15, logger/log.go.
 
 import {
   closeSync,
@@ -30,7 +30,6 @@ export interface LogTarget {
   write(text: string): void;
   /** False if there is no file. Throws the system's error if the file cannot be opened. */
   reopen(): boolean;
-  /** Ends the use of this target. */
   close(): void;
 }
 

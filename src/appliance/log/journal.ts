@@ -1,4 +1,5 @@
-// Priorities for the lines that go to systemd's journal. Source: sd-daemon(3), systemd.exec(5).
+// Adds priority prefixes to the log lines that go to systemd's journal. Source: sd-daemon(3),
+// systemd.exec(5).
 
 import { fstatSync } from "node:fs";
 import type { Level } from "../../lib/log.ts";
@@ -21,7 +22,7 @@ export function writesToJournal(): boolean {
   return stream === `${dev}:${ino}`;
 }
 
-/** `line` has one line break, at its end. */
+/** Adds the priority, and truncates a long line. `line` must have exactly one line break, at its end. */
 export function journalLine(level: Level, line: string): string {
   const cut = line.length > LINE_CHARACTERS_MAX ? `${line.slice(0, LINE_CHARACTERS_MAX)}…\n` : line;
   return `<${PRIORITIES[level]}>${cut}`;

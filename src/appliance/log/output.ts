@@ -1,5 +1,5 @@
-// The server's log and its output, which a reload can replace without losing lines: nats-server's text format
-// or JSON, to standard error or a file.
+// Writes the server's log to standard error or a file, in nats-server's text format or as JSON. A reload can
+// replace the output without losing lines.
 
 import type { LogConfiguration } from "../../config/blocks/logging.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
@@ -17,7 +17,7 @@ export class ServerLog {
   readonly log: Log;
   #output: LogOutput;
 
-  /** Throws the system's error for the file. */
+  /** Throws the system's error if the log file cannot be opened. */
   constructor(options: LogConfiguration, clock: Clock) {
     this.#output = openLogOutput(options, process.pid);
     this.log = new Log(this.#output, clock, levelOf(options));
@@ -42,7 +42,7 @@ export class ServerLog {
     return this.#output.reopen();
   }
 
-  /** The last lines, oldest first, from all outputs. */
+  /** The most recent lines, oldest first, including those from before a reload replaced the output. */
   recent(): string[] {
     return this.#output.recent.toArray();
   }
@@ -76,8 +76,9 @@ export interface LogOutput extends LogSink {
   close(): void;
 }
 
-/** Repeated lines are held back for a second and counted; they are flushed when the process exits. `recent`:
- *  the last lines of the output that this one replaces. Throws the system's error for the file. */
+/** Opens an output. Repeated lines are held back for a second and counted, and are flushed when the process
+ *  exits. `recent` has the last lines of the output that is being replaced. Throws the system's error if the
+ *  file cannot be opened. */
 export function openLogOutput(options: LogOptions, pid: number, recent = new LogTail()): LogOutput {
   const { file, logtime, format, sizeLimit = null, filesMax = null } = options;
   const timeOf = timeFormatter();
@@ -121,7 +122,8 @@ function jsonLine(level: Level, at: Millis, message: string, logtime: boolean, f
   return `${printable(JSON.stringify({ ...time, level, message, ...fields }))}\n`;
 }
 
-/** Returns `2026/11/25 05:31:18.066513`. The text up to the second is cached, since lines often share it. */
+/** Returns a function that formats a time like `2026/11/25 05:31:18.066513`. It caches the text up to the
+ *  seconds, which consecutive lines often share. */
 function timeFormatter(): (at: Millis) => string {
   let second = -1;
   let words = "";

@@ -20,14 +20,14 @@ const SAME_CLOSE_MILLIS = 500;
 /** Maximum number of stored lines. Above it, lines are written immediately. */
 const LINES_MAX = 256;
 
-/** What lines about a connection begin with: its address, its port and its id. */
+/** The prefix of a line about a connection: its address, port and id. */
 const CONNECTION = /^(\S+):\d+ - [a-z]id:\d+ - /;
 
 /** Maximum number of errors about gateway sockets that are written in a window. */
 const ERRORS_MAX = 100;
 const ERRORS_WINDOW_MILLIS = 10_000;
 
-/** The `peer` of a line about a socket, as opposed to a line about a region. */
+/** Matches the field `peer` in a line about a socket. In a line about a region, that field is a name. */
 const SOCKET_ADDRESS = /:\d+$/;
 
 interface Line {
@@ -40,7 +40,7 @@ interface Line {
 
 export class RepeatedRefusalsSink implements LogSink {
   readonly #lines = new Map<string, Line>();
-  /** When the current window began, and the errors about gateway sockets since then. */
+  /** When the current window started, and the number of errors about gateway sockets since then. */
   #windowAt: Millis = Number.NEGATIVE_INFINITY;
   #errors = 0;
 

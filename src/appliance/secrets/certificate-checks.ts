@@ -1,4 +1,4 @@
-// Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
+// Predicts whether peers will refuse one of this server's certificates, before a handshake fails.
 
 import { X509Certificate } from "node:crypto";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
@@ -25,8 +25,8 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
   }
 }
 
-/** Throws an Error if `next` lacks the advertised host name that the certificate in use has. A nats-server
- *  would not notice such a file before a reload, so it must not take effect without one. */
+/** Throws an Error if the certificate in use is valid for the advertised host name and `next` is not. A
+ *  nats-server would not pick up such a file before a reload, so Isthmus does not either. */
 export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: string | null): void {
   if (!lacksName(inUse, advertised) && lacksName(next, advertised))
     throw new Error(
@@ -34,11 +34,8 @@ export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: stri
     );
 }
 
-/**
- * Throws an Error if the files of a gateway's tls block would admit other peers than they do with a
- * nats-server. A tunnel must admit the same peers as its server, so it also refuses CAs that may work with
- * some of them.
- */
+/** Throws an Error if Isthmus would admit different gateways with these files than a nats-server does. A
+ *  tunnel must admit the same peers as its server, so it also refuses CAs that work for only some of them. */
 export function checkSupported({ who, tls, isTunnel }: Omit<TlsUse, "context">, files: TlsFiles): void {
   const ofOwn = who.startsWith("gateway") ? unsupportedInOwn(files) : null;
   if (ofOwn !== null) throw new Error(`Isthmus cannot use ${tls.certFile}, because it ${ofOwn}`);

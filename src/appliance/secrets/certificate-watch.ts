@@ -68,7 +68,7 @@ export class CertificateWatch {
     if (this.clock.now() - this.#warnedAt >= DAY_MILLIS) this.#warn();
   }
 
-  /** For each set of TLS files on disk that was refused: the reason. */
+  /** The reasons why changed TLS files on disk were refused, one for each set of files. */
   get refusals(): string[] {
     return this.#watched.flatMap((one) =>
       one.refusal === null ? [] : `TLS of ${one.uses[0]!.who}: ${one.refusal}`,

@@ -1,5 +1,6 @@
-// Watches the credentials of leaf node remotes: connects the account of a new file, disconnects that of a
-// removed one, and logs in with renewed credentials. It never reads the configuration file.
+// Watches the credentials files of leaf node remotes. It connects an account when its file appears,
+// disconnects it when the file is removed, and logs in again when the credentials are renewed. It never reads
+// the configuration file.
 
 import type { Configuration } from "../../config/blocks/config.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -43,7 +44,7 @@ export class CredentialsWatch {
   /** When the last periodic scan began, and the state of the folders at that time. */
   #read = { at: 0, folders: "" };
 
-  /** `yieldRole` resolves when the standby has taken over, or cannot. */
+  /** `yieldRole` resolves when the standby has taken over, or when it is clear that it will not. */
   constructor(
     private readonly server: WatchingServer,
     private readonly yieldRole: (pair: Pair) => Promise<unknown>,

@@ -1,5 +1,5 @@
-// The leaf node remotes of a configuration with their credentials. An entry with a folder becomes one remote
-// for each file. A bad file affects only its own account.
+// Reads the credentials of a configuration's leaf node remotes. An entry that names a folder becomes one
+// remote for each file in it. An unusable file affects only its own account.
 
 import { readdirSync } from "node:fs";
 import type { Configuration } from "../../config/blocks/config.ts";
@@ -12,7 +12,7 @@ import { type FileContent, readCredentialsFile } from "./credentials-file.ts";
 
 const ENDING = ".creds";
 
-/** The result of one reading of all files. */
+/** The result of one scan of all credentials files. */
 export interface CredentialsSet {
   readonly configuration: Pick<Configuration, "leaf">;
   /** The remotes in the order of the configuration. Those from one folder are sorted by account name. */
@@ -24,10 +24,11 @@ export interface CredentialsSet {
    */
   readonly contents: ReadonlyMap<string, FileContent>;
   readonly logins: ReadonlyMap<string, LeafCredentials>;
-  /** By folder: the accounts that had a file. */
+  /** For each folder, the accounts that had a file in it. */
   readonly listings: ReadonlyMap<string, readonly string[]>;
 }
 
+/** Returns whether the local `account` may now log in to a different account of the cluster. */
 export type AccountChangeCheck = (account: string, clusterAccount: string) => boolean;
 
 /** A remote whose credentials are still being chosen. */
@@ -92,10 +93,8 @@ export function* readCredentials(
   return { configuration, contents, listings, ...resultOf(candidates, statuses) };
 }
 
-/**
- * Whether an unusable file is an error. It is no error for a file in a credentials folder or for the file of
- * the `inspect` remote, because the other accounts work without these files.
- */
+/** Whether an unusable file is an error. It is not for a file in a credentials folder, or for the `inspect`
+ *  remote's file, because the other accounts work without these files. */
 function isRequired({ isOfFolder, remote }: Candidate): boolean {
   return !isOfFolder && remote.inspect !== true;
 }

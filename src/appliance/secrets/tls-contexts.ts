@@ -1,5 +1,4 @@
-// TLS contexts, made from the tls blocks of the configuration. Reads the certificate files at the start and
-// when they change.
+// Creates the TLS contexts for the configuration's tls blocks, and reads their certificate files.
 
 import { readFileSync } from "node:fs";
 import type { Configuration } from "../../config/blocks/config.ts";
@@ -91,7 +90,7 @@ export class TlsContexts implements TlsSettings {
     };
   }
 
-  /** The contexts by key, for those that have a tls block. */
+  /** Returns a context for each entry that has a tls block, under the key that `read` returns. */
   #all<T, K>(
     each: readonly T[],
     read: (one: T) => readonly [key: K, who: string, tls: TlsConfiguration | null],
@@ -131,7 +130,7 @@ export class TlsContexts implements TlsSettings {
   }
 }
 
-/** Reads the files of a tls block. Throws the system's error for a file. */
+/** Reads the files of a tls block. Throws the system's error if a file cannot be read. */
 export function tlsOptions(tls: TlsConfiguration | ListenerTlsConfiguration): TlsOptions {
   return {
     ...readFiles(tls),

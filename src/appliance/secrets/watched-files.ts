@@ -1,4 +1,4 @@
-// Notices that files were written or replaced, such as certificates and passwords.
+// Detects by polling that files, such as certificates and passwords, have been written or replaced.
 
 import { statSync } from "node:fs";
 import { Lasting } from "../../lib/lasting.ts";
@@ -47,7 +47,7 @@ export class WatchedFiles {
   }
 }
 
-/** A text that changes when the file is replaced or written. */
+/** Returns a fingerprint that changes when the file is written or replaced. */
 export function stateOf(file: string): string {
   try {
     const { ino, size, mtimeMs, ctimeMs } = statSync(file);

@@ -1,5 +1,5 @@
-// Logged-in connections by account, and the limits on their number, for configured and JWT accounts. Source:
-// client-and-auth.md §4, nats-server 2.15.
+// Tracks the logged-in connections of each account, and enforces the account's connection limits. It serves
+// both configured accounts and JWT accounts. Source: client-and-auth.md §4, nats-server 2.15.
 
 import {
   ACCOUNT_FULL,
@@ -21,7 +21,7 @@ export type AccountMember = ClientSession | LeafAccepted;
 export interface Admission {
   readonly credentials: Credentials;
   readonly login: Pick<Login, "account" | "publish" | "subscribe" | "responses" | "signedBy">;
-  /** The configured password or hash that the login matched; "": none. */
+  /** The configured password or hash that the login matched; "" if none was needed. */
   readonly proof: string;
 }
 
@@ -36,12 +36,12 @@ const NO_CONNECTIONS: Group = { clients: new Set(), leafs: new Set() };
 export class AccountConnections {
   readonly #groups = new Map<string, Group>();
   readonly #groupOfMember = new Map<AccountMember, Group>();
-  /** How each connection logged in. */
   readonly admissions = new Map<AccountMember, Admission>();
 
   constructor(private readonly log: Log) {}
 
-  /** Adds a connection. false: the account has its maximum number of connections of this kind. */
+  /** Adds a connection. Returns false if the account already has its maximum number of connections of this
+   *  kind. */
   admit(member: AccountMember, account: string, bounds: AccountBounds, admission: Admission): boolean {
     const group = this.#groupOf(account);
     if (isFull(group, member.kind, bounds)) {
@@ -59,7 +59,6 @@ export class AccountConnections {
     return this.#groups.get(account)?.clients.size ?? 0;
   }
 
-  /** Removes a closed connection. */
   remove(member: AccountMember): void {
     const group = this.#groupOfMember.get(member);
     group?.clients.delete(member);
@@ -68,9 +67,9 @@ export class AccountConnections {
     this.admissions.delete(member);
   }
 
-  /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` is
-   *  called for each connection; it must close a connection that is no longer allowed, and return false for
-   *  it. `onRemaining` is called for each remaining connection. */
+  /** Applies new limits to an account, and closes its newest connections if it has too many. `stays` is
+   *  called for each connection first; it must close a connection that is no longer allowed, and return false
+   *  for it. `onRemaining` is called for each connection that stays open. */
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
@@ -109,7 +108,7 @@ export class AccountConnections {
   }
 }
 
-/** The connection type as users' `allowed_connection_types` name it. */
+/** Returns the connection's type, as it is written in `allowed_connection_types`. */
 export function connectionTypeOf({
   kind,
   webSocket,

@@ -1,4 +1,4 @@
-// The configured accounts and users, and the check of a client's or leaf node's login against them.
+// Checks the login of a client or leaf node against the configured accounts and users.
 
 import { nameKey, subjectKey } from "../../access/accounts/distinguished-name.ts";
 import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
@@ -17,7 +17,7 @@ import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
 import type { AccountsOptions, UserOptions } from "./options.ts";
 
 export interface ConnectingPeer extends Pick<AccountMember, "nonce" | "webSocket" | "certificate" | "kind"> {
-  /** The public key whose signature was verified at an earlier login; absent: none. */
+  /** The public key whose signature was verified at an earlier login, if any. */
   readonly signedBy?: string | undefined;
 }
 
@@ -61,7 +61,7 @@ export class ConfiguredUsers {
     return this.options.operator != null;
   }
 
-  /** Whether no login is configured. */
+  /** Whether no authentication is configured, so that anyone may connect. */
   get isOpen(): boolean {
     if (this.#isOperated || this.options.admitsGuests === true) return false;
     return this.#users.size === 0 && this.#keys.size === 0 && this.options.token === null;
@@ -77,10 +77,10 @@ export class ConfiguredUsers {
     return webSocket ? webSocketMapsCertificates : mapsCertificates;
   }
 
-  /** Returns the account and permissions for these credentials; null if they are refused. The ways to log in
-   *  are tried in nats-server's order, for clients and leaf nodes alike: nkey, certificate, no credentials,
-   *  token, password. With `mapsCertificates` the certificate names the user. Source: nats-server 2.15,
-   *  auth.go, processClientOrLeafAuthentication. */
+  /** Returns the account and permissions for these credentials, null if they are refused, or "waits" while a
+   *  password is being hashed. The methods are tried in nats-server's order, for clients and leaf nodes
+   *  alike: nkey, certificate, no credentials, token, password. With `mapsCertificates`, the certificate
+   *  names the user. Source: nats-server 2.15, auth.go, processClientOrLeafAuthentication. */
   login(
     credentials: Credentials,
     from: ConnectingPeer,
@@ -206,7 +206,7 @@ class UnknownUsers {
   }
 }
 
-/** Users by the names that certificates may contain. */
+/** Finds users by the names that a certificate may contain. */
 class UsersByName<U extends { readonly user: string | null }> {
   readonly plain = new Map<string, U>();
   /** Users whose name is a certificate subject, in a normalized spelling. */
@@ -221,14 +221,15 @@ class UsersByName<U extends { readonly user: string | null }> {
     }
   }
 
-  /** The user of the first of these names that has one. */
+  /** Returns the user that matches the earliest of these names. */
   first(names: readonly string[]): U | undefined {
     return names.map((name) => this.plain.get(name)).find((user) => user !== undefined);
   }
 }
 
-/** Tries the e-mail, DNS and URI names, then the subject in any spelling, then its literal texts. Users of
- *  `leafnodes.authorization` and of gateways do not have the second step. */
+/** Finds a certificate's user. It tries the e-mail, DNS and URI names, then the subject in any spelling, and
+ *  then the subject's literal text. Logins with `leafnodes.authorization` and gateway logins skip the second
+ *  step. */
 function userOfCertificate<U extends { readonly user: string | null }>(
   certificate: CertificateNames | null,
   names: UsersByName<U>,

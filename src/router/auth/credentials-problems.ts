@@ -1,8 +1,9 @@
-// What is wrong with the credentials of leaf node remotes, for the list of problems and `isthmus check`.
+// Reports unusable and expiring credentials of leaf node remotes, for the list of problems and `isthmus
+// check`.
 
 import { dayText, type Millis } from "../../lib/clock.ts";
 
-/** Remaining lifetime below which credentials or certificates are a problem. */
+/** Credentials and certificates are reported as a problem when they expire within this time. */
 export const EXPIRY_WARNING_MILLIS: Millis = 14 * 24 * 60 * 60 * 1_000;
 
 /** A credentials file or folder, as it was last read. */
@@ -12,7 +13,8 @@ export interface CredentialsStatus {
   readonly account: string | null;
   /** A sentence that names the file and says why its content is not used; null if it is used. */
   readonly fault: string | null;
-  /** When the credentials for the next login expire, in ms since 1970; Infinity: never, or there are none. */
+  /** When the credentials for the next login expire, in milliseconds since 1970. It is Infinity if they never
+   *  expire, or if there are none. */
   readonly expiresAt: Millis;
 }
 

@@ -1,5 +1,5 @@
-// Decides the logins of clients and leaf nodes. After a reload, every connection's login is checked again
-// with its original credentials and certificate.
+// Authenticates clients and leaf nodes. After a reload, every connection's login is checked again with its
+// original credentials and certificate.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
@@ -36,7 +36,8 @@ export class Logins {
     this.members = new AccountConnections(world.log);
   }
 
-  /** The login for these credentials, with the limits of its account; null if they are refused. */
+  /** Returns the login for these credentials, with its account's limits. Returns null if they are refused,
+   *  and "waits" if the result is not known yet. */
   login(credentials: Credentials, from: AccountMember): LoginAnswer {
     const { operator, accounts, options } = this.core;
     if (operator !== null) return operator.login(credentials, from);

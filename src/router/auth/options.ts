@@ -1,4 +1,5 @@
-// Who may log in: configured accounts and users, or the JWTs that an operator has signed.
+// The options that say who may log in: either configured accounts and users, or JWTs that an operator has
+// signed.
 
 import { type AccountBounds, NO_BOUNDS } from "../../access/accounts/login.ts";
 import type { TrustOptions } from "../../access/jwt/trust.ts";
@@ -34,15 +35,15 @@ export interface AccountsOptions {
   readonly bounds?: ReadonlyMap<string, AccountBounds>;
   /** The token that logs in to the global account; null without one. */
   readonly token: string | null;
-  /** The user as which clients without credentials log in. null: they are refused, unless no login is
-   *  required or `admitsGuests` is set. */
+  /** The user that is assigned to clients without credentials. If it is null, they are refused, unless no
+   *  login is required or `admitsGuests` is set. */
   readonly noAuthUser: string | null;
   /** Like `noAuthUser`, for WebSocket clients; if absent, `noAuthUser` applies to them too. */
   readonly webSocketNoAuthUser?: string | null;
-  /** Clients and leaf nodes without credentials log in to the global account although users are
-   *  configured. */
+  /** Whether clients and leaf nodes without credentials may log in to the global account, even though users
+   *  are configured. */
   readonly admitsGuests?: boolean;
-  /** Whether a client's certificate names the user as which it logs in. Absent: false. */
+  /** Whether a client's certificate determines its user. The default is false. */
   readonly mapsCertificates?: boolean;
   /** Like `mapsCertificates`, for WebSocket clients. */
   readonly webSocketMapsCertificates?: boolean;
@@ -62,7 +63,8 @@ export interface OperatorOptions {
 
 /** Options of a directory with account JWTs. */
 export interface ResolverOptions {
-  /** full: has every account. cache: has the accounts that were used here, and looks up the others. */
+  /** A `full` resolver has every account. A `cache` has the accounts that were used here, and looks up the
+   *  others. */
   readonly type: "full" | "cache";
   /** Whether a request signed by an operator may delete accounts. */
   readonly allowDelete: boolean;

@@ -1,5 +1,5 @@
-// Imports, exports and mappings of operator-mode accounts, computed from their JWTs. An import takes effect
-// only if the exporting account's JWT allows it. Source: client-and-auth.md §4.
+// Computes the imports and subject mappings of an account in operator mode from its JWT. An import takes
+// effect only if the exporting account's JWT allows it. Source: client-and-auth.md §4.
 
 import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
 import { activation } from "../../access/jwt/activation.ts";
@@ -27,7 +27,8 @@ export interface AccountTraffic {
   readonly refused: readonly string[];
 }
 
-/** `claimsOf` returns null for an unknown account. */
+/** Returns the imports and mappings that are valid at `nowSeconds`. `claimsOf` must return null for an
+ *  unknown account. */
 export function trafficOf(
   claims: AccountClaims,
   claimsOf: (key: string) => AccountClaims | null,

@@ -1,4 +1,4 @@
-// What operator mode uses of the server and of the outside world.
+// The interfaces through which operator mode uses the server and the outside world.
 
 import type { Clock } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
@@ -28,8 +28,8 @@ export interface OperatorWorld {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Fetches the JWT of an account and passes it to `Operator.fetched`. Absent: accounts are known from the
-   *  start. */
+  /** Fetches an account's JWT from the resolver's URL, and passes it to `Operator.fetched`. It is absent if
+   *  the resolver has no URL. */
   fetchAccount?(key: string): void;
   /** The directory of account JWTs, if the resolver has one. */
   readonly accountDisk?: AccountDisk;

@@ -1,5 +1,5 @@
-// Operator mode: logins to accounts defined by JWTs, and the effect of new JWTs on connections. Source:
-// client-and-auth.md §4.
+// Implements operator mode, in which JWTs define accounts and users. It checks logins, fetches unknown
+// accounts, and applies new JWTs to open connections and to imports. Source: client-and-auth.md §4.
 
 import type { Credentials, LoginAnswer } from "../../access/accounts/login.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
@@ -34,7 +34,7 @@ interface AccountFetch {
 
 const MILLIS_PER_SECOND = 1_000;
 
-/** Time during which an account that was not found is not fetched again. */
+/** An account that was not found is not fetched again for this long. */
 const MISSING_MILLIS: Millis = 1_000;
 
 /** Maximum number of accounts that are remembered as not found. */
@@ -56,7 +56,7 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
-  /** When accounts expire, for those that do. */
+  /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
   /** The account that could not be fetched. It is set only while the logins that waited for it are
    *  resumed. */
@@ -98,8 +98,8 @@ export class Operator {
     return this.#storeAll(files, []);
   }
 
-  /** Stores all accounts before their imports are resolved, because they may import from each other. Returns
-   *  their public keys. */
+  /** Stores all accounts before it resolves their imports, because they may import from each other. Returns
+   *  the accounts' public keys. */
   #storeAll(files: readonly AccountFile[], preload: readonly string[]): string[] {
     const taken: { key: string; stored: Stored }[] = this.resolver
       .restore(files)
@@ -162,7 +162,7 @@ export class Operator {
     if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
   }
 
-  /** Called with the JWT that fetchAccount asked for, or with null and the reason `why`. */
+  /** Completes a fetch. `jwt` is null if the fetch failed, and `why` then gives the reason. */
   fetched(key: string, jwt: string | null, why: string): void {
     const waiting = this.#fetching.get(key);
     if (waiting === undefined) return;
@@ -261,7 +261,8 @@ export class Operator {
     return this.core.world.fetchAccount !== undefined || this.resolver.looksUp(key);
   }
 
-  /** Starts to fetch an account unless a fetch is running; null if it cannot be fetched. */
+  /** Returns the account's running fetch, or starts one. Returns null if the account cannot be fetched, or if
+   *  too many fetches are running. */
   #startFetch(key: string, ip = ""): AccountFetch | null {
     const { world } = this.core;
     const known = this.#fetching.get(key);
@@ -317,7 +318,8 @@ export class Operator {
     return this.#register(claims) ? stored : "full";
   }
 
-  /** Registers claims that are in the store. false: there is no room for another account. */
+  /** Registers claims that are already in the store. Returns false if there is no room for another
+   *  account. */
   #register(claims: AccountClaims): boolean {
     this.#receivedAt.set(claims.subject, dateOf(this.core.world.clock));
     if (claims.expires > 0) this.#expiries.set(claims.subject, claims.expires * MILLIS_PER_SECOND);
@@ -366,7 +368,7 @@ export class Operator {
   }
 }
 
-/** The close reason and error text for a connection that must not stay. */
+/** Returns the close reason and the -ERR text for a connection whose login is no longer valid. */
 function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
   if (code === "revoked") return ["Credentials Revoked", "User Authentication Revoked"];
   if (code === "account-expired") return ["Authentication Expired", "Account Authentication Expired"];
@@ -375,9 +377,9 @@ function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
 
 /** Keeps the imports between accounts up to date when a JWT changes or an activation token expires. */
 class AccountImports {
-  /** Earliest expiry of an activation, by importing account. */
+  /** For each importing account, the earliest expiry of its activation tokens, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
-  /** Importing accounts, by exporting account. */
+  /** For each exporting account, the accounts that import from it. */
   readonly #importers = new Map<string, Set<string>>();
 
   constructor(
@@ -387,7 +389,7 @@ class AccountImports {
     private readonly fetch: (key: string) => void,
   ) {}
 
-  /** Called when an account has a new JWT. */
+  /** Call it when an account has a new JWT or has been deleted. */
   changed(key: string): void {
     this.#update(key);
     for (const importer of this.#importers.get(key) ?? []) if (importer !== key) this.#update(importer);

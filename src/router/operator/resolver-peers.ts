@@ -1,5 +1,5 @@
-// Connects the account resolver with those of other servers, over the system account: sends its requests, and
-// answers theirs. Source: client-and-auth.md §4.1.
+// Connects the account resolver to other servers' resolvers through the system account. It sends our requests
+// and answers theirs. Source: client-and-auth.md §4.1.
 
 import { RESOLVER_PACK, RESOLVER_SUBJECTS } from "../../access/jwt/resolver-messages.ts";
 import type { Log } from "../../lib/log.ts";
@@ -46,8 +46,9 @@ export class SystemPeers implements ResolverPeers {
   }
 }
 
-/** The connections to hubs in the system account. Account updates from the hubs' resolvers arrive only while
- *  such a connection forwards messages. So a standby gets no updates. */
+/** Detects new connections to hubs in the system account. Updates from the hubs' resolvers arrive only while
+ *  such a connection forwards messages, so a standby misses them, and must catch up when it becomes
+ *  active. */
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 

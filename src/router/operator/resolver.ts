@@ -1,4 +1,4 @@
-// The store of account JWTs: in memory, or also in a directory that is synchronized with other servers.
+// Stores account JWTs in memory, and optionally in a directory that is synchronized with other servers.
 // Source: client-and-auth.md §4.1, nats-server 2.15.
 
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "../../access/jwt/limits.ts";
@@ -18,7 +18,7 @@ import { FETCH_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import type { ResolverOptions } from "../auth/options.ts";
 
-/** A file that may hold an account, or the reason why it is ignored. */
+/** The content of an account's file, or the reason why the file is ignored. */
 export type AccountFile =
   | { readonly file: string; readonly key: string; readonly jwt: string }
   | { readonly file: string; readonly problem: string };
@@ -40,7 +40,7 @@ const MILLIS_PER_SECOND = 1_000;
 
 export class AccountResolver {
   readonly store: ResolverStore;
-  /** null: there is no way to reach other resolvers. */
+  /** It is null if other resolvers cannot be reached. */
   peers: ResolverPeers | null = null;
   /** Called with the public keys of accounts whose claims are new, and of deleted accounts. */
   onChange: (changed: readonly string[], deleted: readonly string[]) => void = () => {};
@@ -92,8 +92,8 @@ export class AccountResolver {
     return null;
   }
 
-  /** Returns the response to a message on this subject of the system account; null if it is no resolver
-   *  request. `payload` has no headers. */
+  /** Returns the response to a message in the system account; null if the subject is not a request that this
+   *  resolver answers. `payload` must not include headers. */
   answerRequest(subject: string, payload: Uint8Array): ResolverAnswer | null {
     const request = resolverRequest(subject);
     if (request === null) return null;

@@ -1,5 +1,6 @@
-// On gateways an account is only a name, such as that of a credentials file. Its *identity* is the public key
-// that the cluster gives at the login. Sidecars send each other their identities, and compare them:
+// Keeps different accounts that have the same name from exchanging messages. On a gateway connection, an
+// account is only a name, such as that of a credentials file. Its *identity* is the public key that the
+// cluster reports at the login. Sidecars send each other their identities and compare them:
 //
 //   - An inbound connection from a region keeps an account closed until both identities are known and agree.
 //     It sends no interest and accepts no message. The other server does the same, so nothing crosses.
@@ -28,6 +29,7 @@ import type { LeafRemoteOptions } from "../leaf/options.ts";
 import type { LeafRemote } from "../leaf/remotes.ts";
 import { forwardsAsSpoke, loginOf } from "./cluster-account.ts";
 
+/** Rules that allow nothing. They apply to an account until its identities agree. */
 const UNCONFIRMED = new SubjectRules([], "account identity");
 
 export interface IdentitiesContext extends Pick<SessionCore, "accounts" | "ownAccounts" | "hasAccount"> {
@@ -50,7 +52,7 @@ interface Statement {
   readonly isUntrusted?: boolean;
 }
 
-/** All maps are by account name. */
+/** All maps in this class are keyed by account name. */
 export class AccountIdentities implements IdentityEvents {
   /** The remote whose login gives an account its identity: the account's first remote with credentials. */
   #remotes = new Map<string, LeafRemoteOptions>();
@@ -89,8 +91,8 @@ export class AccountIdentities implements IdentityEvents {
     else if (this.keyOf(name) === null) this.#set(name, "unknown");
   }
 
-  /** The cluster has accepted the login of a remote, in the account `actual`. Returns a sentence that says
-   *  why the connection must be closed; null if it may go on. */
+  /** Call it when the cluster has accepted a remote's login into the account `actual`. Returns a sentence
+   *  that says why the connection must be closed; null if it may stay open. */
   loggedIn(remote: LeafRemoteOptions, actual: string): string | null {
     const { account, credentials, credentialsFile } = remote;
     const first = this.#remotes.get(account);
@@ -225,8 +227,8 @@ export class AccountIdentities implements IdentityEvents {
   }
 
   /** Opens or closes the account on this connection. The gateway protocol cannot revoke an open account, so
-   *  closing it takes a reconnect. `isChanged`: our identity has changed, so an open account needs a new
-   *  agreement. */
+   *  closing it takes a reconnect. `isChanged` means that our identity has changed, so that an open account
+   *  needs a new agreement. */
   #review(session: GatewayInbound, name: string, isChanged = false): void {
     if (session.closing !== null || !this.#compares(session) || !this.#own.has(name)) return;
     const theirs = this.#regionIdentities.get(session)?.get(name);
@@ -256,8 +258,8 @@ export class AccountIdentities implements IdentityEvents {
   }
 
   /** Whether other servers suggest that the account's identity should be `key`: the peer or a region has
-   *  `key`, and no region has our current identity. The test is made with and without the untrusted regions,
-   *  so that such a region cannot prevent a true result by sending our current identity. */
+   *  `key`, and no region has our current identity. The test runs both with and without the untrusted
+   *  regions, so that such a region cannot veto the change by sending our current identity. */
   isExpected(name: string, key: string): boolean {
     return [this.#trustedStatements(name), this.#regionStatements(name)].some((regions) => {
       const isUsed = regions.some(({ identity }) => identity === this.keyOf(name));

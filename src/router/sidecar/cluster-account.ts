@@ -10,11 +10,9 @@ const GLOBAL_ACCOUNT = "$G";
 
 type Remote = Pick<LeafRemoteOptions, "account" | "remoteAccount" | "credentialsFile" | "hub" | "inspect">;
 
-/**
- * Returns a sentence that says why the remote must not forward; null if it may. `actual`: the cluster's name
- * for the account of the login, which is a public key with an operator; "" if unknown. Without gateways, only
- * `remote_account` is checked: as in nats-server, the local name is then private.
- */
+/** Returns a sentence that says why the remote must not forward; null if it may. `actual` is the cluster's
+ *  name for the login's account, which is a public key in operator mode, or "" if it is unknown. Without
+ *  gateways, only `remote_account` is checked, because the local name is then private, as in nats-server. */
 export function wrongAccount(remote: Remote, actual: string, hasGateways: boolean): string | null {
   const { account, remoteAccount = null } = remote;
   const expected = remoteAccount ?? account;

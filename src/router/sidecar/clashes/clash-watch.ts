@@ -1,7 +1,6 @@
-// The server's part in keeping equal JetStream names apart (src/router/sidecar/clashes/name-clashes.ts): it
-// triggers the review of the clashes, reports them to the standby, and lists them as problems. A standby
-// cannot find clashes itself, because it cannot tell the cluster's own interest from the interest that the
-// active server has brought in from other regions.
+// Periodically reviews the JetStream name clashes (name-clashes.ts), reports them to the standby, and lists
+// them as problems. A standby cannot find clashes itself, because it cannot tell the cluster's own interest
+// from the interest that the active server has brought in from other regions.
 
 import type { Millis } from "../../../lib/clock.ts";
 import { CLASH_MILLIS } from "../../../lib/limits.ts";

@@ -1,5 +1,5 @@
-// A clash: a JetStream consumer or object store name that several regions claim. It decides for which of
-// these regions the name's messages are blocked. The reasons are in
+// A clash is a JetStream consumer or object store name that several regions claim. This file decides for
+// which of these regions the name's messages are blocked. The reasons are in
 // docs/develop/decisions/0034-equal-jetstream-names.md.
 
 import type { Millis } from "../../../lib/clock.ts";
@@ -11,9 +11,9 @@ import type { JetStreamName } from "../../../protocol/subject/jetstream-name.ts"
  *  overlap only means that a JetStream leader has moved, or that the interest was about to be removed. */
 const LASTING_MILLIS: Millis = 2_000;
 
-/** The precedence of a region's claim. `trusted`: it blocks all other claims. `listed`: the region is under
- *  an allow list, and its claim blocks only later `listed` claims and `absent` ones. `absent`: the region has
- *  been down for a long time, and its claim blocks no other. */
+/** The precedence of a region's claim. A `trusted` claim blocks all others. A `listed` claim comes from a
+ *  region under an allow list, and blocks only later `listed` claims and `absent` ones. An `absent` claim
+ *  comes from a region that has been down for a long time, and blocks no other claim. */
 export const STANDINGS = ["trusted", "listed", "absent"] as const;
 export type Standing = (typeof STANDINGS)[number];
 

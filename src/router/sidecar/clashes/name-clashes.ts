@@ -25,7 +25,7 @@ const REVIEW_MILLIS: Millis = 5_000;
 const OWN_HOLDERS = [InterestKind.Hub, InterestKind.Spoke, InterestKind.Route];
 
 export class NameClashes implements Clashes {
-  /** By the name of the account, and by pattern. */
+  /** The clashes, keyed by account name and then by subject pattern. */
   readonly accounts = new Map<string, Map<string, Clash>>();
   #count = 0;
 
@@ -34,8 +34,8 @@ export class NameClashes implements Clashes {
     readonly ownRegion: string,
   ) {}
 
-  /** Sets `clash` and `isKeptApart` in the target set of the subject buf[from, to). They say which regions
-   *  must not exchange its messages with this one. */
+  /** Sets `clash` and `isKeptApart` in the target set of the subject buf[from, to). These fields determine
+   *  with which regions the subject's messages must not be exchanged. */
   restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void {
     const name = jetStreamNameOf(buf, from, to);
     if (name === null) return;

@@ -1,5 +1,5 @@
-// The cluster as the witness of the election, over all our connections to it. PINGs check that it responds,
-// and probes ask it which server is active.
+// Uses the cluster as the election's witness, across all our leaf node connections to it. PINGs check that
+// the cluster responds, and probes find out which server is active.
 //
 // Rule 13: a PONG can wait behind any number of messages, so all input from a hub is a sign of life too. But
 // input does not show that the hub reads what we send. So while a PONG is late, we send probes. If the hub
@@ -27,12 +27,13 @@ const CONFIRMED_MAX = 8;
  *  25 PINGs per second for all of them together. */
 const PING_MILLIS_PER_HUB: Millis = 40;
 
+/** The health check of one connection to the cluster. */
 interface Check {
   readonly hub: Hub;
   readonly session: HubSession;
   /** When the last PING was sent. */
   sentAt: Millis;
-  /** Where that PING ends in the output. */
+  /** The position in the connection's output at which that PING ends. */
   pingEnd: number;
   /** Two timers that run while that PING has no PONG, and exclude stalls of this process. `waitedMillis`:
    *  time without a sign that the hub reads our output. `quietMillis`: time without any input from the
@@ -43,7 +44,7 @@ interface Check {
   blockedSince: Millis;
   /** The round of probes that was sent just before the PING; 0 for none. */
   round: number;
-  /** Monitoring shows the connection as a standby. */
+  /** Whether the connection has been marked as a standby for monitoring. */
   standsBy: boolean;
   /** The connection has stopped forwarding, and has sent a PING after its last line. Input that arrives
    *  before the PONG may be old. */
@@ -117,12 +118,12 @@ export class Cluster {
     return this.#all.some((check) => responds(check) && check.session.ready);
   }
 
-  /** Whether any account has an authentic presence subscription of this server. */
+  /** Whether any account has an authentic presence subscription of the named server. */
   shows(gateway: string): boolean {
     return this.#all.some(({ hub }) => hub.shows(gateway));
   }
 
-  /** Whether any account has a presence subscription of a matching server, whatever its MAC. */
+  /** Whether any account has a presence subscription, authentic or not, whose author satisfies `isAuthor`. */
   hasPresence(isAuthor: (gateway: string) => boolean): boolean {
     return this.#all.some(({ hub }) => hub.claims.some(({ gateway }) => isAuthor(gateway)));
   }
@@ -166,7 +167,7 @@ export class Cluster {
     for (const check of this.#pending) {
       const { session } = check;
       if (!session.isChecking) continue;
-      // The PING may wait behind other output, of which the hub has just read a part.
+      // The PING may be queued behind other output, so any progress of that output shows that the hub reads.
       const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
       check.blockedSince = session.blockedSince;
       if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
@@ -188,8 +189,8 @@ export class Cluster {
     for (const checks of byServer(late)) probeLate(checks, fresh, now);
   }
 
-  /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
-   *  each heartbeat, and the others alternately. */
+  /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING at the
+   *  heartbeat interval, and the other connections less often. */
   send(now: Millis): void {
     const { byServer } = this.#current;
     const watched = byServer.map((checks) => checks.find(isIdle));
@@ -296,9 +297,9 @@ function isIdle({ session }: Check): boolean {
   return !session.isChecking;
 }
 
-/** Rule 13: checks by probes that a hub reads our output. `late`: the connections to that hub that have
- *  input, but no PONG. They probe alternately. One probe that the peer has confirmed counts for all these
- *  connections, because a thousand accounts can be late together. */
+/** Rule 13: uses probes to check that a hub reads our output. `late` lists the connections to that hub that
+ *  have input but no PONG, and they take turns probing. One probe that the peer has confirmed counts for all
+ *  of them, because a thousand accounts can be late together. */
 function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
   const isConfirmed = ({ hub, sentAt }: Check): boolean =>
     confirmed.some((nonce) => hub.hasProbed(nonce, sentAt));

@@ -17,7 +17,8 @@ import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLIS } from "./tim
  *  snapshot of interest does not rule out a conflicting server. */
 const REPLY_MILLIS: Millis = 250;
 
-/** Time in which a server that has left the cluster withdraws the cluster's interest from its gateways. */
+/** The time that a conflicting server needs, after it has left the cluster, to withdraw the cluster's
+ *  interest from its gateways. */
 const WITHDRAW_MILLIS: Millis = 500;
 
 export class Conflicts {
@@ -57,8 +58,8 @@ export class Conflicts {
     for (const inbound of this.host.inbounds()) inbound.close("Cluster Name Conflict");
   }
 
-  /** Returns the configuration error that keeps this server from forwarding any account, with advice; else
-   *  null. A conflict in only some accounts gives null: a leaf node can pose as a conflicting server in its
+  /** The configuration error, with advice, if conflicts keep this server from forwarding all of its accounts.
+   *  It is null if only some accounts have a conflict: a leaf node can pose as a conflicting server in its
    *  own account, and that must not make the whole server unhealthy. */
   get problem(): string | null {
     const hubs = [...this.hubs.values()].filter(({ regions }) => regions.length > 0);

@@ -14,7 +14,8 @@ const CAUSES_MAX = 32;
 /** If more accounts than this are down, they count as a single cause. */
 const NAMED_ACCOUNTS_MAX = 8;
 
-/** In a heartbeat: the number of yields for a cause, and the time of the last on the author's clock. */
+/** An entry in a heartbeat: a cause, its number of yields, and the time of the last yield on the sender's
+ *  clock. */
 export type DampedCause = readonly [cause: string, count: number, at: Millis];
 
 /** Names what the active server is missing, such as `region "west"`. */
@@ -25,10 +26,10 @@ export function causesOf(regions: readonly string[], accounts: readonly string[]
 }
 
 export class Damping {
-  /** By cause, oldest first. */
+  /** The number of yields and the time of the last one, by cause. The oldest entry comes first. */
   readonly #yields = new Map<string, { readonly count: number; readonly at: Millis }>();
 
-  /** Counts a yield when it begins, so one that fails is not repeated at once either. */
+  /** Counts a yield. Call it when the yield begins, so that a failed yield is not repeated at once either. */
   count(cause: string, now: Millis): void {
     this.#set(cause, this.#countOf(cause, now) + 1, now);
   }

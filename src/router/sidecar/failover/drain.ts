@@ -1,6 +1,7 @@
-// What a server that yields does with the messages that it has accepted but not yet delivered. The standby
-// has connections of its own, so its messages could overtake them. Before the standby may take over, each
-// connection must therefore confirm that its other end has read them, or else is reset.
+// Delivers or drops the messages that a yielding server has accepted but not yet delivered. The standby has
+// its own connections, so its messages could overtake them. Before the standby may take over, each connection
+// must therefore confirm with a PONG that the remote end has read everything. A connection that does not
+// confirm in time is reset.
 
 import type { Session } from "../../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
@@ -17,7 +18,8 @@ export class Drain {
     this.#endsAt = now + DRAIN_MILLIS;
   }
 
-  /** Returns true once each connection has confirmed or has been reset. With `mustEnd`, it does not wait. */
+  /** Returns true once each connection has confirmed or is closing. With `mustEnd`, unconfirmed connections
+   *  are reset at once. */
   tick(now: Millis, mustEnd: boolean): boolean {
     for (const [link, isPinged] of this.#links) {
       if (link.closing !== null || (isPinged && link.isSynced)) this.#links.delete(link);

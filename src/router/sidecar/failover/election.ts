@@ -1,7 +1,7 @@
-// Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
-// and detects the events of the table `ROLES`. It does no I/O: pair.ts acts on the role.
-// The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
-// active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
+// Decides whether this server is active or a standby, from the peer's heartbeats, the presence subscriptions
+// in the cluster, and the time. It does no I/O; pair.ts acts on the role. The active server stays active
+// until it fails or yields, or until the standby is better connected (reach.ts). If neither server is active,
+// the better one takes over. If both are, the one with the later term stays. The smaller name breaks ties.
 // "Rule N" refers to the list in failover.ts.
 
 import { assert } from "../../../lib/assert.ts";
@@ -33,7 +33,7 @@ const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
 export type RegionEvent =
   /** The peer is active, and has precedence. */
   | "superseded"
-  /** The peer is not active, and this server is next to take over. */
+  /** No server is active, and it is this server's turn to take over. */
   | "noLeader"
   /** The peer may have taken over already, or it should take over because this server can forward nothing. */
   | "uncertain"
@@ -47,12 +47,13 @@ export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, Regi
   active: { superseded: "standby", uncertain: "candidate", yielded: "standby" },
 };
 
-/** What the server sees at one step. */
+/** The election's inputs for one step. */
 export interface Situation {
   readonly now: Millis;
+  /** All input that arrived before this time has been read. */
   readonly readUntil: Millis;
   readonly reach: Reach;
-  /** A connection to the cluster forwards, and the cluster responds on it. */
+  /** Whether at least one connection forwards messages and the cluster responds on it. */
   readonly isForwarding: boolean;
   /** When a login at the cluster last succeeded while further logins were queued. */
   readonly loginsAdvancedAt: Millis;
@@ -60,7 +61,7 @@ export interface Situation {
   downAccounts(): readonly string[];
   /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
   isPresenceGone(name: string): boolean;
-  /** Whether the cluster has a presence subscription of a server that matches, whatever its MAC. */
+  /** Whether the cluster has a presence subscription, authentic or not, whose author satisfies `isAuthor`. */
   hasPresence(isAuthor: (name: string) => boolean): boolean;
 }
 
@@ -68,15 +69,17 @@ export class Election {
   role: RegionRole;
   /** When this server took its role. */
   since: Millis;
-  /** Why the role last changed. It describes the previously active server, which may be this one. */
+  /** Why the role last changed. The cause says what happened to the previously active server, which may be
+   *  this one. */
   cause: ChangeCause = "start";
   /** A server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
   /** The other server of the region; null until they have met. */
   peer: Peer | null = null;
-  /** Rule 1: the peer, while it may still be connected to the cluster as the active server. */
+  /** Rule 1: the peer that this server has replaced, for as long as it may still be connected to the cluster
+   *  as the active server. Otherwise null. */
   replaced: Peer | null = null;
-  /** This server has stood down for its peer, which has not taken over yet. It lasts DEFER_MILLIS at most. */
+  /** True from a yield until the peer has taken over, but for at most DEFER_MILLIS. */
   isYielding = false;
   readonly damping = new Damping();
   #steppedAt: Millis;
@@ -85,8 +88,8 @@ export class Election {
   #silentMillis = 0;
   #degradedMillis = 0;
   #leaderlessMillis = 0;
-  /** How many of our probes the cluster has read: since the last reply (`#unansweredProbes`), and since this
-   *  process last stalled or lost the cluster (`#awakeProbes`). */
+  /** How many of our probes the cluster has read since the leader's last sign of life (`#unansweredProbes`),
+   *  and since this process last stalled or lost the cluster (`#awakeProbes`). */
   #unansweredProbes = 0;
   #awakeProbes = 0;
   /** When the last heartbeat, probe or reply of the peer arrived. */
@@ -99,6 +102,7 @@ export class Election {
   #forwardedAt = LONG_AGO;
   /** The name of a third server in the region (possibly this one), and when a heartbeat last showed it. */
   #third = { name: "", at: LONG_AGO };
+  /** The cause of a yield that was requested for the next step. */
   #planned: PlannedCause | null = null;
 
   /** `name`: the gateway name of this server. Without a slash it has no peer, and is always active. */
@@ -110,7 +114,8 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  /** For a standby, returns its *leader*: the peer, active when last seen. Otherwise null. */
+  /** The *leader* of a standby is its peer, which was active when it was last seen. It is null in the other
+   *  roles. */
   get leader(): Peer | null {
     return this.role === "standby" ? this.peer : null;
   }
@@ -122,7 +127,8 @@ export class Election {
     return arePeers(this.name, name) && (name === this.peer?.name || !this.#isPaired(now));
   }
 
-  /** Returns the field `peer` of our heartbeats. */
+  /** Returns the value of `peer` in our heartbeats: the peer's name, "" if there is no peer, or null if this
+   *  is a third server. */
   pairedWith(now: Millis): string | null {
     return this.#isPaired(now) ? this.peer!.name : this.#isThird(now) ? null : "";
   }
@@ -140,7 +146,8 @@ export class Election {
     return this.third(now) === this.name;
   }
 
-  /** Whether we have a peer that was seen recently, has no other peer, and is connected or is our leader. */
+  /** Whether this server has a current peer. The peer must have been seen recently and must not be paired
+   *  with another server. It must also be connected to us, unless it forwards and we do not. */
   #isPaired(now: Millis): boolean {
     if (this.peer?.heartbeat == null) return false;
     const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
@@ -162,7 +169,8 @@ export class Election {
 
   // ---- inputs ----
 
-  /** Returns false if the author is a server of the region, but not the peer. */
+  /** Handles a heartbeat from the named server of this region. Returns false if that server is not the
+   *  peer. */
   onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): boolean {
     if (!this.#isPaired(now)) {
       const acceptsUs = this.#acceptsUs(heartbeat);
@@ -194,7 +202,7 @@ export class Election {
       this.#precededAt = now;
   }
 
-  /** The cluster has read one more of our probes. */
+  /** Call it each time the cluster confirms that it has read a round of our probes. */
   onProbeRead(): void {
     this.#unansweredProbes++;
     this.#awakeProbes++;
@@ -209,7 +217,7 @@ export class Election {
     }
     const standby = this.#eligibleStandby(now);
     if (standby === null) return "there is no standby that is connected to this server and to the cluster";
-    // After a stop, the standby takes over whatever it is missing.
+    // A stopping server yields even to a worse standby, because that standby would take over anyway.
     if (cause !== "stop") {
       const [region] = regionsBehind(standby, reach);
       if (region !== undefined) return `the standby "${this.peer!.name}" does not reach "${region}"`;
@@ -227,12 +235,12 @@ export class Election {
     return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, SUSPECT_MILLIS) === null;
   }
 
-  /** Whether the peer was alive at some time since ABSENT_MILLIS before `at`. */
+  /** Whether the peer's last sign of life came no more than ABSENT_MILLIS before `at`. */
   hadPeerAt(at: Millis): boolean {
     return this.#peerAliveAt >= at - ABSENT_MILLIS;
   }
 
-  /** Whether the peer is alive, but watches this server only through the cluster. */
+  /** Whether the peer has just probed, which means that it is alive but gets no heartbeats from us. */
   isProbed(now: Millis): boolean {
     return now - this.#probedAt < SUSPECT_MILLIS;
   }
@@ -314,7 +322,8 @@ export class Election {
     return peer.term === this.term ? peer.name < this.name : peer.term > this.term;
   }
 
-  /** Returns why no leader exists; null if the peer is or may be active, or if we could not replace it. */
+  /** Returns why no server is active. Returns null if the peer is or may be active, or if this server could
+   *  not replace it. */
   #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
     const { peer, leader } = this;
     if (reach.accountsUp === 0 || this.#isThird(now)) return null;
@@ -330,7 +339,8 @@ export class Election {
         ? this.cause
         : null;
     }
-    // After unanswered probes, trust an older idle heartbeat: a leader that had resumed would have replied.
+    // A heartbeat in which the leader says that it has stood down is trusted for longer after unanswered
+    // probes, because the leader would have replied if it had become active again.
     const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : SUSPECT_MILLIS);
     // "start": the leader has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
@@ -352,7 +362,7 @@ export class Election {
     return order === 0 ? this.name < this.peer!.name : order < 0;
   }
 
-  /** Returns why the peer may be taking over from this server; null if that is ruled out. */
+  /** Returns why the peer may be taking over, or should; null if this server can safely stay active. */
   #whyUncertain({ now, reach, isForwarding }: Situation): ChangeCause | null {
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
     // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
@@ -380,7 +390,8 @@ export class Election {
     return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
   }
 
-  /** Lists what we are missing if the standby is better. Only a recent heartbeat counts as evidence. */
+  /** If the standby is better, lists the regions and accounts that we are missing. Only a recent heartbeat
+   *  counts as evidence. */
   #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
     // Rule 14: ignore down accounts while logins progress. A failover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
@@ -389,7 +400,8 @@ export class Election {
     return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);
   }
 
-  /** Returns the peer's recent heartbeat if it could take over; else null. */
+  /** Returns the peer's recent heartbeat if the peer is not active and is connected to the cluster; otherwise
+   *  null. */
   #eligibleStandby(now: Millis, withinMillis?: Millis): Heartbeat | null {
     const heartbeat = this.peer?.idleHeartbeat(now, withinMillis) ?? null;
     return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;

@@ -1,22 +1,23 @@
-// Which server forwards the messages between a cluster and the other regions? If two did, each message would
-// arrive twice, or circle. This file is the interface of the folder; host.ts is what it needs of the server.
+// Decides which sidecar forwards the messages between a cluster and the other regions. If two did, each
+// message would arrive twice, or loop. This file is the folder's entry point, and host.ts lists what it needs
+// from the server.
 //
 // A connection to the cluster forwards when three things hold:
-//   - No server with a wrong name forwards its account: conflicts.ts.
+//   - No sidecar with a conflicting gateway name forwards its account (conflicts.ts).
 //   - This server is active. A server without a slash in its gateway name is always active. `east/1` and
 //     `east/2` are *peers*, and elect the active one. election.ts has the table of roles and makes the
 //     decisions, and pair.ts supplies the inputs and acts on the result.
-//   - Any other server that claims the account has been fenced: fence.ts.
+//   - Any other server that claims the account has been disconnected, or *fenced* (fence.ts).
 // A planned change is a failover too. The active server *yields*: it stands down, delivers or drops what it
 // has accepted (drain.ts), and only then tells the standby to take over.
 //
 // Peers send each other heartbeats (peer.ts). When those stop, the cluster is the witness: the active server
 // has a presence subscription there, and replies to probes (hub.ts, cluster.ts).
 //
-// Comments name these rules; docs/develop/decisions/0016-one-active-server.md has their reasons.
+// Comments refer to the following rules, which docs/develop/decisions/0016-one-active-server.md explains.
 //   1. Fence a server that may still be connected to the cluster before forwarding in its place.
 //   2. When heartbeats stop, probe at the cluster.
-//   3. A heartbeat echoes our last timestamp, and its age counts from that.
+//   3. A heartbeat echoes our last timestamp, and its age is measured from that timestamp.
 //   4. Time in which this process was stalled, or has not read its sockets, does not count as silence of
 //      another server.
 //   5. Time in which the cluster did not read our probes does not count as silence of the peer.
@@ -27,8 +28,8 @@
 //      valid MAC, count only if they arrive in more than one account.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Peers exchange heartbeats, and neither interest nor messages.
-//  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
-//  12. Yields to a better standby that repeat for one cause wait for a growing pause.
+//  11. Do not send the regions their own interest, which the cluster may still hold from the old server.
+//  12. Back off exponentially when yields to a better standby repeat for the same cause.
 //  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
 //  14. A change of role needs no login: a server that stands down keeps the connections that it can.
 
@@ -71,7 +72,7 @@ export class Failover implements HubEvents, MacKeys {
     this.pair = namesServer(host.name) ? new Pair(host, election, this.#fencing, this) : null;
   }
 
-  /** The key of our MACs. Random, and new with each start. */
+  /** The key for our MACs. It is random, and changes with each start of the process. */
   get key(): string {
     this.#key ||= base62(this.host.core.random, KEY_CHARACTERS);
     return this.#key;

@@ -1,7 +1,7 @@
-// How the active server becomes the only one that forwards an account. A *rival* is the peer or a conflicting
-// server that claims the account. To *fence* a rival, the active server logs in at the cluster with the
-// rival's server name and cluster name. That makes the cluster close the rival's connection
-// (src/router/leaf/fence.ts).
+// Ensures that the active server is the only one that forwards an account. A *rival* is another server,
+// either the peer or a conflicting server, that has a presence subscription in the account. To *fence* a
+// rival, the active server logs in at the cluster with the rival's server name and cluster name, which makes
+// the cluster close the rival's connection (src/router/leaf/fence.ts).
 
 import { assert } from "../../../lib/assert.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
@@ -18,7 +18,7 @@ export const ACTIVATIONS_MAX = 100;
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
 
-/** A rival's connection to the cluster, which a fence is to close. */
+/** The rival's connection that a fence should close. */
 interface Target extends Pick<Claim, "gateway" | "isFenced"> {
   readonly presence: Pick<Claim["presence"], "name" | "cluster" | "hub">;
 }
@@ -76,13 +76,13 @@ export class Fencing {
     if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
   }
 
-  /** The cluster has removed an authentic claim of the peer, in any account. */
+  /** Call it when the cluster has removed an authentic claim of the peer, in any account. */
   onClaimEnded(now: Millis): void {
     this.#claimEndedAt = now;
   }
 
-  /** Rule 11: a rival has left the regions' interest in the cluster. Withholds that interest until `until`,
-   *  so that it is not sent back to the regions. */
+  /** Rule 11: the cluster may still have the interest that a rival advertised for the other regions.
+   *  Withholds such interest until `until`, so that it is not sent back to those regions. */
   #withhold(hub: Hub, until: Millis, now: Millis): void {
     const { session, fence } = hub;
     fence.withholdsUntil = until;
@@ -92,7 +92,8 @@ export class Fencing {
     else session.withhold(now < fence.peerClaimedAt + FORGET_MILLIS ? Echo.Names : 0);
   }
 
-  /** Rule 1: fences each rival, and the replaced server even if the cluster does not show it. */
+  /** Rule 1: fences each rival once per term. The replaced server is fenced even if it has no presence
+   *  subscription. */
   #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { replaced, term } = this.election;
     // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. With
@@ -157,9 +158,10 @@ export class Fencing {
       .slice(0, RIVALS_MAX);
   }
 
-  /** Whether the peer needs no fence: the cluster has removed its claim to the account, and the peer has
-   *  either said that it has left or ended its gateway connections. This check matters with many accounts,
-   *  where a crashed peer can count as silent before we have read the removals of all its claims. */
+  /** Whether the peer needs no fence, because the cluster has removed its claim to the account, and the peer
+   *  has either reported that it stood down or closed its gateway connections. This matters with many
+   *  accounts, where a crashed peer can count as silent before we have read the removals of all its
+   *  claims. */
   #isDisconnected(hub: Hub, { gateway }: Target, now: Millis): boolean {
     const { peer } = this.election;
     if (peer?.name !== gateway || !hub.removed.has(gateway)) return false;

@@ -1,5 +1,5 @@
-// The format of a heartbeat: what the two servers of a region send each other over their gateway connections,
-// five times a second and after each change. It is the only field of an INFO line.
+// The format of the heartbeats that the two sidecars of a region exchange over their gateway connections,
+// five times a second and after each change. A heartbeat is an INFO line with a single field.
 
 import type { Millis } from "../../../lib/clock.ts";
 import { HEARTBEAT_FIELD } from "../../../protocol/gateway-writer.ts";
@@ -9,14 +9,14 @@ import { ROLES } from "./election.ts";
 import type { Reach } from "./reach.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
 
-/** What a server says of itself. */
+/** The state that a server reports to its peer. */
 export interface HeartbeatState extends Reach, HubLogin {
   readonly role: RegionRole;
-  /** Grows each time that a server becomes active. */
+  /** Increases each time one of the two servers becomes active. */
   readonly term: number;
   /** Why the server took its role. */
   readonly cause: ChangeCause;
-  /** The gateway name of its peer. "": it has none. null: it is a third server. */
+  /** The gateway name of the sender's peer; "" if it has none; null if the sender is a third server. */
   readonly peer: string | null;
   /** The server has stood down, and waits for its peer to take over. */
   readonly isYielding: boolean;
@@ -29,20 +29,20 @@ export interface HeartbeatState extends Reach, HubLogin {
    *  this server does not see the active server's presence subscriptions, and so cannot see its probes
    *  either. */
   readonly probes?: readonly string[];
-  /** Only from the active server: the next part of its list of JetStream name clashes. */
+  /** The next part of the list of JetStream name clashes. Only the active server sends it. */
   readonly clashes?: readonly ReportedClash[];
   /** The causes of recent yields to a better standby. */
   readonly damping?: readonly DampedCause[];
-  /** For readiness. `down`: the first few of the server's accounts that are down. `alsoDown`: the accounts in
-   *  the peer's `down` that this server has not connected either. */
+  /** Two lists for the readiness check. `down` has the first few of the sender's accounts that are down.
+   *  `alsoDown` has the accounts from the receiver's `down` that the sender has not connected either. */
   readonly down?: readonly string[];
   readonly alsoDown?: readonly string[];
 }
 
 export interface Heartbeat extends HeartbeatState {
-  /** The author's clock. It grows with each heartbeat. */
+  /** The time on the sender's clock. It increases with each heartbeat. */
   readonly time: Millis;
-  /** The last `time` that the author has read on this connection; null before the first. */
+  /** The last `time` that the sender has received on this connection; null before the first. */
   readonly echo: Millis | null;
 }
 
@@ -81,7 +81,7 @@ export function heartbeatLine(heartbeat: Heartbeat): string {
   return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
 }
 
-/** Returns the heartbeat in a value of HEARTBEAT_FIELD, or the name of its first invalid field. */
+/** Validates the value of HEARTBEAT_FIELD. Returns the heartbeat, or the name of its first invalid field. */
 export function readHeartbeat(value: unknown): Heartbeat | string {
   const fields: Record<string, unknown> = Object(value);
   const invalid = CHECKS.find(([name, isValid]) => !isValid(fields[name]));

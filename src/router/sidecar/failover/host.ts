@@ -1,4 +1,4 @@
-// All that this folder needs of the server.
+// The interface through which the failover code uses the rest of the server.
 
 import type { SessionCore } from "../../../connection/session/core.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -14,7 +14,7 @@ import type { ReportedClash } from "./status.ts";
 export interface FailoverHost {
   readonly core: Pick<SessionCore, "now" | "random" | "replyKeys">;
   readonly log: Log;
-  /** Asks for a tick after this time. */
+  /** Requests a tick after this delay. */
   wakeIn(millis: Millis): void;
   /** Rule 4: input that arrived before this time has been read, so another server's silence counts only up to
    *  this time. */
@@ -23,7 +23,7 @@ export interface FailoverHost {
   // ---- this server ----
   /** The gateway name of this server. */
   readonly name: string;
-  /** Whether this server has routes to other servers, which then have the same gateway name. */
+  /** Whether this server has routes to other servers. Such servers share its gateway name. */
   isClustered(): boolean;
   /** A digest of this server's rules for regions. */
   rulesDigest(): string;
@@ -48,8 +48,9 @@ export interface FailoverHost {
   // ---- the regions ----
   inbounds(): ReadonlySet<GatewayInbound>;
   outbounds(): readonly GatewayOutbound[];
-  /** The names of the gateways in the configuration, and of all that this server dials. */
+  /** The names of the gateways in the configuration. */
   configuredGateways(): readonly string[];
+  /** The names of all gateways that this server dials, including discovered ones. */
   dialedGateways(): readonly string[];
   /** Whether the remote server has advertised interest outside the system account, which a standby does
    *  not. */

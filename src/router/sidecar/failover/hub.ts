@@ -1,5 +1,6 @@
-// One connection to the cluster. It shows our presence subscription, sends probes, replies to them, and
-// remembers the presence subscriptions of other servers. presence.ts has the format.
+// The failover state of one leaf node connection to the cluster. It maintains our presence subscription,
+// sends and answers probes, and tracks the presence subscriptions of other servers. presence.ts defines their
+// format.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { CLAIMS_MAX } from "../../../lib/limits.ts";
@@ -11,26 +12,27 @@ import { hasValidMac, type Presence, presenceSubject, readPresence } from "./pre
 const NONCE_CHARACTERS = 12;
 /** How many of our latest probes are remembered. A reply to an older probe does not count. */
 const OPEN_PROBES = 16;
+/** The maximum number of presence subscriptions that are tracked for one claim. */
 const SUBJECTS_MAX = 4;
 
-/** Another connection to the cluster that claims to forward the account. */
+/** Another server's claim to forward the account, which it makes with a presence subscription. */
 export interface Claim {
-  /** The gateway name of its server. */
+  /** The gateway name of the claiming server. */
   readonly gateway: string;
   presence: Presence;
   /** The claim's presence subscriptions. There are two for a moment, while a probe reply replaces one. */
   readonly subjects: Set<string>;
   hasReplied: boolean;
-  /** Number of our probes since its last reply. */
+  /** How many probes we have sent since the claim's last reply. */
   unansweredProbes: number;
-  /** One of its subscriptions had a valid MAC. */
+  /** Whether one of the claim's subscriptions had a valid MAC. */
   isAuthentic: boolean;
   /** The claim was fenced, and another fence would not help: if the subscription still exists, it belongs to
    *  an ordinary client of the cluster, which a fence cannot close. */
   isFenced: boolean;
 }
 
-/** A probe of another server, or its reply to one of ours. */
+/** Another server's probe, or its reply to one of our probes. */
 export interface PresenceEvent {
   readonly gateway: string;
   readonly presence: Presence;
@@ -41,12 +43,13 @@ export interface PresenceEvent {
 
 export interface MacKeys {
   readonly key: string;
-  /** Returns the key of the named server; null unless it is the peer, and a heartbeat has brought it. */
+  /** Returns the named server's MAC key. Only the peer's key is known, and only after a heartbeat; otherwise
+   *  the result is null. */
   keyOf(gateway: string): string | null;
 }
 
 export class Hub {
-  /** See Presence.regions. Call show() after a change. */
+  /** The value of `Presence.regions` in our subscriptions. Call show() after changing it. */
   regions: readonly string[] = [];
   probedAt: Millis = Number.NEGATIVE_INFINITY;
   /** Another server has claimed the account since this connection began. */
@@ -55,16 +58,16 @@ export class Hub {
   readonly removed = new Set<string>();
   /** The connection has passed the check for conflicting servers (conflicts.ts). */
   isAdmitted = false;
-  /** Until the connection is admitted: the conflicting server, when it was last seen, and the configuration
-   *  error to report. See conflicts.ts. */
+  /** The conflicting server that keeps this connection from being admitted, when it was last seen, and the
+   *  configuration error to report. See conflicts.ts. */
   conflict: { readonly gateway: string; seenAt: Millis; readonly problem: string | null } | null = null;
-  /** The state of fence.ts. */
+  /** The state that fence.ts keeps for this connection. */
   readonly fence = {
     /** The last term in which this connection has begun its initial fencing, or found none needed. */
     term: -1,
-    /** When the latest fence began, and how many of its targets are not done. */
+    /** When the latest fence began, and how many of its logins are still in progress. */
     latest: { at: Number.NEGATIVE_INFINITY, running: 0 },
-    /** Since when another server has claimed the account. */
+    /** Since when a rival has claimed the account; NEVER while there is no rival. */
     rivalSince: NEVER,
     withholdsUntil: 0,
     /** When the peer last claimed the account. If a route of the cluster is cut, the peer's interest remains
@@ -93,7 +96,7 @@ export class Hub {
     return this.#claims.size > 0;
   }
 
-  /** The term in our presence subscription; null while we show none. */
+  /** The term in our presence subscription; null while we have no such subscription. */
   get term(): number | null {
     return this.#shown?.term ?? null;
   }
@@ -134,7 +137,8 @@ export class Hub {
     return (this.#probes.get(nonce) ?? Number.NEGATIVE_INFINITY) >= since;
   }
 
-  /** The cluster has new interest below PRESENCE_PREFIX. Returns null unless it is a probe or a reply. */
+  /** Handles new interest below PRESENCE_PREFIX. Returns an event if it is a probe or a reply to one of our
+   *  probes; otherwise null. */
   onAdded(subject: string, now: Millis): PresenceEvent | null {
     const presence = readPresence(subject);
     if (presence === null || presence.cluster === this.session.loginCluster) return null;
@@ -165,7 +169,7 @@ export class Hub {
     return { ...event, at };
   }
 
-  /** The cluster has removed interest below PRESENCE_PREFIX. Returns true if that ends an authentic claim. */
+  /** Handles removed interest below PRESENCE_PREFIX. Returns true if that ends an authentic claim. */
   onRemoved(subject: string): boolean {
     const presence = readPresence(subject);
     const claim = presence === null ? undefined : this.#claims.get(idOf(presence));
@@ -175,13 +179,14 @@ export class Hub {
     return claim.isAuthentic;
   }
 
-  /** Call it when a heartbeat has brought a new key: the subscriptions may have arrived before it. */
+  /** Verifies the claims' MACs again. Call it when a heartbeat has a new key, because the subscriptions may
+   *  have arrived before the key. */
   verifyAgain(): void {
     for (const claim of this.#claims.values())
       claim.isAuthentic ||= [...claim.subjects].some((subject) => this.#isAuthentic(claim.gateway, subject));
   }
 
-  /** Whether the cluster has an authentic presence subscription of this server. */
+  /** Whether the cluster has an authentic presence subscription of the named server. */
   shows(gateway: string): boolean {
     return this.claims.some((claim) => claim.isAuthentic && claim.gateway === gateway);
   }

@@ -1,5 +1,5 @@
-// This server as one of the two of its region. Each step gives the election what the server sees, and acts on
-// the role: at the cluster, towards the peer, and towards regions, clients and leaf nodes.
+// Runs the election for a sidecar that has a peer. Each step gathers the election's inputs, starts or stops
+// forwarding according to the resulting role, and sends heartbeats to the peer.
 
 import { replyKeyOf } from "../../../access/border/reply-keys.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -28,7 +28,8 @@ const DRAIN_STEP_MILLIS: Millis = 5;
 /** Minimum pause between two steps, per connection to the cluster: a step visits every connection. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
 
-/** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
+/** A heartbeat names at most this many accounts that are down. Beyond that, the servers compare only the
+ *  counts. */
 const DOWN_NAMED_MAX = 16;
 
 /** How long an active server with a standby delays its PONGs; see pongDelayOf(). It exceeds the difference
@@ -45,7 +46,7 @@ export class Pair {
   readonly #links = new PeerLinks();
   readonly #ownReach: OwnReach;
   readonly #reporter: Reporter;
-  /** Set from a yield until the peer may take over. */
+  /** The drain that follows a yield; null when none is in progress. */
   #drain: Drain | null = null;
   #wakesAt: Millis = NEVER;
   #pausesUntil: Millis = 0;
@@ -84,8 +85,9 @@ export class Pair {
     return this.deadline !== NEVER && this.election.isYielding;
   }
 
-  /** Whether the peer's messages could overtake those of a connection that closes now. A server that stops
-   *  while it is active has no standby to yield to, unless that standby has no gateway connection to it. */
+  /** Whether the peer may soon forward, so that its messages could overtake those still buffered on a
+   *  connection that closes now. A server that is still active after its stop could not yield, so it expects
+   *  a takeover only from a peer that probes through the cluster. */
   get mayBeReplaced(): boolean {
     if (!this.isForwarding) return this.#drain !== null;
     const now = this.host.core.now();
@@ -130,7 +132,8 @@ export class Pair {
     const event = election.step(seen);
     if (event !== null) this.#roleChanged(before, now);
     const { leader } = election;
-    // The peer may take over without waiting for the drain if it gets no more heartbeats.
+    // End the drain at once if the yield is over, or if the peer gets no more heartbeats and may therefore
+    // take over without waiting.
     const mustEndDrain = !election.isYielding || leader?.isLinked !== true;
     if (this.#drain?.tick(now, mustEndDrain) === true) this.#drain = null;
     if (now >= this.#scansAt) this.#scan(now);
@@ -153,7 +156,7 @@ export class Pair {
     this.#assertInvariants();
   }
 
-  /** The invariants of one server. test/simulation/region checks those of the pair. */
+  /** Checks the invariants of one server. test/simulation/region checks the invariants of the pair. */
   #assertInvariants(): void {
     const { role, replaced } = this.election;
     assert(replaced === null || role === "active", "only the active server has replaced its peer");
@@ -189,9 +192,10 @@ export class Pair {
     this.stepSoon();
   }
 
-  /** A region may still hold messages for this server from before it stood down. They would arrive behind the
-   *  messages that the peer has forwarded since. So an inbound connection is dropped if it is disconnected,
-   *  or has not answered the PING that it got when this server stood down. */
+  /** Resets inbound connections that may carry old messages. A region may still hold messages that it sent
+   *  before this server stood down, and they would arrive after those that the peer has forwarded since. A
+   *  connection is reset if it is disconnected, or if it has not answered the PING that was sent when this
+   *  server stood down. */
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
     const { role, name } = this.election;
     const isBack = role === "active";
@@ -204,8 +208,9 @@ export class Pair {
     }
   }
 
-  /** Stops forwarding. Messages that still wait for a region must not arrive behind those of the peer. After
-   *  a yield the peer waits for them briefly. Otherwise it may be forwarding already, so they are dropped. */
+  /** Stops forwarding. Messages that are still queued for a region must not arrive after the peer's newer
+   *  ones. After a yield, the peer waits briefly for them to drain. In all other cases the peer may be
+   *  forwarding already, so they are dropped. */
   #standDown(now: Millis): void {
     const { cause, isYielding } = this.election;
     // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
@@ -221,7 +226,8 @@ export class Pair {
     return this.#ownReach.measure(this.isForwarding);
   }
 
-  /** The accounts that are down, for readiness. Each is listed once for each of its remotes that is down. */
+  /** The accounts that are down, for the readiness check. An account appears once for each of its remotes
+   *  that is down. */
   #downAccounts({ accountsDown }: Reach): string[] {
     const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
     return [...this.host.accountsWithoutRemote(), ...down];
@@ -243,7 +249,8 @@ export class Pair {
   #state(reach: Reach, now: Millis): HeartbeatState {
     const { election, host } = this;
     const { term, cause, isYielding } = election;
-    // The peer takes over as soon as it reads that this server has stood down, so that waits for the drain.
+    // Keep reporting "active" until the drain ends, because the peer takes over as soon as it reads another
+    // role.
     const role = this.#drain === null ? election.role : "active";
     const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
@@ -253,7 +260,8 @@ export class Pair {
     return { role, term, cause, isYielding, ...own, ...reach, ...host.login(), ...reports };
   }
 
-  /** Returns `down` and `alsoDown`. With no account up we are not ready anyway, so `down` is omitted. */
+  /** Returns the heartbeat's fields `down` and `alsoDown`. `down` is omitted if no account is up, because
+   *  this server is then not ready anyway. */
   #downFields(reach: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
     const own = this.#downAccounts(reach);
     const down = reach.accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
@@ -282,7 +290,8 @@ export class Pair {
     this.stepSoon();
   }
 
-  /** `value`: the heartbeat as parsed JSON, not yet validated. */
+  /** Handles a heartbeat. `value` is parsed JSON that has not been validated; an invalid value closes the
+   *  connection. */
   onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
     const { election, host, owner } = this;
     const { gateway } = session;
@@ -312,7 +321,7 @@ export class Pair {
 
   // ---- regions, clients and leaf nodes ----
 
-  /** Refuses a new client or leaf node if the peer is active, so that it goes on to its next URL. */
+  /** Refuses a new client or leaf node if the peer is active, so that the client tries its next URL. */
   admit(session: Session): void {
     const { role, peer } = this.election;
     if (role !== "standby" || peer?.claimsToForward(this.host.core.now()) !== true) return;

@@ -1,4 +1,5 @@
-// The gateway connections within our region, inbound and outbound. Heartbeats cross each in both directions.
+// Exchanges heartbeats on the gateway connections between the sidecars of this region. Each connection,
+// whether inbound or outbound, carries heartbeats in both directions.
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
@@ -53,7 +54,7 @@ export class PeerLinks {
     const state = JSON.stringify({ ...heartbeat, time: 0, echo: 0 });
     const echo = link.received?.echo ?? Number.NEGATIVE_INFINITY;
     const isRepeat = state === link.receivedState && echo >= since;
-    // Force our next heartbeat: after a change of its role, the peer waits for a fresh echo.
+    // Answer with the next step, because a peer whose role has changed waits for a fresh echo.
     if (link.received?.role !== heartbeat.role) link.sent = "";
     link.received = heartbeat;
     link.receivedState = state;

@@ -1,5 +1,5 @@
-// What a server knows of its peer, the other server of its region: from heartbeats, and from replies to
-// probes.
+// The last known state of the peer, which is the other sidecar of this region. The state comes from the
+// peer's heartbeats and from its replies to probes.
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { HubLogin } from "../../leaf/fence.ts";
@@ -11,7 +11,7 @@ export class Peer {
   /** The peer's latest heartbeat. The peer wrote it after `heartbeatAt` on our clock. */
   heartbeat: Heartbeat | null = null;
   heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The peer has had a gateway connection to us ever since that heartbeat. */
+  /** Whether the peer has had a gateway connection to us without interruption since that heartbeat. */
   isLinked = false;
   /** Time of the peer's latest heartbeat or probe reply. The fields below are from that message. */
   seenAt: Millis = Number.NEGATIVE_INFINITY;
@@ -21,7 +21,7 @@ export class Peer {
   isAuthentic = false;
   login: HubLogin = { name: "", cluster: "" };
 
-  /** `name`: its gateway name. */
+  /** `name` is the peer's gateway name. */
   constructor(readonly name: string) {}
 
   onHeartbeat(heartbeat: Heartbeat, now: Millis): void {

@@ -1,4 +1,4 @@
-// The format of a presence subscription: interest by which the active server shows itself in its cluster.
+// The format of a presence subscription, with which the active server announces itself in its cluster.
 //
 //   $LDS.REGION.<name>.<cluster>.<hub>.<term>.<regions>.<nonce>.<repliesTo>.<MAC>
 //
@@ -26,13 +26,14 @@ export interface Presence extends HubSeat {
   readonly term: number | null;
   /** hash6() of the author's region, and of the regions with which it exchanges messages of the account. */
   readonly regions: readonly string[];
-  /** Random: new for each probe, and for each connection that forwards. */
+  /** A random value, which is new for each probe and for each connection that forwards. */
   readonly nonce: string;
   /** The nonce of the probe that this subscription replies to; "" for none. */
   readonly repliesTo: string;
 }
 
-/** `key`: the key in the author's heartbeats. */
+/** Returns the subject of a presence subscription. `key` is the MAC key that the author sends in its
+ *  heartbeats. */
 export function presenceSubject(
   { name, cluster, hub, term, regions, nonce, repliesTo }: Presence,
   key: string,

@@ -1,5 +1,5 @@
-// Which regions and accounts a server is connected to. Of two servers, the one that is missing fewer is the
-// *better* one.
+// Measures and compares a server's *reach*: the regions and accounts to which it is connected. Of two
+// servers, the one that is missing fewer of them is the *better* one.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { regionOf } from "../../../lib/region-name.ts";
@@ -15,7 +15,8 @@ import { RETURN_MILLIS } from "./times.ts";
 const NEW_ACCOUNT_MILLIS: Millis = 30_000;
 
 export interface Reach {
-  /** The server's configured regions. `reaches`: connected in both directions. `missing`: the rest. */
+  /** The server's configured regions. `reaches` lists those that are connected in both directions, and
+   *  `missing` those that are not. */
   readonly reaches: readonly string[];
   readonly missing: readonly string[];
   /** The server's configured connections to the cluster: how many work, and how many do not. */
@@ -44,7 +45,7 @@ export function regionsBehind(one: Reach, other: Reach): readonly string[] {
   return other.reaches.filter((region) => one.missing.includes(region));
 }
 
-/** Measures the reach of this server. */
+/** Measures this server's reach. */
 export class OwnReach {
   /** On a standby: the regions that the active server is missing. */
   #suspect: readonly string[] = [];
@@ -71,8 +72,8 @@ export class OwnReach {
     return down.map(({ options }) => options.account);
   }
 
-  /** Measures the reach for a step. `suspect`: on a standby, the regions that the active server is missing.
-   *  The links of a standby have no traffic and look healthy long after a failure, so the links to these
+  /** Measures the reach for a step. On a standby, `suspect` lists the regions that the active server is
+   *  missing. A standby's links have no traffic and look healthy long after a failure, so the links to these
    *  regions get a PING. */
   review(isForwarding: boolean, suspect: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
@@ -108,8 +109,8 @@ export class OwnReach {
     };
   }
 
-  /** A region is reached if all its gateways are connected, or at least one that wants messages: a connection
-   *  to its standby is not enough. */
+  /** Returns the regions that these connections reach. Either all of a region's gateways must be connected,
+   *  or at least one that wants messages. A connection to the region's standby alone is not enough. */
   #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
     const down = this.host.dialedGateways().filter((name) => connected.every((one) => one.gateway !== name));
     const incomplete = new Set(down.map(regionOf));

@@ -1,4 +1,4 @@
-// Reports what the election decides: the lines of the log, and the status for monitoring.
+// Logs the election's results and warnings, and builds the status for monitoring.
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { Log } from "../../../lib/log.ts";
@@ -32,10 +32,11 @@ const WARNINGS = {
 
 type Warning = keyof typeof WARNINGS;
 
-/** A condition must last this long for a warning. */
+/** A warning is logged only after its condition has lasted this long. */
 const WARN_MILLIS: Millis = 3_000;
 
-/** How many changes of the active server are kept: more than happen between two samples of the history. */
+/** How many changes of the active server are remembered. This is more than can happen between two samples of
+ *  the history. */
 const RECENT_MAX = 8;
 
 export class Reporter {
@@ -122,7 +123,8 @@ export class Reporter {
     this.log.info(`"${active}" is active${instead}${why}`, { kind: "gateway", peer: active });
   }
 
-  /** On a standby: returns the warning that applies to its view of the active server; null for none. */
+  /** Returns the warning that applies to a standby's view of the active server; null if there is none, or if
+   *  this server is not a standby. */
   #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): Warning | null {
     const { role, leader } = this.election;
     if (role !== "standby" || leader?.claimsToForward(now) !== true) return null;

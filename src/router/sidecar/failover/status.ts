@@ -1,8 +1,8 @@
-// What a server knows of its own region, for monitoring and the log.
+// The types with which a sidecar describes its region's election to monitoring and the log.
 
 import type { Millis } from "../../../lib/clock.ts";
 
-/** "candidate": the server does not know yet which server is active. */
+/** A candidate does not know yet which server is active. */
 export type RegionRole = "candidate" | "standby" | "active";
 
 /** Why the active server changed. "It" is the server that was active before. */
@@ -25,7 +25,7 @@ export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
 export interface ActiveChange {
   readonly at: Millis;
   readonly active: string;
-  /** "": no active server was known. */
+  /** The previously active server; "" if none was known. */
   readonly before: string;
   readonly cause: ChangeCause;
 }
@@ -57,7 +57,8 @@ export interface PairStatus {
   readonly changes: Readonly<Partial<Record<ChangeCause, number>>>;
   /** The last changes, oldest first. */
   readonly recent: readonly ActiveChange[];
-  /** The causes for which the next yield to a better standby waits, with the number of yields so far. */
+  /** The causes that currently delay a yield to a better standby (damping.ts), each with its number of yields
+   *  so far. */
   readonly damped: readonly {
     readonly cause: string;
     readonly count: number;
@@ -68,8 +69,8 @@ export interface PairStatus {
   readonly presence: "seen" | "lost" | "hidden";
 }
 
-/** A JetStream name that exists in several regions, and how much longer the clash is remembered. Heartbeats
- *  bring clashes to the standby, see src/router/sidecar/clashes/clash-watch.ts. */
+/** A JetStream name that exists in several regions, as heartbeats report it to the standby. `left` is how
+ *  much longer the clash is remembered. See src/router/sidecar/clashes/clash-watch.ts. */
 export type ReportedClash = readonly [
   account: string,
   pattern: string,

@@ -1,4 +1,4 @@
-// The durations of the election. They are fixed, even on a slow or busy machine; see
+// The timeouts and intervals of the election. They are fixed, even on a slow or busy machine; see
 // docs/develop/decisions/0016-one-active-server.md.
 
 import type { Millis } from "../../../lib/clock.ts";
@@ -44,7 +44,8 @@ export const STEP_MILLIS_MAX: Millis = 300;
  *  began. */
 export const REPLACEABLE_MILLIS: Millis = 1_600;
 
-/** How long the active server may be missing a region or an account that the standby has. */
+/** The active server yields after it has been missing a region or an account for this long while the standby
+ *  has it. */
 export const DEGRADED_MILLIS: Millis = 1_000;
 
 /** Accounts do not count as missing while their logins wait in a queue that has advanced within this time.
@@ -67,12 +68,13 @@ export const RETURN_MILLIS: Millis = 3_000;
 /** While there is no leader, a server waits this long for a better peer to take over. */
 export const DEFER_MILLIS: Millis = 3_000;
 
-/** A peer that was silent for this time is not expected to take over, and another server may replace it. */
+/** A peer that has been silent for this long is not expected to take over, and another server may take its
+ *  place in the pair. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
 /** How long a server that yields waits for its last messages to be read. No server forwards meanwhile, so
  *  this is just enough for a round trip to a distant region. */
 export const DRAIN_MILLIS: Millis = 250;
 
-/** Time in which a cluster forgets the interest of a connection that has ended. */
+/** The time that a cluster needs to remove the interest of a closed connection. */
 export const FORGET_MILLIS: Millis = 1_000;

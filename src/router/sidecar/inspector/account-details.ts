@@ -1,5 +1,5 @@
-// Reads what a nats-server says of one account: its response to `$SYS.REQ.SERVER.<id>.ACCOUNTZ`. Every field
-// is checked. Source: AccountInfo in server/monitor.go, the same from 2.10 to 2.15.
+// Parses and validates a nats-server's response to `$SYS.REQ.SERVER.<id>.ACCOUNTZ`, which describes one
+// account. Source: AccountInfo in server/monitor.go, unchanged from 2.10 to 2.15.
 
 import { SubjectList } from "../../../access/permissions/subject-list.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
@@ -10,7 +10,8 @@ import { intersection } from "../../../protocol/subject/match.ts";
 import { isValidSubject } from "../../../protocol/subject/subject.ts";
 import type { ClusterImport } from "../../leaf/import-rule.ts";
 
-/** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
+/** A larger response is not parsed, because that would delay messages. A typical response has a few
+ *  kilobytes. */
 export const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const ERROR_CHARACTERS_MAX = 200;
 const MAPPINGS_MAX = 1_000;
@@ -31,7 +32,7 @@ export interface AccountDetails {
   readonly systemImport: string | null;
   /** Whether the account may use the JetStream of this cluster. */
   readonly hasJetStream: boolean;
-  /** The source of a mapping whose destination matches a source again; null if there is none. */
+  /** The source subject of a mapping whose result would be mapped again; null if there is none. */
   readonly repeatedMapping: string | null;
   /** A service that the account exports with latency tracking; null if there is none. */
   readonly trackedService: string | null;
@@ -40,8 +41,8 @@ export interface AccountDetails {
   readonly payloadMax: number;
 }
 
-/** Returns the details of `account` in the response buf[from, to), or why there are none. `account` and
- *  `system` are names in the cluster. */
+/** Returns the details of `account` from the response buf[from, to), or the reason why there are none.
+ *  `account` and `system` are the cluster's names for that account and for the system account. */
 export function readAccountDetails(
   buf: Uint8Array,
   from: number,

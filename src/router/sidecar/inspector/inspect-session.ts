@@ -13,16 +13,17 @@ import { type AccountDetails, RESPONSE_BYTES_MAX, readAccountDetails } from "./a
  *  see the responses to administrators' requests. */
 const INBOX = "_ISTHMUS";
 const INBOX_CHARACTERS = 22;
-/** Without a PONG or any other input for this long, another server of the cluster is tried. */
+/** If the hub sends nothing for this long, the connection is closed and another server of the cluster is
+ *  tried. */
 const SILENT_MILLIS: Millis = 5_000;
 
 /** A request for the details of one account. */
 export interface Inspection {
   /** The id of the nats-server to ask. Other servers of the cluster may not have loaded the account. */
   readonly server: string;
-  /** The cluster's name of the account. */
+  /** The cluster's name for the account. */
   readonly account: string;
-  /** Called at most once, with the details or with why there are none, and the size of the response. */
+  /** Called at most once, with the details or an error text, and with the size of the response in bytes. */
   done(result: AccountDetails | string, bytes?: number): void;
 }
 
@@ -43,8 +44,8 @@ export class InspectSession extends LeafSolicited {
     this.host.remotes.ready(this, now);
     this.snapshotAt = now;
     this.reader.messageFault = null;
-    // A tenant can make a response as large as it likes, but all that we need comes first. The extra byte
-    // shows that a response is over the limit.
+    // An account's users can make a response arbitrarily large, but everything that we need is at its start.
+    // The extra byte shows that a response is over the limit.
     this.reader.payloadMax = RESPONSE_BYTES_MAX + 1;
     this.reader.onTruncated = (size) => {
       this.#truncatedBytes = size;
@@ -55,7 +56,8 @@ export class InspectSession extends LeafSolicited {
     this.host.inspector.connected(now);
   }
 
-  /** Sends the request. It replaces an earlier one with the same key, which is a token of a subject. */
+  /** Sends the request, replacing any pending request with the same key. `key` must be a valid subject
+   *  token. */
   inspect(key: string, inspection: Inspection): void {
     const subject = `$SYS.REQ.SERVER.${inspection.server}.ACCOUNTZ`;
     const reply = this.#inbox + key;

@@ -11,7 +11,7 @@ import type { LeafRemote, LeafRemotes } from "../../leaf/remotes.ts";
 import type { AccountDetails } from "./account-details.ts";
 import { InspectSession } from "./inspect-session.ts";
 
-/** Requests go out in rounds, so that they share a write. */
+/** Requests are sent in rounds at this interval, so that they share one write. */
 const ROUND_MILLIS: Millis = 1_000;
 /** Each account is polled this often, as far as ROUND_REQUESTS_MAX allows. With 1,000 accounts, the interval
  *  grows to 100 s. */
@@ -22,13 +22,13 @@ const ROUND_REQUESTS_MAX = 10;
 const POLL_MILLIS_PER_BYTE = 0.01;
 /** After its first login, an account waits this long for a result, and then forwards without one. */
 const FIRST_RESULT_MILLIS: Millis = 3_000;
-/** It waits this long while the cluster has its request. A nats-server answers in order, so the response may
- *  be behind a large one that another tenant has caused. */
+/** An account waits this long instead while its request is pending. A nats-server answers in order, so the
+ *  response may be queued behind a large response for another account. */
 const PENDING_RESULT_MILLIS: Millis = 15_000;
 
 const NO_RESPONSE = "the cluster does not respond";
 
-/** What is known of one account of one cluster. It outlasts connections. */
+/** What is known about one account of one cluster. The entry survives a reconnect. */
 export interface InspectedAccount {
   /** The account's local name, and its name in the cluster. */
   readonly name: string;
@@ -41,7 +41,7 @@ export interface InspectedAccount {
   error: string | null;
   pollsAt: Millis;
   isPending: boolean;
-  /** The time of its first login; -Infinity if no remote inspected the cluster then. */
+  /** The time of the account's first login; -Infinity if there was no `inspect` remote at that time. */
   readonly waitsSince: Millis;
 }
 
@@ -53,7 +53,7 @@ interface InspectorContext {
 }
 
 export class Inspector {
-  /** By keyOf(), ordered from the least to the most recently polled account. */
+  /** Keyed by keyOf(), and ordered from the least to the most recently polled account. */
   readonly #accounts = new Map<string, InspectedAccount>();
   /** The list of remotes at the last round, and its entry with `inspect`. */
   #remotes: readonly LeafRemote[] = [];
@@ -63,7 +63,7 @@ export class Inspector {
   /** Accounts whose import rule must be rebuilt, because one of their exporters has logged in for the first
    *  time. They are collected so that each rule is rebuilt only once. */
   readonly #outdated = new Set<InspectedAccount>();
-  /** By local name: whether the rules let the account reach another region. */
+  /** Caches, by local account name, whether the rules let the account reach another region. */
   readonly #reaches = new Map<string, boolean>();
 
   constructor(private readonly core: InspectorContext) {}
@@ -89,7 +89,7 @@ export class Inspector {
     return this.#link !== null;
   }
 
-  /** By nats-server of the cluster: the gateways to which it is connected. */
+  /** For each nats-server of the cluster, the gateways to which it is connected. */
   get clusterGateways(): ReadonlyMap<string, readonly string[]> {
     return this.#link?.clusterGateways.all ?? new Map();
   }
@@ -110,7 +110,7 @@ export class Inspector {
     return this.#accounts.get(keyOf(session))?.details ?? null;
   }
 
-  /** Returns the imports that keep messages on this literal subject, in the local account `name`, from
+  /** Returns the imports of the local account `name` that block messages on this literal subject from
    *  crossing to other regions. */
   blockingImports(name: string, subject: Uint8Array) {
     const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
@@ -120,7 +120,7 @@ export class Inspector {
     }));
   }
 
-  /** A connection to the cluster has logged in. */
+  /** Call it when a connection to the cluster has logged in. */
   add(session: HubSession, now: Millis): void {
     const isInspected = this.remote !== null;
     const name = session.options.account;
@@ -178,7 +178,7 @@ export class Inspector {
     this.#outdated.clear();
   }
 
-  /** The remote with `inspect` has logged in. */
+  /** Call it when the `inspect` remote has logged in. */
   connected(now: Millis): void {
     for (const account of [...this.#accounts.values()]) {
       account.isPending = false;

@@ -5,8 +5,9 @@
 import { intersection } from "../../../protocol/subject/match.ts";
 import { type ClusterImport, passesForOwnConsumers } from "../../leaf/import-rule.ts";
 
-/** The subjects of an account's JetStream between regions, in the formats v1 and v2. `*` is a name or a
- *  number. Source: jetstream_api.go, stream.go and jetstream_cluster.go of nats-server; ADR 20 of NATS. */
+/** The subjects that an account's JetStream uses between regions, in the formats v1 and v2. `*` stands for a
+ *  name or a number. Source: jetstream_api.go, stream.go and jetstream_cluster.go of nats-server; NATS ADR
+ *  20. */
 const JETSTREAM_TRAFFIC = Object.entries({
   acknowledgements: ["$JS.ACK.*.*.*.*.*.*.*", "$JS.ACK.*.*.*.*.*.*.*.*.*"],
   "flow control messages": ["$JS.FC.*.*.*", "$JS.FC.*.*.*.*.*"],
@@ -14,11 +15,9 @@ const JETSTREAM_TRAFFIC = Object.entries({
   "writes to object stores": ["$O.*.C.*", "$O.*.M.*"],
 });
 
-/**
- * Names the account's own messages that an import keeps from crossing; null if there are none.
- * `entry.subject` is the subject as the importing account sees it. An import of one stream, consumer or
- * bucket by its name does not count, because that name is the exporter's.
- */
+/** Returns which kind of the account's own messages an import blocks from crossing, such as "responses"; null
+ *  if it blocks none. `entry.subject` is the subject as the importing account sees it. An import that names
+ *  one stream, consumer or bucket does not count, because that name belongs to the exporter. */
 export function trafficBlockedBy(
   entry: Omit<ClusterImport, "exporter">,
   hasJetStream: boolean,
