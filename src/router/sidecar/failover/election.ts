@@ -283,7 +283,7 @@ export class Election {
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
     const { peer, role: before } = this;
-    assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
+    assert(peer !== null || role !== "standby", "this role needs a peer");
     assert(role !== "active" || !this.#isThird(now), "a third server stays out");
     this.replaced = role === "active" && before !== "candidate" && cause !== "gone" ? peer : null;
     if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;

@@ -199,8 +199,7 @@ export class Pair {
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
     const { role, name } = this.election;
     const isBack = role === "active";
-    const replacesPeer = before === "standby" && role === "active";
-    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= SUSPECT_MILLIS);
+    const isPongDue = isBack && (before === "standby" || now - this.#stoodDownAt >= SUSPECT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
     for (const session of [...this.host.inbounds()]) {
       if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
