@@ -10,7 +10,7 @@ import type { LeafRemoteOptions } from "../../router/leaf/options.ts";
 import type { LeafDialRequest, LeafRemote } from "../../router/leaf/remotes.ts";
 import type { Pair } from "../../router/sidecar/failover/failover.ts";
 import type { Core } from "../../server/router-core.ts";
-import { type CredentialsSet, readCredentials, type AccountChangeCheck } from "./credentials.ts";
+import { type AccountChangeCheck, type CredentialsSet, readCredentials } from "./credentials.ts";
 import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
 /**

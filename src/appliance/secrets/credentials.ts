@@ -40,12 +40,11 @@ interface Candidate {
   fault: string | null;
 }
 
-/**
- * Reads the files that have changed since `before`. Throws an Error that names the file if an account's own
- * file (not one of a folder) is unusable and there are no previous credentials. With `delaysRemoval`, an account
- * is removed only when two consecutive scans have not found its file, because some tools delete a file before
- * they rewrite it. `mayChange` decides whether a file may now belong to another account of the cluster.
- */
+/** Reads the files that have changed since `before`. Throws an Error that names the file if an account's own
+ *  file, as opposed to one in a folder, is unusable and there are no previous credentials. With
+ *  `delaysRemoval`, an account is removed only when two consecutive scans have not found its file, because
+ *  some tools delete a file before they rewrite it. `mayChange` decides whether a file may now belong to
+ *  another account of the cluster. */
 export function* readCredentials(
   configuration: CredentialsSet["configuration"],
   before: CredentialsSet | null = null,

@@ -16,7 +16,7 @@ import type { OperatorOptions } from "../auth/options.ts";
 import { trafficOf } from "./account-traffic.ts";
 import type { OperatorContext } from "./context.ts";
 import { type AccountFile, AccountResolver } from "./resolver.ts";
-import { serveResolverRequests, SystemHubs, SystemPeers } from "./resolver-peers.ts";
+import { SystemHubs, SystemPeers, serveResolverRequests } from "./resolver-peers.ts";
 
 export interface KnownAccount {
   readonly claims: AccountClaims;
@@ -386,7 +386,7 @@ class AccountImports {
     private readonly core: OperatorContext,
     private readonly claimsOf: (key: string) => AccountClaims | null,
     /** Called for an exporting account that is not known yet. */
-    private readonly fetch: (key: string) => void,
+    private readonly requestAccount: (key: string) => void,
   ) {}
 
   /** Call it when an account has a new JWT or has been deleted. */
@@ -432,6 +432,6 @@ class AccountImports {
       this.#importers.set(exporter, importers);
     }
     importers.add(importer);
-    if (this.claimsOf(exporter) === null) this.fetch(exporter);
+    if (this.claimsOf(exporter) === null) this.requestAccount(exporter);
   }
 }
