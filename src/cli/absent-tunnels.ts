@@ -1,16 +1,16 @@
-// Explains why a tunnel of this host does not answer at its admin socket.
+// Explains why a tunnel on this host does not respond on its admin socket.
 
 import { accessSync, closeSync, constants, existsSync, openSync, readdirSync, readSync } from "node:fs";
 import { bypassNoteOf, isListening, TUNNELS_FOLDER, tunnelSocket } from "../connection/net/unix-socket.ts";
 import { printableLines } from "../lib/printable.ts";
 import { causeOf } from "../lib/system-error.ts";
 
-/** The rest of a longer note is not shown. Unit: bytes. */
+/** A longer note is truncated. */
 const NOTE_BYTES_MAX = 4_096;
 
 interface AbsentTunnel {
-  /** bypass: `tunnel run` waits in bypass. Under systemd, no process waits, and only the reason says whether
-   *  the nats-server runs. */
+  /** "bypass" means that `tunnel run` is running the nats-server without its tunnel. Under systemd the kind
+   *  is always "tunnel not running", and only the reason says whether the nats-server runs. */
   readonly kind: "bypass" | "tunnel not running";
   readonly socket: string;
   /** Printable sentences, on several lines. */
@@ -18,7 +18,7 @@ interface AbsentTunnel {
 }
 
 export class AbsentTunnelError extends Error {
-  /** `running`: the sockets of the other tunnels, which answer. */
+  /** `running` lists the sockets of the other tunnels, which do respond. */
   constructor(
     readonly problems: readonly AbsentTunnel[],
     running: readonly string[],
@@ -30,7 +30,7 @@ export class AbsentTunnelError extends Error {
   }
 }
 
-/** The sockets of the tunnels that systemd runs on this host, or has tried to start. */
+/** Returns the admin sockets of the tunnels that systemd runs on this host, or has tried to start. */
 export function tunnelSockets(folder = TUNNELS_FOLDER): string[] {
   const names = [folder, startsFolderOf(folder)].flatMap((each) => (isDenied(each) ? [] : namesIn(each)));
   return [...new Set(names)].sort().map((name) => tunnelSocket(name, folder));
@@ -68,7 +68,7 @@ function absenceAt(socket: string, folder: string): Omit<AbsentTunnel, "socket">
   return { kind, reason: `The tunnel of ${name} is not running; see journalctl -u isthmus-tunnel@${name}` };
 }
 
-/** Has a folder for each tunnel, in which the unit that starts it says why it has not. */
+/** Returns the folder in which each tunnel's start unit leaves a note if it could not start the tunnel. */
 function startsFolderOf(folder: string): string {
   return `${folder}-start`;
 }
@@ -86,7 +86,8 @@ function isDenied(path: string, mode = constants.R_OK): boolean {
   }
 }
 
-/** Root may be reading what the tunnel's user has written, so this follows no link and waits for no pipe. */
+/** Reads a note without following symbolic links or blocking on a pipe, because root may be reading a file
+ *  that the tunnel's user controls. */
 function readNote(path: string): string {
   let handle: number | undefined;
   try {

@@ -9,7 +9,7 @@ import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Time limit for a response, which allows for a large reload on a busy server. Unit: milliseconds. */
+/** The response timeout. It is long enough for a large reload on a busy server. */
 const RESPONSE_MILLIS = 300_000;
 
 interface Reloaded extends Partial<AppliedPlan> {
@@ -60,7 +60,7 @@ export const dismiss = adminCommand<Dismissal>(
   ],
 );
 
-/** A command that sends one request and prints the answer. It exits with 1 if the server refuses. */
+/** Builds a command that sends one request and prints the response. It exits with 1 if the server refuses. */
 function adminCommand<Answer>(
   requestOf: (word: string | undefined) => [method: string, path: string],
   linesOf: (answer: Answer) => string[],

@@ -40,7 +40,8 @@ export const BENCH_FLAGS: readonly Flag[] = [
   TLS_FIRST,
 ];
 
-/** Exit code: 0 if each message arrived once, in order and at the rate; 1 if not; 2 without a result. */
+/** Exits with 0 if every message arrived once and in order and the rate was reached, with 1 if not, and with
+ *  2 if nothing could be measured. */
 export async function bench({ flags, environment }: Invocation, out: Out): Promise<number> {
   const { from, to } = flags;
   if (from === undefined || to === undefined) {
@@ -57,7 +58,7 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   const use = {
     name: "isthmus bench",
     ifDenied: "allow it, or choose other subjects with --subject and --inbox-prefix",
-    // The gap would be counted as the deployment's loss, or another server would be measured.
+    // After a reconnect, the gap would count as lost messages, or another server would be measured.
     reconnect: false,
   };
   const endpoints = [];

@@ -24,15 +24,13 @@ export const DEFAULT_FILE = "appliance.yaml";
 interface Checked {
   readonly digest: string | null;
   readonly diagnostics: readonly Diagnostic[];
-  /** Whether it is the file that a tunnel adds to its nats.conf. */
+  /** Whether the file holds a tunnel's additions to nats.conf, and not a complete configuration. */
   readonly isAdditions?: boolean | undefined;
 }
 
-/**
- * Prints all diagnostics to standard error, and the digest of a valid file. With --json, prints an array of
- * the diagnostics to standard output instead. Exits with 0 if the file is valid, else with 1. `overrides`:
- * the flags beside `-t`, which asks whether a server starts with the file.
- */
+/** Prints all diagnostics to standard error, and the digest of a valid file. With --json, it prints an array
+ *  of the diagnostics to standard output instead. Exits with 0 if the file is valid, and with 1 otherwise.
+ *  `overrides` holds the other flags given with `-t`, which checks whether a server would start. */
 export function check({ flags, environment }: Invocation, out: Out, overrides?: Overrides): number {
   const file = flags["config"] ?? DEFAULT_FILE;
   const checked = checkFile(file, () =>
@@ -51,7 +49,8 @@ export function errorReport(error: ConfigurationError): string {
   return `${diagnosticLines(error.diagnostics)}isthmus: ${counted(count, "error")} in the configuration\n`;
 }
 
-/** Returns a null digest if the file is invalid, or the server could not start with its other files. */
+/** Loads and checks a file. The digest is null if the file is invalid, or if its certificates or credentials
+ *  would keep the server from starting. */
 function checkFile(file: string, load: () => Loaded & Pick<Checked, "isAdditions">): Checked {
   try {
     const { digest, warnings, configuration, isAdditions } = load();
@@ -63,7 +62,7 @@ function checkFile(file: string, load: () => Loaded & Pick<Checked, "isAdditions
   }
 }
 
-/** What is wrong with the files of certificates and credentials. */
+/** Checks the certificate and credentials files that the configuration names. */
 function fileDiagnostics(file: string, configuration: Configuration): Diagnostic[] {
   const diagnostic = (severity: Diagnostic["severity"], message: string): Diagnostic => {
     return { file, line: 0, column: 0, path: "", message, severity };

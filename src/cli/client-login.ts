@@ -1,4 +1,4 @@
-// The login of a NATS client, as the `nats` command takes it: from flags, variables and contexts.
+// Reads a NATS client's login from flags, environment variables and contexts, as the `nats` command does.
 
 import { existsSync, readFileSync } from "node:fs";
 import { causeOf } from "../lib/system-error.ts";
@@ -35,13 +35,14 @@ export function flagOf({ key, takes, variable, says }: (typeof LOGIN)[number]): 
   return { names: [`--${key}`], takes, says: `${says} (default: $${variable})` };
 }
 
-/** Returns the login of the flags that begin with `prefix`. Variables stand in for missing flags. */
+/** Returns the login given by the flags that begin with `prefix`. Environment variables are the defaults. */
 export function loginOf(flags: Invocation["flags"], environment: Environment, prefix = ""): ClientLogin {
   const given = LOGIN.map(({ key, variable }) => [key, flags[prefix + key] ?? environment[variable]]);
   return Object.fromEntries([...given, ["tlsfirst", flags["tlsfirst"]]].filter(([, value]) => value));
 }
 
-/** Returns `base` with the keys of `over`. If `over` has a method of authentication, the others go. */
+/** Merges `over` into `base`. If `over` has an authentication method, the other methods in `base` are
+ *  removed. */
 export function overridden(base: ClientLogin, over: ClientLogin): ClientLogin {
   const others = METHODS.filter((keys) => keys.every((key) => over[key] === undefined));
   const hidden: string[] = others.length === METHODS.length ? [] : others.flat();
@@ -49,7 +50,7 @@ export function overridden(base: ClientLogin, over: ClientLogin): ClientLogin {
 }
 
 export interface NatsContext {
-  /** One or more, separated by commas. */
+  /** One or more URLs, separated by commas. */
   readonly url?: string | undefined;
   readonly login: ClientLogin;
   readonly inboxPrefix?: string | undefined;
@@ -61,7 +62,7 @@ export function selectedContext(environment: Environment): string | undefined {
   return environment["NATS_CONTEXT"] || (existsSync(file) && readFileSync(file, "utf8").trim()) || undefined;
 }
 
-/** Throws an Error if the context is missing, or needs what only the `nats` command can do. */
+/** Reads a `nats` context. Throws an Error if it is missing or invalid, or uses an unsupported feature. */
 export function readContext(name: string, environment: Environment): NatsContext {
   const file = `${folderOf(environment)}/context/${name}.json`;
   let saved: Record<string, unknown>;

@@ -1,4 +1,4 @@
-// What a command of the command line declares, and what it is given when it runs.
+// Defines what a command declares, and what it receives when it runs.
 
 import type { EnvironmentVariables } from "../config/schema/written.ts";
 import type { Out } from "./output.ts";
@@ -11,7 +11,7 @@ export interface Flag {
    * a switch.
    */
   readonly takes?: string;
-  /** The values that are valid. If absent, every value that is not empty is valid. */
+  /** Matches the valid values. If it is absent, any non-empty value is valid. */
   readonly pattern?: RegExp;
   /**
    * If true, `Arguments.flags` has the values of all occurrences of the flag, separated by spaces. Otherwise
@@ -48,7 +48,7 @@ export interface Invocation extends Arguments {
 /** The command line is invalid, or the server refused the request. */
 export const EXIT_REFUSED = 1;
 
-/** An error with the exit code of the command. All other errors give EXIT_REFUSED. */
+/** An error that sets the command's exit code. All other errors exit with EXIT_REFUSED. */
 export class CommandError extends Error {
   constructor(
     message: string,

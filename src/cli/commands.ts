@@ -1,4 +1,4 @@
-// The table of all commands. Parser, help and shell completions are made from it.
+// Lists all commands. The parser, the help and the shell completions are generated from this table.
 
 import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring/api/shapes/trafficz.ts";
 import { dismiss, drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
@@ -55,7 +55,7 @@ const OF_SUPER_CLUSTER: readonly Flag[] = [
   },
 ];
 
-/** The commands by name, which is one word or two; "" runs the server. */
+/** The commands, keyed by their name of one or two words. The empty name runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: DEMO,

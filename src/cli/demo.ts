@@ -1,5 +1,6 @@
-// `isthmus demo`: the same load through plain gateways and through tunnels, side by side, until a signal ends
-// it. Each figure in its columns is measured: by its clients, its WAN, or the servers' monitoring ports.
+// `isthmus demo`: runs the same load through plain gateways and through tunnels, side by side, until it is
+// interrupted. Every figure that it prints is measured, by its clients, its simulated WAN or the servers'
+// monitoring ports.
 
 import { realpathSync } from "node:fs";
 import { bytes } from "../monitoring/api/format.ts";
@@ -39,7 +40,7 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
   let isOver = false;
   const interrupted = new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => resolve());
-    // The reader of a pipe has gone.
+    // This happens when the reader of a pipe exits.
     process.stdout.on("error", () => resolve());
   });
   // The demo's modules are imported on demand, so that a server never loads them or the client library.

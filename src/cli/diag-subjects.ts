@@ -1,6 +1,6 @@
 // Removes the subjects of messages and subscriptions from the archive of `isthmus diag`. Applications put
-// session ids, access tokens and personal data in subjects, and nothing tells such a token from another one.
-// Subjects that the configuration names stay.
+// session ids, access tokens and personal data in subjects, and such tokens cannot be recognized. Subjects
+// from the configuration are not removed.
 
 import { HIDDEN } from "../config/schema/secrets.ts";
 
@@ -21,8 +21,8 @@ export function withoutSubjects(text: string): string {
   return text.replace(QUOTING, `$1${HIDDEN}`);
 }
 
-/** A replacer for JSON.stringify. A row of traffic loses its example, and its pattern all but the first of
- *  several tokens: the pattern of a rare subject is that whole subject. */
+/** A replacer for JSON.stringify that hides subjects. It removes a traffic row's example, and keeps at most
+ *  the first token of its pattern, because a rare subject's pattern is the whole subject. */
 export function hideSubjects(name: string, value: unknown): unknown {
   if (typeof value !== "string") return value;
   if (name === "example") return undefined;

@@ -37,10 +37,9 @@ const ADMIN_ENDPOINTS: Readonly<Record<string, string>> = {
   "log.txt": "/-/log",
 };
 
-/** Only the owner may read the archive. */
 const MODE = 0o600;
 
-/** Limit of all files together. Unit: characters. */
+/** The maximum total length of all files, in characters. */
 const CONTENT_LENGTH_MAX = 2 * RESPONSE_BYTES_MAX;
 
 export async function diagnose(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
@@ -69,7 +68,8 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
   return 0;
 }
 
-/** Throws an Error if the server cannot be reached. If a single endpoint fails, keeps its error message. */
+/** Fetches all endpoints. Throws an Error if the server cannot be reached. If a later endpoint fails, its
+ *  file contains the error message. */
 async function collect(server: ServerClient): Promise<{ files: Map<string, string>; missing: string[] }> {
   const files = new Map<string, string>();
   const missing = server.isAdmin ? [] : Object.keys(ADMIN_ENDPOINTS);

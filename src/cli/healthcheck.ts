@@ -1,4 +1,4 @@
-// `isthmus healthcheck`: queries a health endpoint and exits with 0 or 1, for container health checks.
+// `isthmus healthcheck`: queries a health endpoint and exits with 0 or 1, as container runtimes expect.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Healthz } from "../monitoring/api/shapes/servers.ts";
@@ -14,13 +14,10 @@ const POLL_MILLIS: Millis = 200;
 
 const IN_BYPASS = { status: 200, body: { status: "bypass" } };
 
-/**
- * Exits with 0 if /healthz (with --live: /livez) returns status 200, and otherwise with 1. With --ready, it
- * polls /readyz until that succeeds or the time is up, even while the server cannot be reached. It adds
- * `now=1`, so that the server must meet the conditions of readiness at this moment. An upgrade must not rely
- * on a server that met them only earlier. A tunnel that waits in bypass is live, because its nats-server
- * starts only after that check has passed.
- */
+/** Exits with 0 if /healthz (or /livez, with --live) returns status 200, and with 1 otherwise. A tunnel that
+ *  waits in bypass counts as live, because its nats-server starts only after this check has passed.
+ *  With --ready, it polls /readyz until that succeeds or the time is up, even while the server is
+ *  unreachable. It adds `now=1`, because an upgrade must not rely on a server that was ready only earlier. */
 export async function healthcheck({ flags }: Invocation, out: Out): Promise<number> {
   const path = flags["live"] === "true" ? "/livez" : flags["ready"] === "true" ? "/readyz" : "/healthz";
   const timeoutMillis = Number(flags["timeout"] ?? TIMEOUT_SECONDS) * 1_000;

@@ -22,10 +22,9 @@ const HASH_COST = 4;
 
 const REGIONS = "east=HOST,HOST west=HOST,HOST";
 
-/**
- * Exits with 0 if the server starts with the result, even if there are notes. Exits with 1 if the original
- * cannot be read or the result needs changes; the result is written nevertheless. Never overwrites a file.
- */
+/** Exits with 0 if a server could start with the result, even if there are notes. Exits with 1 if the
+ *  original cannot be read, or if the result needs changes, in which case it is still written. Existing files
+ *  are never overwritten. */
 export function importFile(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const file = words[0]!;

@@ -1,4 +1,4 @@
-// Output of commands: writes text completely, even to a slow pipe, and formats rows as aligned columns.
+// Writes the output of commands completely, even to a slow pipe, and formats rows as aligned columns.
 
 import { printable } from "../lib/printable.ts";
 
@@ -10,7 +10,6 @@ const CLEAR = "\x1b[H\x1b[J";
 /** Cells are padded to at most this width, so that one huge cell cannot multiply the size of a table. */
 const COLUMN_WIDTH_MAX = 256;
 
-/** The output of a command. */
 export class Out {
   readonly #lastWrites = { stdout: Promise.resolve(), stderr: Promise.resolve() };
 
@@ -21,7 +20,7 @@ export class Out {
     this.#lastWrites[to] = this.sink(to, text);
   }
 
-  /** Prints lines with their control characters escaped; `isRedrawn`: clears the terminal first. */
+  /** Prints lines with their control characters escaped. If `isRedrawn`, it clears the terminal first. */
   lines(lines: readonly string[], isRedrawn: boolean): void {
     this.write("stdout", (isRedrawn ? CLEAR : "") + lines.map((line) => `${printable(line)}\n`).join(""));
   }
@@ -46,7 +45,8 @@ function print(to: OutputStream, text: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => process[to].write(text, () => resolve()));
 }
 
-/** `rightFrom`: index of the first right-aligned column. Rows may differ in length. */
+/** Aligns rows in columns, and returns the lines. Columns from the index `rightFrom` on are right-aligned.
+ *  Rows may differ in length. */
 export function table(rows: readonly (readonly string[])[], rightFrom = Number.POSITIVE_INFINITY): string[] {
   const widths: number[] = [];
   for (const row of rows) {

@@ -15,7 +15,7 @@ interface Planned extends Pick<AppliedPlan, "changes" | "new_warnings"> {
   readonly traffic?: RuleTrial;
 }
 
-/** The answer to `POST /-/plan`, see docs/reference/endpoints.md. */
+/** The response to `POST /-/plan`; see docs/reference/endpoints.md. */
 type PlanAnswer = Planned | { diagnostics: Diagnostic[] } | { error: string };
 
 /** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */

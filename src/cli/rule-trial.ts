@@ -1,4 +1,4 @@
-// The part of `isthmus plan` that says what new rules would do to the counted traffic.
+// Formats the part of `isthmus plan` that shows what new rules would do to the counted traffic.
 
 import { bytesPerSecond, count, many, perSecond } from "../monitoring/api/format.ts";
 import type { Doubt, RuleTrial, TriedRow } from "../monitoring/api/shapes/rule-trial.ts";
@@ -16,7 +16,7 @@ import { cut } from "./screen.ts";
 /** Number of rows that each list shows. */
 const ROWS_MAX = 10;
 
-/** A longer name or pattern is cut. Unit: characters. */
+/** Longer names and patterns are truncated. */
 const CELL_COLUMNS_MAX = 56;
 
 const DOUBTS: Readonly<Record<Doubt, string>> = {

@@ -3,13 +3,13 @@
 import { printable } from "../lib/printable.ts";
 import { table } from "./output.ts";
 
-/** Unit: characters. */
+/** A terminal's size in characters. */
 export interface Screen {
   readonly columns: number;
   readonly rows: number;
 }
 
-/** Minimum width of a cell. It is not cut further, even if the table is then too wide. */
+/** A cell is never truncated below this width, even if the table is then too wide. */
 const CELL_COLUMNS_MIN = 10;
 
 /**
@@ -30,7 +30,7 @@ export function largestFitting(rows: number, limitMax: number, draw: (limit: num
   }
 }
 
-/** Escapes the text, and replaces what is beyond `columns` by an ellipsis. */
+/** Escapes the text, and truncates it with an ellipsis to `columns`. */
 export function cut(text: string, columns: number): string {
   const shown = printable(text);
   return Bun.stringWidth(shown) <= columns ? shown : Bun.sliceAnsi(shown, 0, columns, "…");

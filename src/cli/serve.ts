@@ -108,10 +108,8 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
   { names: ["-v", "--version"], says: "Show version" },
 ];
 
-/**
- * Time limit for loading the configuration. A pipe or a network file system can block a load. Loads run one
- * at a time, so all later reloads would be blocked too.
- */
+/** The time limit for loading the configuration. A pipe or a network file system can block a load, and since
+ *  loads run one at a time, that would block all later reloads too. */
 const LOAD_MILLIS_MAX = 60_000;
 
 /** Runs the server until it is stopped, unless a flag asks for something else. */
@@ -142,7 +140,8 @@ export function loaderOf(file: string | null, options: Omit<LoadRequest, "file">
     );
 }
 
-/** Signal handlers are installed before the first listener opens, so that every stop is clean. */
+/** Starts the server. Signal handlers are installed before the first listener opens, so that every stop is
+ *  clean. */
 export async function startServer(
   server: IsthmusServer,
   loaded: Loaded,
@@ -154,7 +153,8 @@ export async function startServer(
   server.control.watchSecrets(loaded);
 }
 
-/** The settings that the flags override; a later flag wins. Throws an Error that names an invalid one. */
+/** Returns the settings that the flags override. A later flag wins. Throws an Error that names the flag if
+ *  its value is invalid. */
 export function overridesOf(flags: Arguments["flags"]): Overrides {
   const entries = Object.entries(flags).flatMap(([name, written]) => {
     const { sets = [], key, takes } = SERVER_FLAGS.find((flag) => keyOf(flag) === name) ?? {};

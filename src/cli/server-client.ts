@@ -1,4 +1,4 @@
-// HTTP client for a running server, over its admin socket or its monitoring port.
+// An HTTP client for a running server's admin socket or monitoring port.
 
 import { type HttpRequest, parseJson, readText, sendRequest } from "../connection/net/http-client.ts";
 import { isListening, SERVICE_SOCKET, usualSockets } from "../connection/net/unix-socket.ts";
@@ -7,7 +7,7 @@ import { SERVER_HEADER } from "../lib/version.ts";
 import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
 import { CommandError } from "./command.ts";
 
-/** The default address of monitoring. */
+/** The default monitoring address. */
 export const DEFAULT_URL = "http://127.0.0.1:8222";
 
 /** The default socket paths as text, for help and error messages. */
@@ -15,9 +15,9 @@ export const DEFAULT_SOCKETS = `${SERVICE_SOCKET} or ~/.isthmus.sock`;
 
 const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user may open it)`;
 
-/** Time limit for a response. Unit: milliseconds. */
 const RESPONSE_MILLIS = 10_000;
-/** A tunnel waits for the other tunnels, and may learn of further ones from their answers. */
+/** Requests about the super-cluster get more time, because a tunnel waits for the other tunnels, and may
+ *  discover more of them from their responses. */
 const SUPER_CLUSTER_MILLIS = 20_000;
 
 /** The server could not be reached. */
@@ -28,7 +28,7 @@ export interface ServerResponse {
   readonly body: unknown;
 }
 
-/** A server by the path of its admin socket, or by its monitoring URL with its base path. */
+/** Identifies a server by its admin socket's path, or by its monitoring URL including any base path. */
 interface ServerAddress {
   readonly admin?: string | undefined;
   readonly url?: string | undefined;
@@ -92,7 +92,7 @@ export class ServerClient {
     return this.#bodyOf(await this.request(path));
   }
 
-  /** Like get(), for a path that only a tunnel has. Any other server is asked for `otherPath`. */
+  /** Like get(), for a path that only a tunnel has. It falls back to `otherPath` for any other server. */
   async getForSuperCluster(path: string, otherPath: string): Promise<unknown> {
     const response = await this.request(path, { timeoutMillis: SUPER_CLUSTER_MILLIS });
     return response.status === 404 ? this.get(otherPath) : this.#bodyOf(response);
@@ -111,7 +111,7 @@ export class ServerClient {
     const answer = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
       throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
     });
-    // A proxy may replace the header, so a given address is doubted only if it lacks the path too.
+    // A proxy may replace the Server header, so an address from the user is checked only after a 404.
     const isDoubted = this.#isGuessed || answer.status === 404;
     if (!isDoubted || answer.headers.get("server") === SERVER_HEADER) return answer;
     const other = `the program at ${this.address} is not Isthmus`;

@@ -19,7 +19,8 @@ export interface LocalProcess {
   readonly argv: readonly string[];
 }
 
-/** Takes `reload`, or `reload=` with a target of `pidsOf`. Throws an Error with nats-server's message. */
+/** Sends a signal. `written` is a name such as `reload`, optionally followed by `=` and a target for
+ *  pidsOf(). Throws an Error with the message that nats-server would print. */
 export function sendSignal(written: string): void {
   const [signal = "", target = "", ...rest] = written.split("=");
   if (rest.length > 0) throw new Error(`invalid signal parameters: ${rest.join("=")}`);

@@ -1,5 +1,5 @@
-// The summary and the tables of `isthmus status`. A router shows the regions as they report themselves. A
-// tunnel shows the links and servers of the whole super-cluster, or one server.
+// Formats the summary and the tables of `isthmus status`. A router shows the regions as they report
+// themselves. A tunnel shows the links and servers of the whole super-cluster, or one server.
 
 import {
   bytes,
@@ -120,7 +120,8 @@ export function oneServerLines({ regions }: Superclusterz, name: string, columns
   ];
 }
 
-/** Returns a line each for the bytes, the cost and the losses. `isPart`: some traffic is not counted. */
+/** Returns one line each for the bytes, the cost and the losses. `isPart` means that some traffic was not
+ *  counted. */
 function totalsTexts(totals: SuperClusterTotals, isPart = false): string[] {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
@@ -141,7 +142,8 @@ function lossTotalsText(totals: SuperClusterTotals): string {
   return `all time: ${messagesText(lost_messages)} lost, ${unconfirmed}${unknown}`;
 }
 
-/** Leaves out optional columns before it cuts any cell, because cells are longest during an outage. */
+/** Formats a table, and drops optional columns before it truncates any cell. Cells are longest during an
+ *  outage, when they matter most. */
 function fittingTable(rows: readonly string[][], columns: number): string[] {
   const fits = table(rows).every((line) => Bun.stringWidth(line) <= columns);
   const at = OPTIONAL_HEADS.map((head) => rows[0]!.indexOf(head)).find((index) => index >= 0);
@@ -239,7 +241,8 @@ function millisText(millis: number | undefined): string {
   return millis === undefined ? UNKNOWN : duration(millis);
 }
 
-/** `superCluster`: the totals of all, which say whether there is a price, and any unconfirmed message. */
+/** Returns the headings for totalCells(). The COST and UNCONFIRMED columns appear only if the whole
+ *  super-cluster has a price or an unconfirmed message. */
 function totalHeads(superCluster: SuperClusterTotals): string[] {
   const cost = superCluster.cost === undefined ? [] : ["COST"];
   return [
@@ -252,7 +255,7 @@ function totalHeads(superCluster: SuperClusterTotals): string[] {
   ];
 }
 
-/** `isPart`: more than this has crossed. */
+/** `isPart` means that some traffic was not counted, so the bytes are a lower bound. */
 function totalCells(totals: SuperClusterTotals, superCluster: SuperClusterTotals, isPart: boolean): string[] {
   const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost, lost_messages: lost } = totals;
   const known = (value: number | undefined, text: (value: number) => string): string =>

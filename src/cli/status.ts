@@ -1,4 +1,4 @@
-// `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /superclusterz.
+// `isthmus status`: shows every region and problem on one screen, from /statusz or a tunnel's /superclusterz.
 
 import { many, namesText, timeOf } from "../monitoring/api/format.ts";
 import { lossLine } from "../monitoring/api/losses.ts";
@@ -12,7 +12,7 @@ import { cut, largestFitting, type Screen, screenOf, wrapped } from "./screen.ts
 import { ServerClient } from "./server-client.ts";
 import { oneServerLines, routerLines, superClusterLines } from "./status-tables.ts";
 
-/** What a tunnel and any other server both list below their tables. */
+/** The findings that both routers and tunnels list below their tables. */
 type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> & {
   readonly regions?: readonly Pick<RegionStatus, "name" | "report">[];
 };
@@ -61,7 +61,7 @@ export function statusLines(
   const found = server === undefined ? status : findingsAbout(server, status);
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
   let lines = isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, findingsOf(found).length, draw);
-  // The past is shown only if it fits without displacing current problems. The head has the sum of losses.
+  // Past losses and denials are shown only if they fit below the current problems.
   for (const past of [lossLines(found, columns, isWhole), deniedLines(found, columns, isWhole)])
     if (isWhole || lines.length + past.length <= rows) lines = [...lines, ...past];
   return lines;

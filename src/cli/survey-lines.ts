@@ -1,4 +1,4 @@
-// A survey on one screen of a terminal. The verdict comes last.
+// Formats a survey's result for one terminal screen, with the verdict last.
 
 import { largestFitting, narrowTable, type Screen, wrapped } from "./screen.ts";
 import type { Survey } from "./survey/shape.ts";
@@ -14,7 +14,8 @@ import {
   totalCells,
 } from "./survey/tables.ts";
 
-/** It exceeds the screen only with `isWhole`, or if one entry of each list does not fit. */
+/** Returns the lines. They exceed the screen only with `isWhole`, or if even one entry per list does not
+ *  fit. */
 export function surveyLines(found: Survey, { columns, rows }: Screen, isWhole = false): string[] {
   const { links, causes, unseen, verdict, regions } = found;
   const signs = signsOf(found);

@@ -21,7 +21,7 @@ const EXIT_NOT_MEASURED = 2;
 const CONNECT_MILLIS = 5_000;
 const DEFAULT_SERVER = "nats://127.0.0.1:4222";
 const DEFAULT_SECONDS = 60;
-/** What the large clouds charge between two regions of one continent, in dollars. */
+/** The typical price of cloud traffic between two regions of one continent, in dollars per GB. */
 const DEFAULT_PRICE = 0.02;
 
 export const SURVEY: Command = {
@@ -61,7 +61,7 @@ export const SURVEY: Command = {
   run: survey,
 };
 
-/** Exit code: 0 with any verdict; 2 if it could not measure, even if it has printed a part of the report. */
+/** Exits with 0 whatever the verdict, and with 2 if it could not measure, even after a partial report. */
 async function survey(invocation: Invocation, out: Out): Promise<number> {
   const { flags } = invocation;
   // Imported here, so that a server never loads them.
@@ -93,7 +93,7 @@ async function survey(invocation: Invocation, out: Out): Promise<number> {
   }
 }
 
-/** Returns the login of the system account, and then those of --sample. */
+/** Returns the system account's login, followed by the logins given with --sample. */
 function targetsOf({ flags, environment }: Invocation): NatsContext[] {
   const server = flags["server"] ?? (flags["context"] === undefined ? environment["NATS_URL"] : undefined);
   // The password of the selected context must not go to another server by accident.
@@ -111,15 +111,15 @@ function targetsOf({ flags, environment }: Invocation): NatsContext[] {
   return [{ ...context, url, login }, ...samples];
 }
 
-/** Tries each URL, and throws the error of the last. A sampler never reconnects, which would subscribe again
- *  without a check, perhaps in another region. */
+/** Connects to the first URL that works, or throws the last URL's error. A sampler must not reconnect,
+ *  because it would resubscribe without its checks, possibly in another region. */
 async function open(
   { url = DEFAULT_SERVER, login, inboxPrefix }: NatsContext,
   reconnect: boolean,
 ): Promise<Endpoint> {
   const { openEndpoint } = await import("./load/endpoint.ts");
   const use = { name: "isthmus survey", ifDenied: "allow it", reconnect, inboxPrefix };
-  // A comma before an @ may be a part of a password.
+  // A comma before an @ may belong to a password.
   const [first, ...others] = url.split(/,\s*(?=\w+:\/\/|[^@]*$)/);
   return others.reduce(
     (tried, next) => tried.catch(() => openEndpoint(next, login, CONNECT_MILLIS, use)),
@@ -127,7 +127,7 @@ async function open(
   );
 }
 
-/** Fails before the survey, not a minute later. */
+/** Throws if the file cannot be written, so that the command fails before the survey and not after it. */
 function checkWritable(file: string): void {
   try {
     accessSync(existsSync(file) ? file : file.replace(/[^/]*$/, "."), constants.W_OK);

@@ -1,4 +1,5 @@
-// `isthmus traffic`: which subjects cross, what they cost, and which are denied or dropped, from /trafficz.
+// `isthmus traffic`: shows which subjects cross, what they cost, and which are denied or dropped. The data
+// comes from /trafficz.
 
 import { bytes, count, IN_CURRENCY, many } from "../monitoring/api/format.ts";
 import {
@@ -52,8 +53,8 @@ export async function traffic({ flags }: Invocation, out: Out): Promise<number> 
   return 0;
 }
 
-/** Returns the sum of the servers' responses. A server that two URLs lead to is included only once, and a
- *  tunnel answers for all. Throws if a server has `count_traffic` off. */
+/** Returns the sum of the servers' responses, counting each server once. A tunnel's response already covers
+ *  the other tunnels, so it is returned unchanged. Throws if a server has `count_traffic` off. */
 async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
   const query = new URLSearchParams({ limit: `${ALL_ROWS}` });
   for (const name of ["period", ...FILTERS]) if (flags[name] !== undefined) query.set(name, flags[name]);
@@ -83,7 +84,7 @@ async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
   };
 }
 
-/** Without `limit` the lines fit the screen. With it, all links are shown, and no text is cut. */
+/** Without `limit`, the lines fit the screen. With it, all links are shown and no text is truncated. */
 function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number): string[] {
   const uncounted = uncountedText(found);
   const note = [

@@ -62,7 +62,7 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
 ];
 
 interface TunnelRun extends ServerFiles, Invocation {
-  /** The file of `-c`. */
+  /** The file given with `-c`. */
   readonly file: string | null;
   /** The file whose existence permits a bypass; see `readAndMark`. */
   readonly marker: string;
@@ -83,7 +83,7 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
   const socket = admin === "auto" ? (autoSocketPath() ?? null) : admin;
   const run: TunnelRun = { ...invocation, natsConf, path, file, marker, additions, socket };
   if (flags["t"] === "true") return check(run, out);
-  // The files belong to that process, which is most likely the same tunnel.
+  // Stop before touching any files. They belong to the other process, which is probably the same tunnel.
   if (socket !== null && (await isListening(socket)))
     throw new Error(`another process is listening on ${socket}`);
   const server = await start(run).catch((error: Error) => error);
@@ -92,7 +92,7 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
   return 0;
 }
 
-/** Loads the configuration with these settings of nats.conf. Throws for anything that cannot be used. */
+/** Loads the tunnel's configuration for these nats-server settings. Throws if any of it is unusable. */
 function loadWith(run: TunnelRun, started: ServerSettings, natsConf: string | null = run.natsConf): Loaded {
   const { texts } = run.additions;
   const loaded = loadConfiguration(run.file, { ...optionsOf(run, started, natsConf), texts });
@@ -111,7 +111,7 @@ function optionsOf(
   return { environment, overrides: overridesOf(flags), tunnel: { natsConf, started, loopbackPort } };
 }
 
-/** Loads nats.conf as it is now, and writes the nats-server's file unless a server runs with it. */
+/** Loads the current nats.conf, and writes the nats-server's file unless a running server uses it. */
 async function prepare(run: TunnelRun, running: ServerMode | null) {
   const conf = loadClusterFile(run.natsConf, run.environment);
   const loaded = loadWith(run, serverSettingsOf(conf));
@@ -132,7 +132,7 @@ async function resume(run: TunnelRun, started: ServerSettings) {
       const complete = await prepareHost(null, loaded.configuration.gateway!, run.path);
       return { loaded, complete, ignoresNatsConf: natsConf === null };
     } catch {
-      // The next load of nats.conf reports the mistake.
+      // Try again without nats.conf. The next reload reports the error.
     }
   }
   return null;
@@ -157,7 +157,7 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
   return 0;
 }
 
-/** If this rejects, no listener is left open. */
+/** Starts the tunnel. If this rejects, no listener is left open. */
 async function start(run: TunnelRun): Promise<IsthmusServer> {
   const { natsConf, file, marker, socket } = run;
   if (socket !== null) rmSync(bypassNoteOf(socket), { force: true });
@@ -181,12 +181,13 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
     await server.stop();
     throw error;
   }
-  // This reload fails, and so reports the mistake in the log and in `status`.
+  // This reload is expected to fail, which reports the error in the log and in `isthmus status`.
   if (resumed?.ignoresNatsConf) void server.control.reloadSecrets();
   return server;
 }
 
-/** Waits in bypass until the process is stopped. Throws an Error with the cause if there is no bypass. */
+/** Waits in bypass until the process is stopped. Throws an Error with the cause if a bypass is not allowed or
+ *  not possible. */
 async function bypassOrThrow(run: TunnelRun, cause: string, out: Out): Promise<void> {
   const failure = (outcome: string) => new Error(`the tunnel cannot start:\n${cause}\n${outcome}`);
   const onFailure = run.flags["on-failure"] ?? (run.additions.mayBypass ? "bypass" : "stop");

@@ -1,5 +1,5 @@
-// `isthmus tunnel enable` and `disable`: show what will happen to a nats-server under systemd, and do it.
-// systemd itself runs `isthmus tunnel prepare`.
+// `isthmus tunnel enable` and `disable`: add a tunnel to a nats-server under systemd, or remove it, after
+// showing what will happen. This file also defines `isthmus tunnel prepare`, which systemd runs.
 
 import { type Command, CommandError, type Flag, type Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
@@ -64,7 +64,7 @@ async function prepare({ words: [name = ""] }: Invocation, out: Out): Promise<nu
   requireRoot();
   if (!UNIT.pattern.test(name)) throw new Error(`${name} is not the name of a unit`);
   try {
-    // Beside a running nats-server, the tunnel's files must stay as they are.
+    // The tunnel's files must not change while the nats-server is running.
     if ((await showUnit(placesOf(name).natsUnit))["MainPID"] !== "0")
       throw new Error(`${name} is running; systemd runs this command by itself before each start`);
     for (const line of await prepareTunnel(name)) out.line(line);
@@ -156,7 +156,7 @@ function requireRoot(): void {
   if (process.getuid?.() !== 0) throw new Error("this changes units of systemd; run it as root");
 }
 
-/** False for a dry run. Asks only on a terminal, and throws if the answer is no. */
+/** Returns false for a dry run. On a terminal it asks for confirmation, and throws if the user declines. */
 async function mayProceed(flags: Invocation["flags"], out: Out): Promise<boolean> {
   if (flags["dry-run"] === "true") return false;
   await out.flushed();

@@ -1,4 +1,4 @@
-// The output of --help, made from the table of commands.
+// Generates the output of --help from the table of commands.
 
 import { COMMANDS } from "./commands.ts";
 import { HELP } from "./flags.ts";

@@ -5,7 +5,8 @@ import { printable } from "../lib/printable.ts";
 import type { Command, Flag } from "./command.ts";
 import { Out } from "./output.ts";
 
-/** The pause between two reports. A report of a tunnel asks the other regions, and so crosses the WAN. */
+/** The pause between two reports. It is long because a tunnel's report queries the other regions over the
+ *  WAN. */
 const PAUSE_MILLIS: Millis = 5_000;
 
 /** q, Ctrl-C and Ctrl-D. The last two arrive as ordinary keys while the terminal is in raw mode. */
@@ -13,10 +14,9 @@ const QUIT_KEYS = ["q", "\x03", "\x04"];
 
 export const WATCH: Flag = { names: ["--watch"], says: `Refresh every ${PAUSE_MILLIS / 1_000} s; q quits` };
 
-/**
- * Adds `--watch` to `run`. On a terminal each report replaces the last one, and in a pipe it follows it. An
- * error in the first report ends the command, since the command line may be wrong. Later errors are shown.
- */
+/** Adds `--watch` to `run`. On a terminal each report replaces the previous one, and in a pipe it is
+ *  appended. An error in the first report ends the command, since the command line may be wrong. Later errors
+ *  are only displayed. */
 export function watchable(run: Command["run"]): Command["run"] {
   return async (invocation, out) => {
     if (invocation.flags["watch"] !== "true") return run(invocation, out);
@@ -45,13 +45,14 @@ export function watchable(run: Command["run"]): Command["run"] {
   };
 }
 
-/** Has no line end, so that it takes the row that a report leaves free for the prompt. */
+/** The footer has no newline, so that it fits in the row that a report leaves free for the prompt. */
 function footer(failure: string | null): string {
   const time = new Date().toTimeString().slice(0, "00:00:00".length);
   return failure === null ? `${time}; q quits` : `${time}: the refresh failed: ${failure}`;
 }
 
-/** Calls `quit` when the reader of a pipe has gone, or at a key, once the terminal is restored. */
+/** Calls `quit` when a pipe's reader exits, or when a quit key is pressed and the terminal has been
+ *  restored. */
 function onQuit(quit: () => void): void {
   const { stdin, stdout } = process;
   stdout.once("error", quit);

@@ -1,5 +1,5 @@
-// The tenant that fills the link: it copies its events from east to west, with a JetStream mirror if the
-// servers have JetStream, and otherwise as one burst of messages.
+// The demo's tenant that congests the link. It copies its events from east to west, with a JetStream mirror
+// if the servers have JetStream, and otherwise as one burst of messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import { eventOf } from "./events.ts";
@@ -8,7 +8,7 @@ import { until } from "./wait.ts";
 
 const SUBJECT = "archive.events";
 const EVENTS_IN_MESSAGE = 25;
-/** The publisher waits for its server after this many messages, so that the others in this thread can run. */
+/** The publisher flushes after this many messages, so that the other clients in this process can run. */
 const MESSAGES_AT_ONCE = 50;
 const API_MILLIS = 2_000;
 
@@ -21,7 +21,7 @@ interface StreamInfo {
   readonly state?: { readonly messages: number };
 }
 
-/** Returns messages of at least this many bytes together. */
+/** Returns messages whose total size is at least `bytes`. */
 export function archiveOf(bytes: number): Uint8Array[] {
   const messages: Uint8Array[] = [];
   for (let id = 0, left = bytes; left > 0; left -= messages.at(-1)!.length)
@@ -50,7 +50,7 @@ export async function prepareBurst(side: SuperCluster, messages: readonly Uint8A
   const [east, west] = [await side.connect("east", "ARCHIVE"), await side.connect("west", "ARCHIVE")];
   let arrived = 0;
   west.subscribe(SUBJECT, { callback: () => void arrived++ });
-  // Interest crosses in order, so an answer to this later subscription proves the one above.
+  // Interest propagates in order, so a response on this later subscription proves that the first has arrived.
   west.subscribe("archive.ready", { callback: (_, request) => void request.respond() });
   await until("the archive did not answer", () => east.request("archive.ready").then(Boolean, () => false));
   return async () => {
@@ -66,7 +66,8 @@ async function publish(client: NatsConnection, messages: readonly Uint8Array[]):
   }
 }
 
-/** Tries again until JetStream has a leader that knows the servers. Throws an Error with its last refusal. */
+/** Creates a stream, and retries until JetStream has a leader that knows the servers. On timeout, it throws
+ *  an Error with JetStream's last error. */
 async function create(client: NatsConnection, name: string, config: object): Promise<void> {
   let last: StreamInfo = {};
   await until(`JetStream did not create the stream ${name}`, async () => {

@@ -1,5 +1,5 @@
-// The two sides of the demo under the same load. Each scene happens to both at once, and returns what their
-// clients have measured: first with plain gateways, then with tunnels.
+// Runs the demo's two super-clusters under the same load. Each scenario runs on both at once, and returns
+// what their clients measured: first the result with plain gateways, then the result with tunnels.
 
 import { archiveOf, type Copy, prepareBurst, prepareMirror } from "./archive.ts";
 import type { FreePorts } from "./ports.ts";
@@ -19,7 +19,7 @@ interface Side {
 
 export interface CopyFigures {
   readonly copyMillis: number;
-  /** The time of each request until both sides had the copy; infinite for one without an answer. */
+  /** The latency of each request sent until both sides had the copy. It is infinite if no response came. */
   readonly requestMillis: readonly number[];
 }
 
@@ -56,7 +56,7 @@ export class Comparison {
     return this.sides[0]!.cluster;
   }
 
-  /** In both directions, since the shops began. */
+  /** The bytes that have crossed each side's WAN in both directions since the shops started. */
   get crossedBytes(): number[] {
     return this.sides.map(({ cluster }) => cluster.wan.crossedBytes);
   }
@@ -84,7 +84,8 @@ export class Comparison {
     return this.#ordersDuring(({ wan }) => wan.cut(millis));
   }
 
-  /** Counts the orders from before the fault until both sides deliver again. */
+  /** Injects a fault, and counts the orders sent and lost from just before it until both sides deliver
+   *  again. */
   async #ordersDuring(fault: (cluster: SuperCluster) => Promise<void>): Promise<OrderCounts[]> {
     const { shop: counter } = this.sides[0]!;
     const first = counter.ordered;
@@ -98,7 +99,7 @@ export class Comparison {
       const isDone = (numbers: Set<number>) => [...numbers].filter((each) => each >= from).length >= count;
       return until("the orders did not arrive", () => arrivals.every(isDone));
     };
-    // The orders that are under way at the fault must be among those that are counted.
+    // Wait first, so that the orders in flight at the time of the fault are among those counted.
     await haveArrived(1);
     await Promise.all(this.sides.map(({ cluster }) => fault(cluster)));
     await haveArrived(1);

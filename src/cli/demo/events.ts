@@ -1,6 +1,7 @@
-// The payloads of the demo.
+// Generates the demo's payloads.
 
-/** Returns an event of a shop as JSON, about 150 bytes. Its random fields keep compression realistic. */
+/** Returns a shop event of about 150 bytes of JSON. Its random fields keep the compression ratio
+ *  realistic. */
 export function eventOf(id: number): string {
   const [customer, article] = [Math.random(), Math.random()].map((share) => Math.floor(share * 100_000));
   const session = crypto.randomUUID();

@@ -1,5 +1,5 @@
-// The demo's last scene: a gateway switches from optimistic to interest-only mode. It has two Isthmus servers
-// of its own, because a tunnel routes nothing, and nats-servers since 2.9 never send optimistically.
+// The demo's last scenario, in which a gateway switches from optimistic to interest-only mode. It starts two
+// Isthmus routers, because a tunnel routes nothing, and nats-servers since 2.9 never send optimistically.
 
 import { connect } from "@nats-io/transport-node";
 import { eventOf } from "./events.ts";
@@ -13,7 +13,7 @@ export const THRESHOLD = 1_000;
 const ACCOUNT = "$G";
 const TICK_MILLIS = 100;
 const CLICKS_PER_TICK = 50;
-/** The first of them may still count messages that were under way at the switch. */
+/** The seconds to report after the switch. The first may still count messages that were in flight. */
 const INTEREST_ONLY_SECONDS = 2;
 
 /** Optimistic mode is used only with a peer whose INFO lacks this flag, so the WAN clears it. */
@@ -22,12 +22,13 @@ const [FLAG, NO_FLAG] = ['"gateway_iom":true', '"gateway_iom":null'];
 export interface Second {
   /** East's interest mode, or "(switch)" if it has changed in this second. */
   readonly mode: string;
-  /** Messages that west has received without a subscriber, and that east has not sent. */
+  /** The messages that west received without a subscriber, and those that east did not send. */
   readonly unwanted: number;
   readonly suppressed: number;
 }
 
-/** Publishes subjects that nobody wants, and reports each second until soon after the switch. */
+/** Publishes to subjects without subscribers, and calls `report` each second until shortly after the
+ *  switch. */
 export async function runModeTransition(ports: FreePorts, report: (second: Second) => void): Promise<void> {
   const [east, west] = await settingsOfRegions(ports);
   const servers = [await startIsthmus(west), await startIsthmus(east)];
@@ -82,7 +83,7 @@ async function settingsOfRegions(ports: FreePorts): Promise<[east: DemoSettings,
   return [settingsOf(east, west), settingsOf(west, east)];
 }
 
-/** The mode, and the counts since the start. */
+/** Returns the current mode, and the counts since the start. */
 async function totalsOf(east: DemoSettings, west: DemoSettings): Promise<Second> {
   const [atEast, atWest] = await Promise.all([east, west].map(({ http }) => gatewayzOf(http, ACCOUNT)));
   const sent = atEast!.outbound_gateways?.["west"]?.accounts?.[0];

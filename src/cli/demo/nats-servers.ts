@@ -1,17 +1,16 @@
-// Real nats-servers for the demo, as child processes that never outlive it.
+// Runs real nats-servers for the demo, as child processes that never outlive it.
 
 import { causeOf } from "../../lib/system-error.ts";
 import type { DemoSettings, Server, ServerKind } from "./server.ts";
 import { until } from "./wait.ts";
 
-/** A tunnel fails over only between servers since 2.9. */
+/** A tunnel's failover needs nats-server 2.9 or later. */
 const MINOR_VERSION_MIN = 9;
 const VERSION_MILLIS = 10_000;
 
-/**
- * Runs the nats-server $0 with the configuration $1 in a temporary folder. Each line of input restarts it.
- * The input ends when the demo does, even by SIGKILL; the shell then removes server and folder.
- */
+/** A shell script that runs the nats-server $0 with the configuration $1 in a temporary folder. Each line of
+ *  input restarts the server. The input closes when the demo ends, even by SIGKILL, and the script then kills
+ *  the server and removes the folder. */
 const SUPERVISOR = `trap '' HUP INT TERM PIPE
 folder=$(mktemp -d "\${TMPDIR:-/tmp}/isthmus-demo.XXXXXX") && cd "$folder" || exit
 folder=$PWD
@@ -47,7 +46,8 @@ export class NatsServers implements ServerKind {
     readonly version: string,
   ) {}
 
-  /** Throws an Error with the server's own words if it cannot start, as with a port in use. */
+  /** Throws an Error with the server's error message if it cannot start, for example because a port is in
+   *  use. */
   async start(settings: DemoSettings): Promise<Server> {
     const conf = JSON.stringify({ ...settings, jetstream: { store_dir: "." } });
     // Detached, so that a SIGKILL of the demo's process group spares the supervisor.
@@ -85,7 +85,7 @@ function followLog(name: string, stream: ReadableStream<Uint8Array>): () => Prom
   return async () => {
     [log, isStarting] = ["", true];
     await until(`${name} did not start`, () => {
-      // Errors of the configuration and of the shell lack the "[pid]" with which a line of the log begins.
+      // Configuration errors and shell errors lack the "[pid]" prefix of ordinary log lines.
       const failure = /(?<=\[FTL\] ).*|^[^[\n].*/m.exec(log);
       if (failure !== null) throw new Error(`${name} did not start: ${failure[0]}`);
       return log.includes("Server is ready");

@@ -1,9 +1,9 @@
-// The addresses of the demo. All are on the loopback interface.
+// Allocates the demo's addresses, which are all on the loopback interface.
 
 export const LOOPBACK = "127.0.0.1";
 
 export class FreePorts {
-  /** The system may offer a port twice while its server has not started yet. */
+  /** The ports already handed out. The kernel may offer such a port again until its server has started. */
   readonly #given = new Set<number>();
 
   /** Returns `host:port` with a free port: the preferred one if it is free. */
@@ -21,7 +21,7 @@ export function portOf(address: string): number {
   return Number(address.split(":")[1]);
 }
 
-/** Returns null if the port is in use. Port 0 is any port; throws the system's error if there is none. */
+/** Returns the port if it is free, and null otherwise. For port 0 it returns any free port, or throws. */
 function tryPort(wanted: number): number | null {
   try {
     const listener = Bun.listen({ hostname: LOOPBACK, port: wanted, socket: { data: () => {} } });

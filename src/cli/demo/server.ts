@@ -1,4 +1,4 @@
-// A server of the demo, and the kind that needs nothing but this program: an Isthmus server in this process.
+// Defines the demo's interface to a server, and implements it with Isthmus servers that run in this process.
 
 import { IsthmusServer } from "../../appliance/appliance.ts";
 import { loadText } from "../../config/load.ts";
@@ -19,22 +19,21 @@ export interface Server {
   restart(): Promise<void>;
 }
 
-/** What runs the servers of a super-cluster. */
+/** Starts the servers of a super-cluster, which are either real nats-servers or stand-ins. */
 export interface ServerKind {
   readonly hasJetStream: boolean;
   /** Resolves when the server listens. */
   start(settings: DemoSettings): Promise<Server>;
 }
 
-/**
- * Isthmus servers in the place of nats-servers, without what they would add to a gateway. Their fair queue
- * has no switch, but it gets no backlog to sort: the WAN and a tunnel both take all bytes at once.
- */
+/** Isthmus servers that stand in for nats-servers, with compression and resumption turned off. Their fair
+ *  queue stays on, but never has a backlog to reorder, because the simulated WAN and a tunnel both accept all
+ *  bytes at once. */
 export const STAND_INS: ServerKind = {
   hasJetStream: false,
   async start(plain) {
     const gateway = { ...plain.gateway, link: { compression: "off", resume: false } };
-    // A server whose routes may compress unpacks its compressor into the temporary folder.
+    // With route compression, the server would extract its compressor into the temporary folder.
     const settings = { ...plain, gateway, cluster: { ...plain.cluster, compression: "off" } };
     let server = await startIsthmus(settings);
     return {

@@ -14,7 +14,7 @@ export class Shop {
   ordered = 0;
   /** Called with the number of each order that the warehouse gets. */
   onOrder: (number: number) => void = () => {};
-  /** Called for each request, with its time in milliseconds: infinite if it gets no answer. */
+  /** Called for each request with its latency in milliseconds, which is infinite if no response comes. */
   onRequest: (millis: Promise<number>) => void = () => {};
 
   /** Resolves when the warehouse has answered a request. */
@@ -29,7 +29,7 @@ export class Shop {
     return shop;
   }
 
-  /** Sends the same 50 orders and 10 requests per second from each shop, without end. */
+  /** Sends the same 50 orders and 10 requests per second from each shop until the process ends. */
   static run(shops: readonly Shop[]): void {
     let id = 0;
     setInterval(() => {

@@ -1,5 +1,6 @@
-// One side of the demo: a server in east and two in west, with plain gateways or with tunnels. The tunnels
-// have addresses of their own (docs/guide/tunnel-hosts.md), which needs neither Linux nor privileges.
+// Starts one side of the demo: a server in east and two in west, with plain gateways or with tunnels. The
+// tunnels have their own addresses (docs/guide/tunnel-hosts.md), which needs neither Linux nor privileges.
+// Messages take this path:
 //
 //   east-1 ── tunnel-east ═══ WAN ═══ tunnel-west ── west-1, west-2
 
@@ -12,10 +13,9 @@ import { BYTES_PER_SECOND, Wan } from "./wan.ts";
 /** The name of each account's user, which is also its password. */
 const USERS = { SHOP: "shop", ARCHIVE: "archive", SYS: "sys" } as const;
 
-/**
- * A tunnel sorts only the messages that wait in it. A network makes them wait by TCP's congestion control,
- * which the loopback interface lacks, so the tunnels get the rate as their `max_rate`. That needs Linux.
- */
+/** A tunnel can prioritize only the messages that queue up inside it. On a real network, TCP's congestion
+ *  control causes that queue. The simulated WAN has no such backpressure, so the tunnels get its rate as
+ *  their `max_rate`, which needs Linux. */
 export const KNOWS_RATE = process.platform === "linux";
 
 type Account = keyof typeof USERS;
@@ -27,7 +27,8 @@ interface Region {
   readonly hosts: readonly Host[];
   /** Its tunnel's gateway address, and the address at which the region's servers dial the other region. */
   readonly tunnel: Readonly<Record<"listen" | "hop", string>> | null;
-  /** Where the other region reaches it across the WAN: at its tunnel, or else at each server. */
+  /** The WAN addresses at which the other region reaches this one's tunnel or, without a tunnel, its
+   *  servers. */
   readonly entrances: readonly string[];
 }
 
@@ -53,7 +54,7 @@ export class SuperCluster {
 
   private constructor(
     readonly wan: Wan,
-    /** The server of west that receives east's messages. It has no clients. */
+    /** The server in west that receives east's messages. It has no clients. */
     readonly remoteServer: Server,
     private readonly clientHosts: Readonly<Record<RegionName, Host>>,
   ) {}
@@ -65,7 +66,7 @@ export class SuperCluster {
 
   connect(region: RegionName, account: Account): Promise<NatsConnection> {
     const login = { user: USERS[account], pass: USERS[account] };
-    // A connection that has given up would throw at the next publish.
+    // Reconnect forever, because a closed connection would throw at the next publish.
     const retries = { maxReconnectAttempts: -1, ignoreClusterUpdates: true };
     return connect({ servers: this.clientHosts[region].clients, ...login, ...retries });
   }
@@ -102,7 +103,7 @@ function serverSettings(own: Region, other: Region, at: number, { hasJetStream }
     http: host.http,
     accounts: Object.fromEntries(accounts),
     system_account: "SYS",
-    // JetStream wants a route even for a cluster of one.
+    // JetStream requires a route even in a cluster of one server.
     cluster: { name: own.name, listen: host.route, routes: urlsOf(own.hosts.map(({ route }) => route)) },
     gateway: {
       name: own.name,

@@ -1,4 +1,4 @@
-// Waiting for a condition, with a time limit.
+// Waits for a condition, with a time limit.
 
 /** Time limit for each step of the demo. */
 export const STEP_MILLIS = 40_000;

@@ -1,13 +1,13 @@
-// The demo's stand-in for the network between two regions: a TCP relay on the loopback address. It takes all
-// bytes at once, and delivers those of each connection in order, at a limited rate and after a delay.
+// Simulates the network between two regions with a TCP relay on the loopback interface. The relay accepts all
+// bytes at once, and delivers each connection's bytes in order, at a limited rate and after a delay.
 
 import { connect, createServer, type Socket } from "node:net";
 import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
 
 export const ROUND_TRIP_MILLIS = 80;
-/** Of each connection, in each direction. The demo never fills more than one. */
+/** The rate of each connection in each direction. The demo never saturates more than one connection. */
 export const BYTES_PER_SECOND = 1_000_000;
-/** The most that arrives at once, so that a large write does not arrive all at its end. */
+/** Large writes are delivered in chunks of this size, so that they arrive gradually. */
 const CHUNK_BYTES = 16 * 1024;
 
 export class Wan {
@@ -37,7 +37,7 @@ export class Wan {
     return outer;
   }
 
-  /** Ends all connections, loses the bytes under way, and refuses new connections for this long. */
+  /** Closes all connections, discards the bytes in flight, and refuses new connections for `millis`. */
   async cut(millis: number): Promise<void> {
     this.#isCut = true;
     for (const socket of this.#sockets) socket.destroy();

@@ -1,4 +1,4 @@
-// A client connection to any NATS server, with the login and TLS settings of the `nats` command.
+// Opens a client connection to any NATS server, with the login and TLS settings of the `nats` command.
 
 import { readFileSync } from "node:fs";
 import {
@@ -30,13 +30,13 @@ export interface ClientLogin {
   readonly tlsfirst?: string;
 }
 
-/** What a connection is for. */
+/** The connection settings that differ between commands. */
 export interface EndpointUse {
   /** The name of the client, which the server shows. */
   readonly name: string;
-  /** What to do about a denied subject. */
+  /** The advice to add to the error if a subject is denied. */
   readonly ifDenied: string;
-  /** Dials the same address again, for 20 s. */
+  /** Whether to redial the same address, for up to 20 s, if the connection is lost. */
   readonly reconnect: boolean;
   readonly inboxPrefix?: string | undefined;
 }
@@ -110,7 +110,7 @@ function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: Cli
     all.push(jwt === undefined ? nkeyAuthenticator(seedOf(key)) : jwtAuthenticator(jwt, seedOf(key)));
   }
   if (user !== undefined && password !== undefined) all.push(usernamePasswordAuthenticator(user, password));
-  // As for the `nats` command, a user without a password is a token.
+  // As in the `nats` command, a user without a password is treated as a token.
   else if ((token ?? user) !== undefined) all.push(tokenAuthenticator((token ?? user)!));
   return all;
 }

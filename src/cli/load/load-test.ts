@@ -1,5 +1,5 @@
-// A load test through two NATS endpoints. One publishes numbered events and requests; the other one receives
-// them and responds. Both are in this process, so one clock measures the delays.
+// Runs a load test through two NATS endpoints. One publishes numbered events and requests, and the other
+// receives them and responds. Both clients are in this process, so one clock measures the delays.
 
 import { randomBytes } from "node:crypto";
 import type { Msg } from "@nats-io/transport-node";
@@ -8,7 +8,7 @@ import { type Counts, Tally } from "./tally.ts";
 
 export interface Workload {
   readonly sizeBytes: number;
-  /** Messages per second; null: as fast as the deployment delivers them. */
+  /** Messages per second, or null to send as fast as the deployment delivers them. */
   readonly rate: number | null;
   readonly subjectCount: number;
   readonly requestPercent: number;
@@ -22,7 +22,7 @@ export interface Workload {
 
 export interface Result {
   readonly load: Workload;
-  /** From the first message to the last arrival, and at least the duration of the load. */
+  /** The time from the first message to the last arrival, but at least the load's duration. */
   readonly seconds: number;
   readonly messagesPerSecond: number;
   /** Payload throughput in one direction. */

@@ -1,5 +1,5 @@
-// What each account sends to other regions and receives from them, by region. nats-server counts that since
-// 2.11, for all gateways together.
+// Measures what each region's accounts send to other regions and receive from them. nats-server has these
+// counters since 2.11, but only as totals over all gateways.
 
 import { isAtLeast } from "../../lib/version.ts";
 import { type Amount, NOTHING, plus, sumOf, times, total, weightOf } from "./amount.ts";
@@ -19,7 +19,7 @@ export class AccountCounters {
   readonly #first = new Map<string, { at: number; accounts: Map<string, Counts> }>();
   /** The ids of the servers that have answered twice. */
   readonly #complete = new Set<string>();
-  /** By region and account. */
+  /** The rates, keyed by region and then by account. */
   readonly #rates = new Map<string, Map<string, Counts>>();
 
   /** Reads the response to STATZ. Call it twice for each server. */
@@ -50,7 +50,8 @@ export class AccountCounters {
     rate[way] = plus(rate[way], amount, factor);
   }
 
-  /** Forgets each region of which one of these servers has not answered twice: its sums would mislead. */
+  /** Discards the rates of each region in which one of these servers has not responded twice, because the
+   *  region's sums would be too low. */
   dropIncomplete(servers: readonly Pick<ServerIdentity, "id" | "region">[]): void {
     for (const { id, region } of servers) if (!this.#complete.has(id)) this.#rates.delete(region);
   }
@@ -59,17 +60,16 @@ export class AccountCounters {
     return this.#rates.has(region);
   }
 
-  /**
-   * Divides the rate of each link among the accounts; the account "" gets it all if neither end tells. With
-   * more than two regions this is an estimate: what a region sends goes to the others as they receive it.
-   */
+  /** Divides each link's rate among the accounts. If neither end has account counters, the whole rate goes to
+   *  the account "". With more than two regions the result is an estimate, which assumes that an account's
+   *  sent traffic is split in proportion to what the other regions receive. */
   divide<Link extends Ends>(
     rates: ReadonlyMap<Link, Amount>,
   ): { link: Link; account: string; rate: Amount }[] {
     const left = structuredClone(this.#rates);
     const endsOf = ([{ from, to }]: [Link, Amount]): number =>
       Number(this.knows(from)) + Number(this.knows(to));
-    // A link with a silent end gets what the other links leave of the end that tells.
+    // Links with counters at both ends come first. A link with counters at only one end gets what they leave.
     return [...rates]
       .sort((a, b) => endsOf(b) - endsOf(a))
       .flatMap(([link, rate]) => {
@@ -81,7 +81,7 @@ export class AccountCounters {
           })
           .filter(({ messages }) => messages > 0);
         const sum = total(weights);
-        // What drains from a backlog was counted for its account before the survey.
+        // The accounts explain too little, as when a backlog drains that was counted before the survey began.
         if (weightOf(sum) <= weightOf(rate) / 2) return { link, account: "", rate };
         return weights.map(({ account, messages, bytes }) => {
           const part = {
@@ -97,7 +97,7 @@ export class AccountCounters {
   }
 
   #sentOn({ from, to }: Ends, account: string): Amount {
-    // The 1 is for responses that take the direct way back, which no receiver counts for an account.
+    // Add 1 for responses that are routed directly back, which the receiver does not count for any account.
     const gotIn = (region: string): number =>
       1 + weightOf(this.#rates.get(region)!.get(account)?.received ?? NOTHING);
     const receivers = [...this.#rates.keys()].filter((region) => region !== from);

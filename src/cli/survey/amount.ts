@@ -1,4 +1,5 @@
-// Messages and their payload bytes, as nats-server counts them, and the arithmetic that a survey needs.
+// Defines an amount of traffic as nats-server counts it, in messages and payload bytes. It also has the
+// survey's arithmetic on amounts, including the search for the candidates that best explain a measured rate.
 
 /** A count or a rate. `bytes` includes headers, but no protocol line. */
 export interface Amount {
@@ -11,7 +12,8 @@ export const NOTHING: Amount = { messages: 0, bytes: 0 };
 /** bestFit() tries every subset of this many candidates. */
 export const CANDIDATES_MAX = 8;
 
-/** A part of a candidate can match any rate, so it wins only against whole ones that are off by this much. */
+/** The error added to a fit that uses fractions of candidates. A fraction can match any rate, so without this
+ *  penalty it would always beat a fit of whole candidates. */
 const PARTIAL_ERROR = 0.25;
 
 /** Returns `a` + `factor` × `b`, and 0 for what would be negative. */
@@ -34,7 +36,8 @@ export function sumOf<T>(items: readonly T[], of: (item: T) => number): number {
   return items.reduce((sum, item) => sum + of(item), 0);
 }
 
-/** One figure to compare amounts: their bytes with a typical protocol line. */
+/** Returns the amount's bytes plus a typical protocol line per message, as one figure for comparing
+ *  amounts. */
 export function weightOf({ messages, bytes }: Amount): number {
   return bytes + 40 * messages;
 }
@@ -51,19 +54,17 @@ export function byWeight(a: { readonly rate: Amount }, b: { readonly rate: Amoun
 
 type Rated = { readonly rate: Amount };
 
-/**
- * Returns the candidates whose rates together come closest to `target`, in messages and in bytes.
- * nats-server counts what a subscription or a consumer gets, and what crosses, but not how the two overlap.
- */
+/** Returns the subset of candidates whose total rate is closest to `target`, in messages and in bytes. The
+ *  survey has to infer this, because nats-server counts what a subscription or consumer receives and what
+ *  crosses a gateway, but not how the two overlap. */
 export function bestFit<T extends Rated>(candidates: readonly T[], target: Amount): T[] {
   return closest(subsetsOf(candidates, target), (subset) => errorOf(subset, target));
 }
 
-/**
- * Like bestFit(), but candidates may also count in part, as for a subject that is published on both sides of
- * a link. After each subset, one of the other candidates or all of them may explain the rest, if their
- * messages have its size. They are returned in `partial`, with their rates reduced to that rest.
- */
+/** Like bestFit(), but a candidate may also count fractionally, as a subject that is published on both sides
+ *  of a link does. The rate that a subset leaves unexplained may be assigned to one of the other candidates
+ *  or to all of them, if the message sizes match. Those are returned in `partial`, scaled down to that
+ *  rate. */
 export function bestPartialFit<T extends Rated>(
   candidates: readonly T[],
   target: Amount,

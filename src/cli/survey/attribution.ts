@@ -1,5 +1,5 @@
-// Divides the traffic of each link among accounts, transfers and sampled subjects, and adds what nats-server
-// does not count: protocol lines, and the overhead of TLS and TCP.
+// Divides each link's traffic among accounts, JetStream transfers and sampled subjects. It also adds the
+// bytes that nats-server does not count: protocol lines, and the overhead of TLS and TCP.
 
 import { overheadOf, PACKET, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import {
@@ -20,29 +20,31 @@ import { BACKLOG_BYTES_MIN, type WatchedLink } from "./gateway-counters.ts";
 import type { Transfer } from "./streams.ts";
 import type { Watch } from "./watch.ts";
 
-/** Parts that explain this much of an account's traffic on a link stand for all of it: they were measured at
- *  slightly different times. */
+/** If the known parts explain this share of an account's traffic on a link, they are scaled up to all of it.
+ *  The difference is expected, because they were measured at slightly different times. */
 const WHOLE_SHARE = 0.8;
 
-/** The streams that are read for samples. */
+/** The maximum number of streams that each sampler reads. */
 const READ_STREAMS_MAX = 4;
 
-/** Without a sample: "RMSG", a subject of 20 characters, the size, blanks and line ends. A consumer adds its
- *  inbox and the subject of the acknowledgement. The name of the account comes on top. */
+/** The protocol overhead assumed without a sample: "RMSG", a subject of 20 characters, the size, spaces and
+ *  line ends. A consumer's delivery adds an inbox and an ack subject. Neither figure includes the account
+ *  name. */
 const LINE_BYTES = 34;
 const DELIVERY_LINE_BYTES = 100;
 
 /** Traffic of one kind on one link. */
 export interface Part {
   readonly link: WatchedLink;
-  /** "" if the servers do not tell. */
+  /** "" if the servers do not report it. */
   readonly account: string;
   readonly rate: Amount;
   readonly transfer?: Transfer;
   readonly sample?: Sample | undefined;
 }
 
-/** `rates`: without our own traffic. Reads samples from streams, which takes a few round trips. */
+/** Splits the links' rates into parts. `rates` must exclude the survey's own traffic. This reads samples from
+ *  streams, which takes a few round trips. */
 export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amount>): Promise<Part[]> {
   const wholes = watch.accounts.divide(rates);
   const transfers = placed(watch.streams.transfers(), wholes);
@@ -60,11 +62,11 @@ export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amou
   });
 }
 
-/** Bytes per second. */
+/** A part's traffic in bytes per second. */
 interface PartBytes {
-  /** With protocol lines and TLS, as `isthmus status` counts them. */
+  /** Includes protocol lines and TLS, as `isthmus status` does. */
   readonly wire: number;
-  /** With the headers of TCP and IP too. */
+  /** Also includes the TCP and IP headers. */
   readonly packets: number;
   /** By how much tunnels would lower `wire`; 0 without a sample. */
   readonly saved: number;
@@ -99,7 +101,8 @@ function restOf({ rate }: Part, parts: readonly { readonly rate: Amount }[] = []
   return plus(rate, total(parts.map((part) => part.rate)), -1);
 }
 
-/** Finds the link of each transfer. One with an unknown end gets the busiest link that it explains. */
+/** Assigns each transfer to a link. A transfer with an unknown end goes to the busiest link whose traffic it
+ *  explains. */
 function placed(transfers: readonly Transfer[], wholes: readonly Part[]): Map<Part, Transfer[]> {
   const left = new Set(transfers);
   const result = new Map<Part, Transfer[]>();
@@ -111,17 +114,18 @@ function placed(transfers: readonly Transfer[], wholes: readonly Part[]): Map<Pa
     const known = ours.filter((each) => each.from && each.to && each.rate.messages > 0);
     const open = ours.filter((each) => !known.includes(each));
     const rest = restOf(whole, known);
-    // Behind a backlog, a mirror gets its messages in bursts that may be longer apart than a survey.
+    // Behind a backlog, a mirror receives its messages in bursts, and a whole survey may fall between two.
     const isBlocked =
       known.length === 0 && pending.some((bytes) => bytes > whole.rate.bytes + BACKLOG_BYTES_MIN);
     const behind = open.filter(
       (each) => each.kind === "mirror" && each.lag * each.sizeBytes > BACKLOG_BYTES_MIN,
     );
-    // Its origin lists a mirror too, but without its name.
+    // A mirror is also listed by its origin, but without its name. Prefer the entry that has the name.
     const named = behind.filter((each) => each.to !== undefined);
     const waiting = !isBlocked ? [] : named.length > 0 ? named : behind;
     const fit = bestFit(open, rest);
-    // Small local consumers fit into any large remainder, so they count only if they explain most of it.
+    // Small local consumers fit into any large remainder, so they count only if they explain at least half of
+    // it.
     const isExplained =
       waiting.length === 0 && sumOf(fit, ({ rate }) => weightOf(rate)) >= weightOf(rest) / 2;
     const found = [...known, ...(isExplained ? fit : [])];
@@ -149,11 +153,9 @@ async function storedSamples({ samplers }: Watch, transfers: Transfer[]): Promis
   return samples;
 }
 
-/**
- * Returns a function that divides the rest of an account's traffic on a link among the sampled subjects. A
- * sample also stands for links between two other regions, if their messages have about the same size.
- * It stands for links that leave its own region only if its subjects are published there too.
- */
+/** Returns a function that divides an account's remaining traffic on a link among the sampled subjects. A
+ *  sample is also used for links between two other regions, if the message sizes are similar. It is used for
+ *  links that leave its own region only if its subjects are published there too. */
 function crossingSubjects({ samplers }: Watch, rests: readonly Part[]): (rest: Part) => Part[] {
   const fits = [...samplers].map(([{ account, server }, subjects]) => {
     const arriving = rests.filter((rest) => rest.link.to === server.region && isOf(rest, account));
@@ -179,12 +181,13 @@ function crossingSubjects({ samplers }: Watch, rests: readonly Part[]): (rest: P
   };
 }
 
-/** Returns parts that add up to `whole`: these scaled, or these and one more for the rest. */
+/** Makes the parts add up to `whole`. They are scaled if they explain most of it, and one more part is added
+ *  for the remainder. */
 function completed(whole: Part, parts: readonly Part[]): Part[] {
   const sum = total(parts.map(({ rate }) => rate));
   if (sum.messages === 0 || weightOf(sum) < WHOLE_SHARE * weightOf(whole.rate))
     return [...parts, { ...whole, rate: restOf(whole, parts) }];
-  // More messages than the parts explain are small ones, such as acknowledgements.
+  // Any messages that the parts do not explain are assumed to be small, such as acknowledgements.
   const factor = Math.min(whole.rate.messages / sum.messages, whole.rate.bytes / sum.bytes || 1);
   const scaled = parts.map((part) => {
     const bytes = (part.rate.bytes * whole.rate.bytes) / (sum.bytes || 1);

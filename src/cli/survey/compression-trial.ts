@@ -1,5 +1,5 @@
-// Compresses sampled messages as a tunnel would: as lines of the gateway protocol, in chunks, with one
-// context. It keeps only counts.
+// Estimates the savings of compression. It compresses sampled messages as a tunnel would: as gateway protocol
+// lines, in chunks, with one compression context. Only the counts are stored.
 
 import { EncoderPool } from "../../wan/compression/compression.ts";
 import { FAST_LEVEL } from "../../wan/compression/compression-level.ts";
@@ -8,35 +8,36 @@ import { CHUNK_HEAD_BYTES } from "../../wan/frame.ts";
 import { WINDOW_MILLIS_MAX } from "../../wan/queueing/constants.ts";
 import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
 
-/** A tunnel's context has a history, so the chunks of this many first messages count only if no more come. */
+/** A tunnel's compressor has a history to draw on, so the first messages only warm up ours. They count only
+ *  if no more follow. */
 const WARM_UP_MESSAGES = 16;
 /** A sample needs this many messages, or this many bytes. */
 const MESSAGES_MIN = 8;
 const BYTES_MIN = 32_768;
-/** Messages that are closer to each other share a write of their server. Unit: milliseconds. */
+/** Messages that arrive closer together than this are assumed to share one socket write of their server. */
 const SAME_WRITE_MILLIS = 0.25;
 
 const CRLF = Buffer.from("\r\n");
 
 export interface SampledMessage {
-  /** The subject and the reply, as the protocol line has them. */
+  /** The subject and the reply subject, as they appear in the protocol line. */
   readonly subjects: string;
   readonly header: Uint8Array;
   readonly payload: Uint8Array;
-  /** When it was sent. Unit: milliseconds. */
+  /** When it was sent, in milliseconds. */
   readonly at: number;
 }
 
 /** The averages of a sample. */
 export interface Sample {
-  /** Of the header and the payload. */
+  /** The size of the header and the payload. */
   readonly sizeBytes: number;
   /** What the protocol adds to a message. */
   readonly lineBytes: number;
-  /** In a write of their nats-server, and in a chunk of a tunnel. */
+  /** The number of messages in one socket write of a nats-server, and in one chunk of a tunnel. */
   readonly messagesPerWrite: number;
   readonly messagesPerChunk: number;
-  /** The bytes of a tunnel's chunks, as a part of the messages' bytes with their lines. */
+  /** The compressed size as a share of the original size, including protocol lines. */
   readonly compressedShare: number;
 }
 
@@ -63,8 +64,9 @@ export class CompressionTrial {
     new EncoderPool(),
   );
 
-  /** At this rate, a server's write gets at most a millisecond's messages, because more may bunch up on their
-   *  way to us. A chunk gets those of a batch window. */
+  /** `messagesPerSecond` determines the batch sizes. A server's write holds at most one millisecond of
+   *  messages, even if more bunch up on their way to us. A tunnel's chunk holds the messages of one batch
+   *  window. */
   constructor(
     private readonly account: string,
     private readonly messagesPerSecond: number,
@@ -89,7 +91,7 @@ export class CompressionTrial {
     this.#lineBytes += line.length + CRLF.length;
   }
 
-  /** Frees the context. Returns null if the messages were too few. */
+  /** Frees the compression context and returns the averages, or null if there were too few messages. */
   end(): Sample | null {
     this.#flush();
     this.#writer.compression.close();

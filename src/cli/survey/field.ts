@@ -1,4 +1,4 @@
-// Reads the JSON of another server. A missing field, or one of a wrong type, reads as empty.
+// Reads untrusted JSON from a server. A field that is missing or has the wrong type reads as empty or 0.
 
 import { printableName } from "../../lib/printable.ts";
 import { timeOf } from "../../monitoring/api/format.ts";
@@ -25,12 +25,12 @@ export class Field {
     return typeof this.value === "string" ? this.value : "";
   }
 
-  /** The text, bounded and with its control characters escaped. */
+  /** The text, truncated and with its control characters escaped. */
   get name(): string {
     return printableName(this.text);
   }
 
-  /** Unit: seconds since 1970. */
+  /** The timestamp in seconds since 1970. */
   get time(): number {
     return (timeOf(this.text) ?? 0) / 1_000;
   }

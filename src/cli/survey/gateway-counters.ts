@@ -1,6 +1,6 @@
-// Turns the GATEWAYZ responses of all servers into the traffic of each link. Both ends of a connection count
-// its messages, so one region that answers is enough. Times are those of each server's own clock, so a late
-// response does not distort a rate.
+// Computes each link's traffic from the GATEWAYZ responses of all servers. Both ends of a connection count
+// its messages, so it is enough if one of the two regions responds. Rates use each server's own timestamps,
+// so a late response does not distort them.
 
 import { millisOf } from "../../monitoring/api/format.ts";
 import { type Amount, NOTHING, plus, sumOf, times, weightOf } from "./amount.ts";
@@ -11,29 +11,30 @@ import type { ServerIdentity } from "./system-client.ts";
 const SERVERS_MAX = 2_000;
 const REGIONS_MAX = 100;
 
-/** Less traffic is not what delays a response. Unit: bytes per second. */
+/** A link below this rate, in bytes per second, is not blamed for delayed responses. */
 export const BUSY_RATE_MIN = 20_000;
-/** More than this waits only before a link that cannot keep up. */
+/** A backlog larger than this builds up only on a link that cannot keep up. */
 export const BACKLOG_BYTES_MIN = 1 << 20;
-/** Responses that are closer to each other give no rate worth having. */
+/** The shortest time between two responses that gives a usable rate. */
 const SPAN_SECONDS_MIN = 2;
 
-/** What the senders of a link have counted, or its receivers. */
+/** The totals that one end of a link has counted: either all its senders or all its receivers. */
 class LinkEnd {
   sum = NOTHING;
   lostCount = 0;
-  /** By poll. */
+  /** The rate at each poll. */
   readonly rates: Amount[] = [];
 }
 
 export class WatchedLink {
   readonly sender = new LinkEnd();
   readonly receiver = new LinkEnd();
-  /** By poll: the bytes that wait in all senders. */
+  /** The bytes pending in all senders at each poll. */
   readonly pending: number[] = [];
-  /** By poll: the longest round trip of a connection. Unit: milliseconds. */
+  /** The longest round trip of any connection at each poll, in milliseconds. */
   readonly rtts: number[] = [];
-  /** By the id of each server that has dialed: the last poll at which its receiver has found it busy. */
+  /** Maps the id of each server that has dialed to the last poll at which the receiver found its connection
+   *  busy, or to -1. */
   readonly dialers = new Map<string, number>();
   rttMillisMin = Number.POSITIVE_INFINITY;
 
@@ -49,12 +50,12 @@ export class WatchedLink {
 interface Reading {
   readonly end: LinkEnd;
   readonly counted: Amount;
-  /** Since the previous response. */
+  /** The increase since the previous response. */
   readonly step: Amount;
 }
 
 export interface WatchedServer extends ServerIdentity {
-  /** The times of its first and last response. Unit: seconds. */
+  /** The times of its first and last responses, in seconds. */
   readonly firstAt: number;
   readonly lastAt: number;
   readonly poll: number;
@@ -68,7 +69,7 @@ export class GatewayCounters {
   readonly #links = new Map<string, WatchedLink>();
   readonly #regions = new Set<string>();
   readonly #answered = new Set<string>();
-  /** By region and poll: how long its slowest response took. Unit: milliseconds. */
+  /** For each region, the latency of its slowest response at each poll, in milliseconds. */
   readonly delays = new Map<string, number[]>();
 
   get servers(): WatchedServer[] {
@@ -87,7 +88,7 @@ export class GatewayCounters {
     return this.servers.filter((server) => server.region === region);
   }
 
-  /** How many servers of a region others know of, but have never answered. */
+  /** Returns how many of a region's servers are known to other servers but have never responded. */
   silentCount(region: string): number {
     const ids = new Set(
       this.links.flatMap(({ from, dialers }) => (from === region ? [...dialers.keys()] : [])),
@@ -111,7 +112,7 @@ export class GatewayCounters {
     for (const [link, end, info] of this.#connectionsOf(gatewayz, server.region)) {
       const id = `${server.id} ${info.at("cid").number}`;
       const counted = note(link, end, info, poll);
-      // A connection that was not there at the previous poll has begun at 0.
+      // A connection that is new since the previous poll started counting at 0.
       const step = before ? plus(counted, before.connections.get(id)?.counted ?? NOTHING, -1) : NOTHING;
       connections.set(id, { end, counted, step });
       const dialer = info.at("name").name;
@@ -134,11 +135,10 @@ export class GatewayCounters {
     delays[poll] = Math.max(delays[poll] ?? 0, delayMillis);
   }
 
-  /**
-   * Returns the rate of a link, and its rates by poll; null if neither region has answered twice. It prefers
-   * the receivers: a sender also counts what waits in its socket, and lowers its `pending_bytes` only after a
-   * whole write. So behind a backlog its figure is rough.
-   */
+  /** Returns a link's average rate and its rate at each poll, or null if neither region has responded twice.
+   *  It prefers the receivers' counters, because a sender also counts the bytes still in its socket, and
+   *  lowers `pending_bytes` only after a complete write. So a sender's figure is rough if there is a
+   *  backlog. */
   trafficOf(link: WatchedLink, seconds: number): { rate: Amount; rates: Amount[]; isRough: boolean } | null {
     const [sent, received] = [link.from, link.to].map((region) => {
       const spans = this.serversOf(region).map(({ firstAt, lastAt }) => lastAt - firstAt);
@@ -168,14 +168,16 @@ export class GatewayCounters {
     }
   }
 
-  /** A tunnel visits its nats-server as the gateway `isthmus-tunnel`, which is no region. */
+  /** Registers a region, and returns false if it is ignored. A tunnel probes its nats-server under the
+   *  gateway name `isthmus-tunnel`, which is not a region. */
   #admits(region: string): boolean {
     if (this.#regions.size < REGIONS_MAX && region !== "isthmus-tunnel") this.#regions.add(region);
     return this.#regions.has(region);
   }
 }
 
-/** Notes what one end says of a connection, and returns what has passed that end. */
+/** Records one end's statistics of a connection in `link`, and returns the traffic that has passed that
+ *  end. */
 function note(link: WatchedLink, end: LinkEnd, info: Field, poll: number): Amount {
   const rtt = millisOf(info.at("rtt").name);
   link.rttMillisMin = Math.min(link.rttMillisMin, rtt || Number.POSITIVE_INFINITY);
@@ -200,7 +202,7 @@ function addSteps(before: WatchedServer, readings: Map<string, Reading>, poll: n
   for (const [id, { end, step }] of before.connections) {
     if (readings.has(id)) continue;
     end.lostCount++;
-    // Its counters are gone. On average it has lived for half of the time between two polls.
+    // The closed connection's counters are gone. Assume that it lasted for half of the polling interval.
     add(end, times(step, 0.5));
   }
 }

@@ -1,4 +1,4 @@
-// The style sheet of a survey's page. The colours are those of the dashboard.
+// The style sheet of the survey's HTML page. It uses the dashboard's colors.
 
 export const PAGE_STYLE = `
 :root { color-scheme: light dark; --page: light-dark(#f4f6f9, #0d131c); --panel: light-dark(#fff, #151e2b);

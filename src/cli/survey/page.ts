@@ -1,4 +1,4 @@
-// A survey as one HTML file, with a map and charts in SVG. It has no script, and loads nothing.
+// Renders a survey as one HTML file, with a map and charts in SVG. The page has no scripts and loads nothing.
 
 import { printable } from "../../lib/printable.ts";
 import { bytes, bytesPerSecond, duration, many } from "../../monitoring/api/format.ts";
@@ -17,15 +17,16 @@ import {
   totalCells,
 } from "./tables.ts";
 
-/** The links that get a chart and a label on the map, and the rows of a table that are not folded away. */
+/** The number of links that get a chart and a label on the map, and the number of table rows shown
+ *  unfolded. */
 const CHARTS_MAX = 4;
 const ROWS_MAX = 8;
 
-/** In the units of each picture's viewBox. */
+/** These sizes are in the units of each picture's viewBox. */
 const MAP = { width: 640, height: 420, regionRadius: 40 };
 const CHART = { width: 300, height: 64 };
 
-/** Text that is safe to put into the page. Only html`` makes it. */
+/** Text that is safe to insert into the page without escaping. */
 class Markup {
   constructor(readonly text: string) {}
 }
@@ -104,7 +105,7 @@ function tableOf(title: string, heads: string[], rows: readonly Row[], totals: s
     ${table([shown.map(rowOf), sums])}${more}</section>`;
 }
 
-/** The regions stand on an ellipse. Each link is an arrow whose width shows its bytes. */
+/** Draws the regions on an ellipse, and each link as an arrow whose width shows its rate. */
 function mapOf({ regions, links }: Survey): Markup {
   const { width, height, regionRadius } = MAP;
   const places = new Map(
@@ -148,7 +149,7 @@ function mapOf({ regions, links }: Survey): Markup {
     ${arrows.toReversed().map(({ arrow }) => arrow)}${circles}${arrows.map(({ label }) => label)}</svg>`;
 }
 
-/** The rate of a link over time, and its backlog if it is congested. Each has its own scale, from 0. */
+/** Draws a link's rate over time, and its backlog if it is congested. Each line has its own scale from 0. */
 function chartOf(link: SurveyLink, seconds: number): Markup {
   const { width, height } = CHART;
   const topOf = (values: readonly (number | null)[]): number => Math.max(1, ...values.map(Number));

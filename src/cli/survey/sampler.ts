@@ -1,6 +1,6 @@
-// Samples the messages of one account in one region, without making any of them cross: it repeats only
-// subscriptions that the region has already, and reads only streams that it stores. Decision 64 has the
-// reasons.
+// Samples one account's messages in one region, without causing any extra traffic between regions. It
+// subscribes only to subjects that already have a subscriber there, and reads only streams stored there.
+// Decision 64 has the reasons.
 
 import type { Msg, NatsConnection } from "@nats-io/transport-node";
 import { rawHeaderOf } from "../load/endpoint.ts";
@@ -10,23 +10,24 @@ import type { Field } from "./field.ts";
 import { isLeader, type Transfer, type WatchedStream } from "./streams.ts";
 import { parsed, type ServerIdentity, type SystemClient, serverAt } from "./system-client.ts";
 
-/** The busiest clients that are looked at, and the most subscriptions that one of them may have. */
+/** Only this many of the busiest clients are examined, and clients with more subscriptions are skipped. */
 const CLIENTS_MAX = 16;
 const SUBSCRIPTIONS_MAX = 200;
-/** A subject is sampled at most PASSES times, each time until about PASS_BYTES should have come. */
+/** A subject is sampled at most PASSES times, each time long enough to receive about PASS_BYTES. */
 const PASSES = 4;
 const PASS_BYTES = 128 * 1024;
-/** Our subscription may outlive the application's by the sum of these. */
+/** Our subscription may outlive the application's by the sum of these two times. */
 const PASS_MILLIS_MAX = 1_000;
 const CHECK_MILLIS = 1_000;
 
-/** Of a stream: the newest messages, up to a count and a size, and so many requests at once. */
+/** Limits for reading a stream's newest messages: their number, their size, and the concurrent requests. */
 const STORED_MESSAGES_MAX = 96;
 const STORED_BYTES_MAX = 512 * 1024;
 const REQUESTS_MAX = 8;
 const REQUEST_MILLIS = 2_000;
 
-/** Inboxes, also with a prefix of their own, the subjects of NATS itself, and what no SUB line may have. */
+/** Matches the subjects that are never sampled: inboxes (also with a custom prefix), system subjects, and
+ *  subjects that are invalid in a SUB line. */
 const NOT_SAMPLED = /^$|^[_$]|(?:^|\.)[A-Za-z0-9]{22}(?:\.|$)|[\x00-\x20]/;
 
 export interface SampledSubject {
@@ -38,16 +39,16 @@ export interface SampledSubject {
 interface Subscriber {
   readonly subject: string;
   readonly messagesPerSecond: number;
-  /** Of its whole connection. */
+  /** The rate of the subscriber's whole connection. */
   readonly bytesPerSecond: number;
 }
 
 export class Sampler {
-  /** "" until the server has told it. */
+  /** "" until the server has reported it. */
   account = "";
   readonly server: ServerIdentity;
   readonly #trials = new Map<string, { trial: CompressionTrial; messagesPerSecond: number }>();
-  /** Subjects on which a message had a reply: those of requests, or of a consumer. */
+  /** The subjects on which a message had a reply subject, as requests and consumer deliveries do. */
   readonly #withReplies = new Set<string>();
   /** The counts of each subscription when it was first seen. */
   readonly #first = new Map<string, { at: number; messages: number; bytes: number }>();
@@ -59,7 +60,7 @@ export class Sampler {
     this.server = serverAt(connection);
   }
 
-  /** Samples subjects for about `millis`. `servers`: those of the region. */
+  /** Samples subjects for about `millis`. `servers` are the servers of this sampler's region. */
   async watch(servers: readonly ServerIdentity[], millis: number): Promise<SampledSubject[]> {
     const endsAt = performance.now() + millis;
     this.account = await accountOf(this.connection, this.system);
@@ -77,7 +78,7 @@ export class Sampler {
     });
   }
 
-  /** The stream of this account and region from which read() can take the messages of a transfer. */
+  /** Returns a stream in this account and region from which read() can sample a transfer's messages. */
   storeOf({ stores }: Transfer): WatchedStream | undefined {
     return stores.find(
       ({ account, name, last }) =>
@@ -90,7 +91,7 @@ export class Sampler {
 
   /** Reads the newest messages of a stream, which changes neither the stream nor a consumer. */
   async read({ name, last }: WatchedStream, { lag, rate }: Transfer): Promise<Sample | null> {
-    // With a second of backlog, a consumer sends as fast as it can.
+    // A consumer that is more than a second behind sends as fast as it can.
     const isBehind = lag > rate.messages;
     const trial = new CompressionTrial(this.account, isBehind ? Number.POSITIVE_INFINITY : rate.messages);
     const state = last.detail.at("state");
@@ -128,7 +129,7 @@ export class Sampler {
       const connz = await this.system.request(server, "CONNZ", options, REQUEST_MILLIS);
       return connz.at("connections").items.map((info) => ({ server, info }));
     });
-    // By rate, so that an old and idle client does not displace a new and busy one.
+    // Rank by rate, so that an old and idle client does not displace a new and busy one.
     const rateOf = (info: Field): number =>
       info.at("out_bytes").number / Math.max(1, Date.now() / 1_000 - info.at("start").time);
     return (await Promise.all(lists))
@@ -171,11 +172,10 @@ export class Sampler {
       .map(([one]) => one!);
   }
 
-  /**
-   * Subscribes for a moment. A timer ends it, so that a slow link to us does not prolong it. It has no limit
-   * of messages at the server: there, two publishers that pass the limit at once withdraw the interest twice,
-   * which would take the application's interest from the other regions too.
-   */
+  /** Subscribes briefly and samples what arrives. A timer ends the subscription, so that a slow link to us
+   *  cannot prolong it. Auto-unsubscribe is avoided on purpose: if two publishers pass its limit at once,
+   *  nats-server withdraws the interest twice, which also removes the application's interest in other
+   *  regions. */
   async #listen({ subject, messagesPerSecond, bytesPerSecond }: Subscriber): Promise<void> {
     const trial = this.#trials.get(subject)?.trial ?? new CompressionTrial(this.account, messagesPerSecond);
     this.#trials.set(subject, { trial, messagesPerSecond });
@@ -205,7 +205,8 @@ export async function accountOf(connection: NatsConnection, system: SystemClient
   return client.exists ? client.at("account").name || "$G" : "";
 }
 
-/** The subject and reply with which a consumer sends a stored message through a gateway. */
+/** Returns a typical subject and reply subject for a consumer's delivery of a stored message over a
+ *  gateway. */
 function deliveryOf(stream: string, message: Field, lag: number): string {
   const seq = message.at("seq").number;
   const nanos = `${Math.floor(message.at("time").time)}${/\.(\d+)/.exec(message.at("time").text)?.[1] ?? ""}`;

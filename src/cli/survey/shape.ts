@@ -1,18 +1,19 @@
-// The result of a survey, as `isthmus survey --json` prints it. An unknown figure is absent, never 0.
+// Defines a survey's result, as `isthmus survey --json` prints it. An unknown figure is absent, never 0.
 
 export interface Survey {
   readonly now: string;
   readonly version: string;
-  /** The nats-server through which the survey has asked. */
+  /** The nats-server to which the survey was connected. */
   readonly server_name: string;
   readonly seconds: number;
-  /** Of 1,000,000,000 bytes. */
+  /** The price of 1,000,000,000 bytes. */
   readonly price_per_gb: number;
   readonly regions: readonly SurveyRegion[];
-  /** One for each direction between two regions: the congested ones first, then by their bytes. */
+  /** One entry for each direction between two regions. Congested links come first, then unstable ones, and
+   *  each group is sorted by bytes. */
   readonly links: readonly SurveyLink[];
   readonly totals: SurveyTraffic;
-  /** By their bytes. Mirrors, sources and consumers are part of their account's bytes. */
+  /** Sorted by bytes. Mirrors, sources and consumers are also included in their account's bytes. */
   readonly causes: readonly SurveyCause[];
   /** Signs of trouble that belong to no single link, such as elections. */
   readonly signs: readonly string[];
@@ -25,7 +26,7 @@ export interface Survey {
 
 export interface SurveyRegion {
   readonly name: string;
-  /** Those that have answered, by name. */
+  /** The servers that responded, sorted by name. */
   readonly servers: readonly { readonly name: string; readonly version: string }[];
   /** How many more servers have a gateway connection, but have never answered. */
   readonly silent_servers: number;
@@ -33,11 +34,11 @@ export interface SurveyRegion {
 
 export interface SurveyTraffic {
   readonly messages_per_second: number;
-  /** With protocol lines and TLS records, as `isthmus status` counts. */
+  /** Includes protocol lines and TLS records, as `isthmus status` does. */
   readonly bytes_per_second: number;
-  /** An estimate of the same with the headers of TCP and IP. */
+  /** An estimate that also includes the TCP and IP headers. */
   readonly packet_bytes_per_second: number;
-  /** Of `bytes_per_second`, for 30 days. */
+  /** The cost of `bytes_per_second` over 30 days. */
   readonly cost: number;
   /** The part of `bytes_per_second` for which there is a sample. */
   readonly sampled_bytes_per_second: number;
@@ -49,12 +50,13 @@ export interface SurveyTraffic {
 export interface SurveyLink extends SurveyTraffic {
   readonly from: string;
   readonly to: string;
-  /** unstable: it has lost connections, though it is not congested and no server has stopped. */
+  /** A link is "unstable" if it has lost connections although it is not congested and no server has
+   *  stopped. */
   readonly state: "congested" | "unstable" | "ok";
   readonly signs: readonly string[];
-  /** The shortest that a server has measured. */
+  /** The shortest round-trip time that any server measured. */
   readonly rtt_ms?: number;
-  /** One entry for each poll after the first; null where no answer came. */
+  /** Each list has one entry for each poll after the first. An entry is null if no response came. */
   readonly history: {
     readonly bytes_per_second: readonly (number | null)[];
     readonly pending_bytes: readonly (number | null)[];
@@ -65,10 +67,10 @@ export interface SurveyCause extends SurveyTraffic {
   /** A consumer is inferred from its rate: nats-server does not say where its client is. */
   readonly kind: "account" | "mirror" | "source" | "consumer";
   readonly account: string;
-  /** Of a mirror, "STREAM", or "of ORIGIN" if only its origin has told of it; of a source, "STREAM < ORIGIN";
-   *  of a consumer, "STREAM > CONSUMER". */
+  /** "STREAM" for a mirror, or "of ORIGIN" if only its origin reported it. "STREAM < ORIGIN" for a source,
+   *  and "STREAM > CONSUMER" for a consumer. */
   readonly name?: string;
-  /** Such as "east → west", the busiest first. */
+  /** The links that it uses, such as "east → west", busiest first. */
   readonly links: readonly string[];
   /** Messages that wait in the stream. */
   readonly lag?: number;
@@ -77,8 +79,8 @@ export interface SurveyCause extends SurveyTraffic {
 export interface SurveyVerdict {
   readonly kind: "too busy" | "congested" | "expensive" | "unstable" | "not needed" | "unclear";
   readonly title: string;
-  /** Whole sentences. */
+  /** The reasons, as complete sentences. */
   readonly reasons: readonly string[];
-  /** What a tunnel beside each server would need, all together. */
+  /** The total resources needed to run a tunnel next to every server. */
   readonly tunnels: { readonly count: number; readonly memory_bytes: number; readonly cores: number };
 }

@@ -1,22 +1,24 @@
-// Says whether a link is congested, and what else points to trouble between the regions.
+// Decides whether a link is congested, and collects other signs of trouble between the regions.
 
 import { bytes, duration, many } from "../../monitoring/api/format.ts";
 import { BUSY_RATE_MIN, type WatchedLink } from "./gateway-counters.ts";
 import type { SurveyLink } from "./shape.ts";
 import type { Watch } from "./watch.ts";
 
-/** A backlog counts from this size on, if the link also needs this long to send it. */
+/** A backlog counts only if it has at least this size, and the link needs at least this long to send it. */
 const PENDING_BYTES_MIN = 64 * 1024;
 const PENDING_SECONDS_MIN = 0.1;
-/** A backlog may also wait in sockets, where it shows only as a delay of this much. */
+/** A backlog in socket buffers is visible only as a delay, so responses that are this late count as a
+ *  sign. */
 const LATE_MILLIS = 500;
 /** No round trip on earth takes this long, not even by satellite. */
 const RTT_MILLIS_MAX = 1_500;
 
-/** Fewer polls do not tell a congested link from a hiccup. */
+/** Fewer polls cannot distinguish a congested link from a brief delay. */
 export const POLLS_MIN = 6;
 
-/** `rate`, `reverseRate`: the bytes per second on this link, and in the other direction. */
+/** Returns a link's state and the evidence for it. `rate` and `reverseRate` are the bytes per second on this
+ *  link and in the opposite direction. */
 export function stateOf(
   watch: Watch,
   link: WatchedLink,
@@ -26,12 +28,12 @@ export function stateOf(
   const signs: string[] = [];
   const pending = Object.values(link.pending);
   const backlogs = pending.filter((each) => each >= Math.max(PENDING_BYTES_MIN, rate * PENDING_SECONDS_MIN));
-  // A single backlog is a burst.
+  // A backlog at a single poll is only a burst.
   if (backlogs.length >= Math.max(2, pending.length / 4))
     signs.push(`up to ${bytes(Math.max(...backlogs))} pending`);
 
   const lostCount = Math.max(link.sender.lostCount, link.receiver.lostCount);
-  // A delay does not show its direction, and a slow consumer not its link.
+  // A delay has no direction and a slow consumer names no link, so blame only the busier direction.
   if (rate >= Math.max(BUSY_RATE_MIN, reverseRate)) {
     if (holdsResponses(watch, link)) signs.push("responses stuck behind other messages");
     const late = lateMillis(watch, link);
@@ -82,8 +84,7 @@ export function isLate(watch: Watch, link: WatchedLink): boolean {
   return lateMillis(watch, link) >= LATE_MILLIS;
 }
 
-/** By how much the remote region has answered later than our own and a round trip: the median of the
- *  polls. */
+/** Returns the median time by which the remote region responded later than our own, minus one round trip. */
 function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: WatchedLink): number {
   const home = system.home.region;
   if (from !== home && to !== home) return 0;
@@ -91,7 +92,7 @@ function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: Wat
     gateways.delays.get(region),
   );
   const extras = far.flatMap((millis, poll) => millis - (near[poll] ?? millis));
-  // The shortest round trip may be swollen too.
+  // Cap the round trip, because congestion may have inflated even the shortest one.
   return medianOf(extras) - Math.min(rttMillisMin, LATE_MILLIS);
 }
 

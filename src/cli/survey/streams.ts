@@ -4,8 +4,8 @@ import type { Amount } from "./amount.ts";
 import type { Field } from "./field.ts";
 import type { ServerIdentity, SystemClient } from "./system-client.ts";
 
-/** Maximum streams and consumers that one server is asked to list, and all together. Each takes a lock at
- *  the server, and about 100 bytes of a compressed response. */
+/** The maximum number of streams and consumers that one server, and all servers together, are asked to list.
+ *  Each entry takes a lock in the server, and about 100 bytes of a compressed response. */
 const LISTED_MAX = 1_000;
 const LISTED_TOTAL_MAX = 10_000;
 
@@ -16,7 +16,7 @@ const STORED_EXTRA_BYTES = 36;
 interface Listed {
   readonly detail: Field;
   readonly server: ServerIdentity;
-  /** Unit: seconds. */
+  /** The time of the response, in seconds. */
   readonly at: number;
 }
 
@@ -32,11 +32,11 @@ export interface Transfer {
   readonly kind: "mirror" | "source" | "consumer";
   readonly account: string;
   readonly name: string;
-  /** One end is not known for a consumer, and if the remote stream has not been listed. */
+  /** The regions at both ends. One is unknown for a consumer, or if the remote stream was not listed. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly rate: Amount;
-  /** Of an average message. */
+  /** The average message size. */
   readonly sizeBytes: number;
   readonly lag: number;
   /** The streams that hold its messages. */
@@ -49,12 +49,12 @@ export class Streams {
   readonly #streams = new Map<string, WatchedStream>();
   readonly #asked: [ServerIdentity, object][] = [];
   #room = LISTED_TOTAL_MAX;
-  /** The requests for lists that have no response yet. */
+  /** The number of list requests that are still waiting for a response. */
   openCount = 0;
 
   constructor(private readonly system: SystemClient) {}
 
-  /** Asks how many streams each server has, and then for those that it can list without harm. */
+  /** Asks each server how many streams and consumers it has, and then lists as many as the limits allow. */
   begin(): void {
     this.system.askAll("JSZ", {}, (jsz, server) => {
       const [streams, consumers] = [jsz.at("streams").number, jsz.at("consumers").number];
@@ -63,7 +63,7 @@ export class Streams {
       this.skippedCount += streams + consumers - listed;
       this.#room -= listed;
       if (listed === 0) return;
-      // The consumer of a mirror is not in the count, and is listed only together with the others.
+      // A mirror's consumer is not included in the count, and can be listed only with the other consumers.
       const consumer = listed === streams + consumers;
       // Never ask for `config`: it includes metadata, whose size each tenant chooses.
       const options = { accounts: true, streams: true, consumer, direct_consumer: true };
@@ -76,13 +76,13 @@ export class Streams {
     for (const [server, options] of this.#asked) this.#list(server, options);
   }
 
-  /** How many streams have another leader at the end. */
+  /** The number of streams whose leader changed during the survey. */
   get electionCount(): number {
     return [...this.#streams.values()].filter(({ first, last }) => first.server.name !== last.server.name)
       .length;
   }
 
-  /** Those that are at work, and may cross regions. */
+  /** Returns the mirrors, sources and consumers that are active and may cross regions. */
   transfers(): Transfer[] {
     const streams = [...this.#streams.values()];
     const copies = streams.flatMap((stream) => this.#copies(stream));
@@ -129,7 +129,7 @@ export class Streams {
       const lag = input.at("lag").number;
       let perSecond = growthOf(stream, "state", "last_seq");
       if (!mirror.exists && origin !== undefined) {
-        // The stream may also grow by other sources, and by publishers.
+        // Cap the rate at what the origin offered, because other sources and publishers also add messages.
         const caughtUp = (first.detail.at("sources").items[at]?.at("lag").number ?? lag) - lag;
         const offered = growthOf(origin, "state", "last_seq") + caughtUp / (last.at - first.at || 1);
         perSecond = Math.max(0, Math.min(perSecond, offered));
@@ -148,7 +148,8 @@ export class Streams {
     });
   }
 
-  /** JSZ does not name the account of an external origin, so its name must be unique. */
+  /** Finds the origin of a mirror or source. JSZ does not name an external origin's account, so such an
+   *  origin is found only if its name is unique. */
   #originOf(account: string, input: Field): WatchedStream | undefined {
     const { name } = input.at("name");
     if (!input.at("external").exists) return this.#streams.get(`${account}\n${name}`);
@@ -171,8 +172,8 @@ function consumersOf(stream: WatchedStream): Transfer[] {
   }));
 }
 
-/** A mirror or a source is also a consumer of its origin, under a name that does not identify it. So each
- *  copy with a known rate replaces the consumer whose rate is nearest. */
+/** Removes the consumers that duplicate a known mirror or source. Each of those is also a consumer of its
+ *  origin, under a name that does not identify it, so the consumer with the nearest rate is removed. */
 function withoutCopies(consumers: readonly Transfer[], copies: readonly Transfer[] = []): Transfer[] {
   const { mirror: unnamed = [], consumer: others = [] } = Object.groupBy(consumers, ({ kind }) => kind);
   for (const { rate } of copies.filter((copy) => copy.rate.messages > 0)) {
@@ -182,12 +183,13 @@ function withoutCopies(consumers: readonly Transfer[], copies: readonly Transfer
   return [...others, ...unnamed];
 }
 
-/** Without a cluster, JSZ names no leader. */
+/** Whether the reporting server is the leader. A server without a cluster always is, though JSZ names
+ *  none. */
 export function isLeader({ detail, server }: Listed): boolean {
   return detail.at("cluster", "leader").name === server.name || !detail.at("cluster", "name").exists;
 }
 
-/** Unit: per second. */
+/** Returns the increase per second of the number at `path`. */
 function growthOf({ first, last }: { first: Listed; last: Listed }, ...path: string[]): number {
   const growth = last.detail.at(...path).number - first.detail.at(...path).number;
   return last.at > first.at ? Math.max(0, growth) / (last.at - first.at) : 0;

@@ -1,4 +1,4 @@
-// Runs a survey, and puts its result together.
+// Runs a survey and assembles its result.
 
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import { count, many } from "../../monitoring/api/format.ts";
@@ -14,7 +14,7 @@ import { verdictOf } from "./verdict.ts";
 import { Watch } from "./watch.ts";
 
 const MONTH_SECONDS = 30 * 86_400;
-/** A smaller part of all bytes is not worth a remark. */
+/** A gap in the measurements is mentioned only if it affects more than this share of all bytes. */
 const REMARK_SHARE = 0.1;
 
 export interface SurveyOptions {
@@ -23,7 +23,7 @@ export interface SurveyOptions {
   readonly inboxPrefix?: string | undefined;
 }
 
-/** `system` has the login of the system account, and each of `samples` that of an account to sample. */
+/** `system` is logged in to the system account, and each of `samples` to an account that is to be sampled. */
 export async function runSurvey(
   system: Endpoint,
   samples: readonly Endpoint[],
@@ -124,7 +124,7 @@ function causesOf(parts: readonly Part[], pricePerGb: number): SurveyCause[] {
   return [...accounts, ...transfers].sort((a, b) => b.bytes_per_second - a.bytes_per_second);
 }
 
-/** Why a link may be congested although it shows no sign; "" if there is no such doubt. */
+/** Returns why the survey cannot rule out a congested link, or "" if it can. */
 function blindSpotOf(watch: Watch, linkCount: number): string {
   const { system, gateways, failure, pollCount } = watch;
   if (system.isRefused)

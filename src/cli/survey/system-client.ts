@@ -1,4 +1,4 @@
-// Sends the monitoring requests of the system account, and counts those of its own bytes that cross regions.
+// Sends monitoring requests as the system account, and counts how much of its own traffic crosses regions.
 
 import { gunzipSync } from "node:zlib";
 import { createInbox, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
@@ -6,12 +6,13 @@ import { rawHeaderOf } from "../load/endpoint.ts";
 import { type Amount, NOTHING, plus } from "./amount.ts";
 import { Field } from "./field.ts";
 
-/** A larger response is ignored. Unit: bytes, after decompression. */
+/** A response that is larger than this after decompression is ignored. */
 const RESPONSE_BYTES_MAX = 16 << 20;
-/** Once another region has sent this much in response to ask(), it is only polled. Tenants choose the size of
- *  what is listed, such as subjects and sources, and no request can limit it. Unit: bytes on the wire. */
+/** Once a remote region has sent this many bytes on the wire in response to ask(), it gets only broadcast
+ *  requests. Tenants control the size of what is listed, such as subjects and sources, and no request option
+ *  can limit it. */
 const REGION_BUDGET_BYTES = 2 << 20;
-/** The header that asks for gzip. */
+/** The size of the header that requests gzip. */
 const HEADER_BYTES = 36;
 const GZIP_MAGIC = 0x1f;
 const NO_RESPONDERS = "NATS/1.0 503";
@@ -23,20 +24,20 @@ export interface ServerIdentity {
   readonly version: string;
 }
 
-/** Gets each response, however late it comes. `bytes` is its size on the wire. */
+/** Called for each response, however late it arrives. `bytes` is the response's size on the wire. */
 type Reader = (data: Field, server: ServerIdentity, bytes: number) => void;
 
 export class SystemClient {
-  /** Nobody has subscribed to a request, so this login is not of the system account. */
+  /** Whether the first request had no responders, which means that the login is not in the system account. */
   isRefused = false;
   readonly #inbox: string;
-  /** By the last token of the reply. */
+  /** Indexed by the last token of the reply subject. */
   readonly #readers: Reader[] = [];
-  /** Our own messages so far: to all other regions, and to and from each one. */
+  /** Our own traffic so far: the broadcasts to all regions, and what was sent to and received from each. */
   #broadcast = NOTHING;
   readonly #sent = new Map<string, Amount>();
   readonly #received = new Map<string, Amount>();
-  /** By region: the size of its responses to ask(). */
+  /** The total size of each region's responses to ask(). */
   readonly #spentBytes = new Map<string, number>();
 
   constructor(
@@ -61,7 +62,7 @@ export class SystemClient {
       .map(([region]) => region);
   }
 
-  /** Asks every server. `name`: such as "GATEWAYZ". */
+  /** Sends a request such as "GATEWAYZ" to every server. */
   askAll(name: string, options: object, reader: Reader, of: "SERVER" | "ACCOUNT" = "SERVER"): void {
     this.#broadcast = plus(this.#broadcast, this.#send(`$SYS.REQ.${of}.PING.${name}`, options, reader));
   }
@@ -77,13 +78,13 @@ export class SystemClient {
     return true;
   }
 
-  /** Like ask(). Without a response in time, the result does not exist. */
+  /** Like ask(), but returns the response. After a timeout it returns a Field whose `exists` is false. */
   request(server: ServerIdentity, name: string, options: object, timeoutMillis: number): Promise<Field> {
     const response = new Promise<Field>((resolve) => this.ask(server, name, options, resolve));
     return Promise.race([response, Bun.sleep(timeoutMillis).then(() => new Field(null))]);
   }
 
-  /** Returns a function that tells what we have sent and received on a link until now. */
+  /** Takes a snapshot of our own traffic, and returns a function that looks up a link's share of it. */
   ownTraffic(): (from: string, to: string) => Amount {
     const [broadcast, sent, received] = [this.#broadcast, new Map(this.#sent), new Map(this.#received)];
     const home = this.home.region;
@@ -119,14 +120,14 @@ export class SystemClient {
   }
 }
 
-/** The server at the other end of a connection, by its INFO. */
+/** Identifies the server at the other end of a connection from its INFO. */
 export function serverAt({ info }: NatsConnection): ServerIdentity {
   const nameOf = (key: string): string => new Field(info).at(key).name;
   const [id, name] = [nameOf("server_id"), nameOf("server_name")];
   return { id, name, region: nameOf("cluster"), version: nameOf("version") };
 }
 
-/** What cannot be read does not exist. */
+/** Parses a response, which may be gzipped. Invalid data gives a Field whose `exists` is false. */
 export function parsed(data: Uint8Array): Field {
   try {
     const plain = data[0] === GZIP_MAGIC ? gunzipSync(data, { maxOutputLength: RESPONSE_BYTES_MAX }) : data;

@@ -1,4 +1,5 @@
-// The texts and tables of a survey, which the terminal and the page share. The words are those of `status`.
+// Formats the survey's texts and tables for both the terminal and the HTML page. It uses the same terms as
+// `isthmus status`.
 
 import { bytes, bytesPerSecond, count, duration, many, savedText } from "../../monitoring/api/format.ts";
 import { sumOf } from "./amount.ts";
@@ -16,7 +17,8 @@ export function money(cost: number): string {
   return cost >= 100 ? Math.round(cost).toLocaleString("en-US") : cost.toFixed(2);
 }
 
-/** Such as "81 %"; "≥ 40 %" if a tenth or more has no sample, and "?" if all has none. */
+/** Formats the saving, such as "81 %". It is "≥ 40 %" if more than a tenth of the traffic was not sampled,
+ *  and "?" if none was. */
 export function savingOf(traffic: SurveyTraffic): string {
   const { bytes_per_second: all, sampled_bytes_per_second: sampled, saved_bytes_per_second: saved } = traffic;
   if (saved === undefined) return "?";

@@ -8,15 +8,15 @@ import type { Survey, SurveyLink, SurveyVerdict } from "./shape.ts";
 import { listOf } from "./signs.ts";
 import { linkName, money, savingOf } from "./tables.ts";
 
-/** Of one tunnel on a Xeon at 2.0 GHz. Source: docs/operate/tunnel-production.md ("Capacity") and
- *  docs/develop/benchmarks-tunnel.md. At low rates each message wakes the process; above a quarter of a core,
- *  they share the wake-ups. */
+/** The resource use of one tunnel on a 2.0 GHz Xeon. At low rates each message wakes the process, and above a
+ *  quarter of a core, messages share wake-ups.
+ *  Source: docs/operate/tunnel-production.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
   restCores: 0.005,
   singleCoreSeconds: 125e-6,
   wakeUpCores: 0.25,
-  /** At the maximum rate, with compression. */
+  /** The CPU time per message and per byte at maximum throughput, with compression. */
   messageCoreSeconds: 5e-6,
   byteCoreSeconds: 9.5e-9,
 };
@@ -24,16 +24,17 @@ const TUNNEL = {
 /** Traffic that takes this share of a tunnel's one core leaves too little room for peaks. */
 const CEILING_SHARE = 0.6;
 
-/** A saving is worth a new program if it pays for its cores and this much more. Unit: money a month. */
+/** Tunnels are recommended to save money only if the saving covers their cores plus WORTH_MIN. Both amounts
+ *  are per month. */
 const WORTH_MIN = 50;
 const CORE_PRICE = 30;
-/** What compression saves of JSON, taken as the best case for traffic without a sample. */
+/** The share that compression saves on JSON, which is assumed to be the best case for unsampled traffic. */
 const BEST_SAVED_SHARE = 0.85;
 
 type Findings = Omit<Survey, "verdict">;
 
-/** `blindSpot`: a sentence on why the survey cannot rule out a congested link; "" if it can. `hasTunnels`:
- *  every link has some. */
+/** `blindSpot` is a sentence that says why the survey cannot rule out a congested link, or "" if it can.
+ *  `hasTunnels` is true if every link already has tunnels. */
 export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolean): SurveyVerdict {
   const loads = loadsOf(found);
   const cores = sumOf(loads, coresFor);
@@ -139,7 +140,7 @@ function subjectOf(links: readonly SurveyLink[]): string {
   return `${listOf(links.map(linkName))} ${links.length === 1 ? "is" : "are"}`;
 }
 
-/** Promises no more than docs/reference/tunnel-differences.md does under "When a link is congested". */
+/** This text must promise no more than "When a link is congested" in docs/reference/tunnel-differences.md. */
 function queueingText({ regions }: Findings): string {
   if (!regions.every(({ servers }) => servers.every(({ version }) => isTestedNats(version))))
     return "But fair queuing stays off, because this Isthmus was not tested with your nats-server version.";

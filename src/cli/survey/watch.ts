@@ -1,5 +1,6 @@
-// Watches a super-cluster for a time: polls its gateways, reads accounts, streams and statistics at the start
-// and at the end, and samples meanwhile. It never waits long for a response, since a link may be congested.
+// Observes a super-cluster for a given time. It polls the gateways, reads accounts, streams and statistics at
+// the start and the end, and samples messages in between. It never waits long for a response, since a link
+// may be congested.
 
 import type { Endpoint } from "../load/endpoint.ts";
 import { AccountCounters, countsAccounts } from "./account-counters.ts";
@@ -9,16 +10,16 @@ import { accountOf, type SampledSubject, Sampler } from "./sampler.ts";
 import { Streams } from "./streams.ts";
 import { SystemClient } from "./system-client.ts";
 
-/** The polls are a second apart, or more if they would exceed one of these. */
+/** Polls are one second apart, or more if they would otherwise exceed one of these limits. */
 const POLLS_MAX = 60;
 const RESPONSES_PER_SECOND_MAX = 20;
 
-/** How long the first and the last poll wait for all servers. Unit: milliseconds. */
+/** How long the first and the last poll wait for all servers to respond. */
 const FIRST_WAIT_MILLIS = 3_000;
 const LAST_WAIT_MILLIS = 5_000;
 const STEP_MILLIS = 250;
 
-/** Accounts are not listed if their number times that of the servers is larger. */
+/** Accounts are not listed if the number of accounts times the number of servers exceeds this. */
 const ACCOUNT_ROWS_MAX = 20_000;
 
 export class Watch {
@@ -27,7 +28,7 @@ export class Watch {
   readonly accounts = new AccountCounters();
   readonly streams: Streams;
   readonly samplers = new Map<Sampler, readonly SampledSubject[]>();
-  /** By region: how often its servers have found a gateway to be a slow consumer. */
+  /** How often each region's servers have flagged a gateway as a slow consumer during the survey. */
   readonly slowConsumers = new Map<string, number>();
   /** The meta leader at each poll, as our own server knows it; "" for none. */
   readonly metaLeaders: string[] = [];
@@ -36,7 +37,7 @@ export class Watch {
   seconds = 0;
   pollCount = 0;
   hasTooManyAccounts = false;
-  /** Why the connection has ended, or a request was denied. */
+  /** The error if the connection has closed or a request was denied, and "" otherwise. */
   failure = "";
   readonly #slowBefore = new Map<string, number>();
   #accountCount = 0;
@@ -54,7 +55,7 @@ export class Watch {
     });
   }
 
-  /** Ends early if there is nothing to watch, or the connection is lost for good. */
+  /** Observes for `seconds`. It ends early if there are no gateways, or the connection is lost for good. */
   async run(seconds: number, samples: readonly Endpoint[]): Promise<void> {
     const { system, gateways, endpoint } = this;
     const begunAt = performance.now();
@@ -114,7 +115,7 @@ export class Watch {
   }
 
   #askAccounts(): void {
-    // Older servers would send long lists without the counts of gateways.
+    // Older servers would send long lists that lack the gateway counters.
     if (this.hasTooManyAccounts || !this.gateways.servers.some(countsAccounts)) return;
     this.#openAccountLists = this.gateways.servers.filter(countsAccounts).length;
     const read: Parameters<SystemClient["askAll"]>[2] = (statz, server) => {
@@ -131,7 +132,8 @@ export class Watch {
     this.samplers.set(sampler, await sampler.watch(servers, endsAt - performance.now()));
   }
 
-  /** Each account may ask for its own connections, and the responses name the servers. */
+  /** Discovers the servers without the system account. Any account may request its own connections, and the
+   *  responses name the servers. */
   async #listServers(): Promise<void> {
     this.system.askAll("CONNZ", { limit: 1 }, (connz, server) => this.gateways.read(connz, server, 0, 0));
     await Bun.sleep(4 * STEP_MILLIS);

@@ -24,7 +24,7 @@ export const BUILT_IN = anyOf(
   "Restrict(?:Namespaces|Realtime|SUIDSGID)|SystemCall(?:Architectures|ErrorNumber)",
 );
 
-/** The settings that restrict nothing, or that the tunnel takes from the unit's properties. */
+/** The settings that restrict nothing, or that the tunnel gets from the unit's properties instead. */
 const NO_RESTRICTION = anyOf(
   "User|Group|SupplementaryGroups|Slice|\\w*Environment\\w*|\\w+Directory\\w*|ReadWrite\\w+",
   "Type|Exec(?:Start|Stop|Reload|Condition)\\w*|Restart\\w*|Timeout\\w+|\\w*Kill\\w*|SendSIGHUP|PIDFile",
@@ -33,7 +33,7 @@ const NO_RESTRICTION = anyOf(
   "AmbientCapabilities|CapabilityBoundingSet|Limit(?:NOFILE|MEMLOCK)|Memory(?:Min|Low)",
 );
 
-/** The unit's settings in `[Service]`, without the switches that end up turned off. */
+/** Returns the unit's `[Service]` settings, except for booleans whose final value is off. */
 function activeSettings({ settings }: NatsUnit): UnitSetting[] {
   return settings.filter(({ section, key }) => section === "[Service]" && !isOff(settings, key));
 }
@@ -49,7 +49,9 @@ export function inheritedRestrictions(unit: NatsUnit): string[] {
   ];
 }
 
-/** A specifier would name the tunnel's unit there. Source: systemd.unit(5), "Specifiers". */
+/** Expands a setting's specifiers, which would otherwise refer to the tunnel's unit once they are copied
+ *  there.
+ *  Source: systemd.unit(5), "Specifiers". */
 function withoutSpecifiers({ key, value, file, line }: UnitSetting, name: string): string {
   const [prefix = "", instance = ""] = name.split("@");
   const values: Readonly<Record<string, string>> = {
@@ -62,7 +64,8 @@ function withoutSpecifiers({ key, value, file, line }: UnitSetting, name: string
   });
 }
 
-/** The tunnel's capabilities. A nats-server that runs as root reads the files of any user. */
+/** Returns the tunnel's capabilities. If the nats-server runs as root and can read any user's files, the
+ *  tunnel needs to read them too. */
 export function capabilitiesOf({ properties }: NatsUnit): string[] {
   const isRoot = /^(?:root|0|)$/.test(properties["User"] ?? "");
   const readsAll = isRoot && /cap_dac_/.test(properties["CapabilityBoundingSet"] ?? "");

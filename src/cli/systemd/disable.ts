@@ -1,5 +1,5 @@
-// Takes the tunnel away from a nats-server. It needs nothing of the tunnel or of other hosts, and continues
-// from any point at which `enable` or `disable` was killed.
+// Removes a nats-server's tunnel. This works even if the tunnel or other hosts are down, and it recovers from
+// any point at which `enable` or `disable` was killed.
 
 import { dirname } from "node:path";
 import {
@@ -35,14 +35,15 @@ export function needsRestart(unit: NatsUnit): boolean {
   const isInterrupted = pendingRegions(unit.name) !== null;
   // A stop by the operator can end as "failed" too: nats-server 2.10 exits with 1 after SIGTERM.
   if (state === "inactive" || state === "failed" || state === "deactivating") return isInterrupted;
-  // A process that is just starting or ending shows no command, and may be one with the tunnel's file.
+  // A process that is starting or exiting shows no command line, so assume that it uses the tunnel's file.
   const command = commandLineOf(unit.properties);
   const isPlain = isNatsServer(command[0]) && !command.includes(placesOf(unit.name).written);
   return !isPlain || (isInterrupted && !!job);
 }
 
-/** Throws an Error if the nats-server cannot start without its tunnel either; its next start is without one.
- *  Gateways that do not come back are only reported, because other hosts may be down. */
+/** Removes the tunnel, and restarts the nats-server if necessary. Throws an Error if the server cannot start
+ *  without its tunnel, which stays disabled even then. Gateways that do not reconnect are only reported,
+ *  because other hosts may be down. */
 export async function disableTunnel(name: string, progress: Progress): Promise<void> {
   const { natsDropIn, tunnelDropIn, tunnelUnit, watchUnit, startUnit, ...places } = placesOf(name);
   const setup = noteIn<TunnelSetup>(readDropIn(tunnelDropIn));
@@ -58,17 +59,17 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
     const unit = await readNatsUnit(name);
     if (needsRestart(unit)) await restartWithoutTunnel(unit, setup, progress);
     else if (unit.properties["MainPID"] === "0") progress.say(`${name} stays stopped.`);
-    // Also after a restart that a killed command has begun, or that systemd has made by itself.
+    // Also wait after a restart that an interrupted command began, or that systemd made by itself.
     const wanted = pendingRegions(name);
     if (wanted !== null) hasFailed = !(await awaitServer(name, wanted, setup?.monitor ?? null, progress));
-    // Both fail for a unit that systemd has unloaded.
+    // Both commands fail for a unit that systemd has unloaded.
     for (const verb of ["stop", "reset-failed"])
       await systemctl(verb, watchUnit, tunnelUnit, startUnit).catch(() => {});
   }
   for (const path of [places.commandDropIn, places.watchDropIn, tunnelDropIn]) removeDropIn(path);
   if (isSystemdRunning()) await endRestart(name);
-  // Two of the folders belong to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
-  // meanwhile.
+  // Two of the folders belong to the nats-server's user, who could plant a symlink during the removal. Unlike
+  // rmSync, rm would not follow it.
   const folders = [dirname(places.socket), places.stateFolder, places.startFolder];
   await runTool("rm", "-rf", "--one-file-system", ...folders);
   if (hasFailed) throw new Error(`${name} has no tunnel now, but does not start; see journalctl -u ${name}`);

@@ -1,5 +1,6 @@
-// The files that join a nats-server's unit to its tunnel. `enable` writes one drop-in in /etc, which copies
-// nothing. All others are in /run, and are written again before each start of the nats-server.
+// Generates the systemd drop-ins that connect a nats-server's unit to its tunnel. `enable` writes one drop-in
+// in /etc, which copies nothing from the unit and so cannot become outdated. The others are in /run, and
+// those that copy settings are regenerated before each start of the nats-server.
 
 import {
   chmodSync,
@@ -26,13 +27,14 @@ const RUNTIME_UNITS = "/run/systemd/system";
 const STATE_FOLDERS = "/var/lib/isthmus-tunnel";
 const START_FOLDERS = "/run/isthmus-tunnel-start";
 
-/** Our drop-ins begin with this. systemd applies drop-ins in the order of their names, and ours must win. */
+/** The prefix of our drop-ins' names. systemd applies drop-ins in alphabetical order, and ours must come
+ *  last. */
 export const DROP_IN_PREFIX = "zz-isthmus-tunnel";
 
-/** Time for a nats-server's shutdown after its lame duck mode, as in NATS's own unit. Unit: seconds. */
+/** The time allowed for a nats-server's shutdown after lame duck mode, as in the unit that NATS ships. */
 const SHUTDOWN_SECONDS = 30;
 
-/** The names and paths for the nats-server whose unit has this name. The packaged units and
+/** Returns the unit names and paths for the nats-server unit `name`. The packaged units and
  *  packaging/tunnel-supervisor use the same ones. */
 export function placesOf(name: string) {
   const [tunnelUnit, watchUnit] = [`isthmus-tunnel@${name}.service`, `isthmus-tunnel-watch@${name}.service`];
@@ -56,7 +58,8 @@ export function placesOf(name: string) {
     checkFile: `${startFolder}/check`,
     /** Says why the nats-server has no tunnel. */
     bypassFile: `${startFolder}/bypass`,
-    /** The switch: with this file, each start of the nats-server tries to start the tunnel. */
+    /** Enables the tunnel. While this file exists, each start of the nats-server tries to start the
+     *  tunnel. */
     natsDropIn: `${UNITS}/${name}.service.d/${DROP_IN_PREFIX}.conf`,
     commandDropIn: `${RUNTIME_UNITS}/${name}.service.d/${DROP_IN_PREFIX}-command.conf`,
     tunnelDropIn: `${RUNTIME_UNITS}/${tunnelUnit}.d/nats-server.conf`,
@@ -66,7 +69,7 @@ export function placesOf(name: string) {
   };
 }
 
-/** The nats-servers' units that have a tunnel, or anything that is left of one. */
+/** Returns the names of the nats-server units that have a tunnel, or leftover files of one. */
 export function namesWithTunnels(): string[] {
   const entriesOf = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
   const withDropIns = [UNITS, RUNTIME_UNITS]
@@ -82,7 +85,8 @@ export interface TunnelChoices {
   readonly config?: string | undefined;
   /** With "auto", a tunnel fails closed if it has rules, and is bypassed otherwise. */
   readonly onFailure: "auto" | "bypass" | "stop";
-  /** Whether it had rules when it was enabled. The user of the nats-server cannot revoke that. */
+  /** Whether the tunnel had rules when it was enabled. It is stored here so that the nats-server's user
+   *  cannot change it. */
   readonly hasRules: boolean;
 }
 
@@ -92,7 +96,8 @@ export interface TunnelInputs {
   readonly config?: string | undefined;
 }
 
-/** The command of a tunnel that writes the nats-server's file to `written`, with its variables escaped. */
+/** Returns the command line of a tunnel that writes the nats-server's file to `written`. Each `$` is escaped
+ *  for systemd. */
 export function tunnelCommand({ natsConf, config }: TunnelInputs, written: string): string[] {
   const files = [
     "--nats-conf",
@@ -104,7 +109,8 @@ export function tunnelCommand({ natsConf, config }: TunnelInputs, written: strin
   return [ISTHMUS, "tunnel", "run", ...files].map(unexpanded);
 }
 
-/** What the last start has found. `disable` reads it from the drop-in, because nats.conf may be broken. */
+/** The settings found at the last start. `disable` reads them from the drop-in, because nats.conf may be
+ *  broken by then. */
 export interface TunnelSetup extends TunnelInputs {
   /** The URL of the nats-server's own monitoring port; null if it has none. */
   readonly monitor: string | null;
@@ -119,7 +125,7 @@ export interface GatewayRegions {
 
 const RUNTIME_HEAD = "# Written by isthmus-tunnel-start@.service before each start of the nats-server.";
 
-/** systemd ignores keys that begin with "X-". */
+/** The key under which a drop-in stores a JSON note. systemd ignores keys that begin with "X-". */
 const NOTE = "X-Isthmus=";
 
 function startUnitLines(name: string): string[] {
@@ -127,8 +133,9 @@ function startUnitLines(name: string): string[] {
   return ["[Unit]", `Wants=${startUnit}`, `After=${startUnit}`];
 }
 
-/** `Wants` lets the nats-server start whatever happens to the tunnel. So failing closed is a check in the
- *  server's own unit, for a permission from packaging/tunnel-supervisor, which also reads the note. */
+/** Returns the drop-in that enables the tunnel. With `Wants`, the nats-server starts even if the tunnel
+ *  fails. To fail closed, an `ExecStartPre` therefore requires that the tunnel has started, or that
+ *  packaging/tunnel-supervisor has allowed a bypass after reading the note. */
 export function natsDropInText(name: string, choices: TunnelChoices): string {
   const { argumentsFile, startFolder } = placesOf(name);
   const { config, onFailure } = choices;
@@ -144,8 +151,9 @@ export function natsDropInText(name: string, choices: TunnelChoices): string {
   ]);
 }
 
-/** Of two flags `-c`, a nats-server takes the last. Without the file, the variable is no argument at all.
- *  The start unit is named again, so that no start uses this copy unchecked. */
+/** Returns the drop-in that appends `-c FILE` to the nats-server's command, which overrides its earlier `-c`.
+ *  If the arguments file is missing, the variable expands to nothing. The start unit is listed again, so that
+ *  this copy of the command is never used without being checked. */
 export function commandDropInText({ name, settings }: NatsUnit): string {
   const command = settings.findLast(({ key }) => key === "ExecStart")?.value;
   return textOf(RUNTIME_HEAD, startUnitLines(name), "[Service]", [
@@ -170,14 +178,14 @@ export function tunnelDropInText(unit: NatsUnit, setup: TunnelSetup): string {
   ]);
 }
 
-/** The watch connects to addresses that the tunnel has named, so it gets the same network restrictions. */
+/** The watch unit connects to addresses that the tunnel names, so it gets the same network restrictions. */
 export function watchDropInText(unit: NatsUnit): string {
   const settings = inheritedRestrictions(unit).filter((each) => /^(?:Slice|IP|RestrictNetwork)/.test(each));
   return textOf(RUNTIME_HEAD, "[Service]", settings.map(literal));
 }
 
-/** Who the unit's commands run as and in which environment, as `KEY=VALUE` without escapes.
- *  `environmentFile` must hold environmentFileText(). */
+/** Returns the user, groups and environment of the unit's commands, as unescaped `KEY=VALUE` settings.
+ *  `environmentFile` must contain environmentFileText(). */
 export function contextOf({ name, properties }: NatsUnit, environmentFile: string): string[] {
   const copied = [
     "User",
@@ -206,7 +214,8 @@ export function environmentFileText({ properties }: NatsUnit): string {
   return textOf(lines);
 }
 
-/** Makes a stop one in lame duck mode, whatever signal the unit would send. `regions` must come back. */
+/** Returns the drop-in that makes the next stop use lame duck mode, whatever signal the unit would send. It
+ *  also records `regions`, the gateways that must reconnect. */
 export function restartDropInText(unit: NatsUnit, lameDuckMillis: number, regions: GatewayRegions): string {
   const others = unit.settings.filter(
     ({ key, value }) => key === "ExecStop" && !/kill|nats-server/.test(value),
@@ -225,12 +234,12 @@ function textOf(...lines: readonly (string | readonly string[])[]): string {
   return `${lines.flat().join("\n")}\n`;
 }
 
-/** Null if there is no such file. */
+/** Returns the file's text, or null if it does not exist. */
 export function readDropIn(path: string): string | null {
   return existsSync(path) ? readFileSync(path, "utf8") : null;
 }
 
-/** Returns what was noted in one of the drop-ins above; null if that is missing or damaged. */
+/** Returns the JSON note in a drop-in's text, or null if it is missing or damaged. */
 export function noteIn<Note extends TunnelChoices | TunnelSetup | GatewayRegions>(
   text: string | null,
 ): Note | null {
@@ -247,7 +256,7 @@ export function choicesOf(name: string): TunnelChoices | null {
   return noteIn<TunnelChoices>(readDropIn(placesOf(name).natsDropIn));
 }
 
-/** Writes the whole file or none. */
+/** Writes the file atomically. */
 export function writeDropIn(path: string, text: string, mode = 0o644): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(`${path}.part`, text, { flush: true, mode });
@@ -255,7 +264,7 @@ export function writeDropIn(path: string, text: string, mode = 0o644): void {
   renameSync(`${path}.part`, path);
 }
 
-/** Also removes its folder, unless the operator has drop-ins there. */
+/** Removes a drop-in, and its folder too if that is then empty. */
 export function removeDropIn(path: string): void {
   for (const file of [`${path}.part`, path]) rmSync(file, { force: true });
   if (existsSync(dirname(path)) && readdirSync(dirname(path)).length === 0) rmdirSync(dirname(path));

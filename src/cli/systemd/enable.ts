@@ -1,5 +1,5 @@
-// Puts a tunnel in front of a nats-server: checks all that can be checked, restarts the server once, and
-// takes the change back unless its gateways return.
+// Puts a tunnel in front of a nats-server. It runs all checks first, restarts the server once, and rolls the
+// change back unless the gateways reconnect.
 
 import { resolve } from "node:path";
 import { disableTunnel, type Progress, reachedText, seconds } from "./disable.ts";
@@ -32,14 +32,15 @@ export interface EnablePlan extends TunnelCheck {
   readonly choices: TunnelChoices;
   /** The gateways that must come back. */
   readonly wanted: GatewayRegions;
-  /** True if nothing tells which gateways are connected, so that `wanted` has all regions of nats.conf. */
+  /** True if the connected gateways could not be determined, so that `wanted` lists all regions in
+   *  nats.conf. */
   readonly isGuessed: boolean;
   /** "write": the nats-server is stopped, or needs no restart. "nothing": it already runs as planned. */
   readonly action: "restart" | "write" | "nothing";
 }
 
-/** Changes nothing. An enabled tunnel keeps the choices that are not given. Throws an Error with all reasons
- *  why this unit can have no tunnel. */
+/** Plans the change without making it. If the tunnel is already enabled, omitted choices keep their values.
+ *  Throws an Error with all the reasons if this unit cannot have a tunnel. */
 export async function planEnable(
   name: string,
   config: string | undefined,
@@ -76,7 +77,7 @@ export async function saveChoices(name: string, choices: TunnelChoices): Promise
   await systemctl("daemon-reload");
 }
 
-/** Carries out the plan. Throws an Error with the reasons after it has taken a failed change back. */
+/** Carries out the plan. If that fails, it rolls back any change and throws an Error with the reason. */
 export async function enableTunnel(plan: EnablePlan, progress: Progress): Promise<void> {
   const { unit, wanted, setup, choices } = plan;
   const { name } = unit;
@@ -104,7 +105,7 @@ export async function enableTunnel(plan: EnablePlan, progress: Progress): Promis
   throw new Error(`the change was taken back, because ${reason}`);
 }
 
-/** Returns why the change has failed, as lines; none if the gateways are back. */
+/** Restarts the nats-server. Returns lines that explain the failure, or none if the gateways reconnect. */
 async function restartWithTunnel({ unit, wanted }: EnablePlan, progress: Progress): Promise<string[]> {
   const { natsUnit, tunnelUnit, socket, bypassFile } = placesOf(unit.name);
   const since = new Date();
@@ -113,9 +114,9 @@ async function restartWithTunnel({ unit, wanted }: EnablePlan, progress: Progres
       if (!/^(?:active|reloading)$/.test((await showUnit(each))["ActiveState"]!)) return each;
     return undefined;
   };
-  // If it fails, the unit's state and log say more than systemctl's message.
+  // Continue after a failure, because the unit's state and log explain it better than systemctl does.
   await restart(unit.name).catch(({ message }: Error) => progress.say(message));
-  // The first line of that file says what became of the nats-server, and the last what to do.
+  // Skip the file's first and last lines, which describe the nats-server's state and the remedy.
   const cause = readDropIn(bypassFile)?.trim().split("\n").slice(1, -1);
   if (cause !== undefined) return ["The tunnel could not start.", ...indented(cause)];
   let failed: string | undefined;

@@ -12,7 +12,7 @@ const RESPONSE_MILLIS = 2_000;
 const ANNOUNCEMENT_MILLIS = 10_000;
 const POLL_MILLIS = 100;
 
-/** A remote server refuses a login only after the connection has begun, so a gateway must last this long. */
+/** A gateway counts as connected only after this long, because a remote server may still refuse the login. */
 const STABLE_MILLIS = 1_000;
 
 export const NO_REGIONS: GatewayRegions = { outbound: [], inbound: [] };
@@ -28,16 +28,17 @@ export async function natsRegions(monitor: string): Promise<GatewayRegions | nul
   return { outbound: outbound.map(([name]) => name), inbound: Object.keys(found.inbound_gateways ?? {}) };
 }
 
-/** Those of its gateways that must come back after a restart. In a cluster, the inbound ones move to other
- *  servers and stay there. */
+/** Returns the gateways that must reconnect after a restart. In a cluster that excludes inbound gateways,
+ *  because they move to other servers and stay there. */
 export async function lastingRegions(monitor: string): Promise<GatewayRegions | null> {
   const regions = await natsRegions(monitor);
   const isAlone = (await jsonAt<{ routes?: number }>(`${monitor}/varz`))?.routes === 0;
   return regions === null || isAlone ? regions : { ...regions, inbound: [] };
 }
 
-/** The URL at which a monitoring port from a flag answers. Its host is that of the client port, so each
- *  address of this machine is tried. The loopback is the first, and the result if none answers. */
+/** Finds the URL of a monitoring port that was set by a flag. The port binds to the same host as the client
+ *  port, so each of this machine's addresses is tried. The loopback address comes first, and is the
+ *  default. */
 export async function findMonitor({ scheme, port }: NonNullable<NatsFlags["monitor"]>): Promise<string> {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   for (const host of new Set(["127.0.0.1", ...addresses.map(({ address }) => address)])) {
@@ -47,7 +48,7 @@ export async function findMonitor({ scheme, port }: NonNullable<NatsFlags["monit
   return `${scheme}://127.0.0.1:${port}`;
 }
 
-/** Null if the tunnel does not answer. */
+/** Returns the tunnel's /statusz, or null if it does not respond. */
 export function tunnelStatus(socket: string): Promise<Statusz | null> {
   return jsonAt("http://admin/statusz", { unix: socket });
 }
@@ -72,7 +73,7 @@ export interface GatewayWait {
   readonly missing: readonly string[];
   /** Null if the last request had no answer. */
   readonly connected: GatewayRegions | null;
-  /** The time until all were back. */
+  /** The time until all gateways had reconnected, or until the wait ended. */
   readonly tookMillis: number;
 }
 
@@ -102,7 +103,8 @@ export async function awaitRegions(
   }
 }
 
-/** Null after any failure. The certificate of a monitoring port rarely names the loopback address. */
+/** Fetches JSON, and returns null after any failure. TLS certificates are not verified, because a monitoring
+ *  port's certificate rarely names the loopback address. */
 async function jsonAt<Body>(url: string, more: Partial<HttpRequest> = {}): Promise<Body | null> {
   if (!/^https?:/.test(url)) return null;
   try {

@@ -1,4 +1,4 @@
-// What the command line of a nats-server says about its file and its monitoring port.
+// Extracts the configuration file and the monitoring port from a nats-server's command line.
 // Source: ConfigureOptions in nats-server's opts.go, and Go's flag package.
 
 /** The flags that take no value. */
@@ -13,8 +13,8 @@ export interface NatsFlags {
   readonly monitor: { readonly scheme: "http" | "https"; readonly port: number } | null;
 }
 
-/** Takes the arguments after the program. Throws an Error unless they name a file, and a further `-c` at
- *  their end would replace it. Errors show no argument, because one may be a password. */
+/** Parses the arguments after the program name. Throws an Error if they name no configuration file, or if an
+ *  appended `-c` would be ignored. Errors never quote an argument, because it may be a password. */
 export function natsFlagsOf(words: readonly string[]): NatsFlags {
   let natsConf = "";
   let monitor: NatsFlags["monitor"] = null;

@@ -1,4 +1,4 @@
-// The systemd unit of a nats-server: finds it, reads it, and refuses one beside which a tunnel cannot run.
+// Finds and reads a nats-server's systemd unit, and checks whether a tunnel can run next to it.
 
 import { readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename } from "node:path";
@@ -12,17 +12,18 @@ const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
 const OVERRIDE = /^\s*(?:ExecStart\s*=|(?:ExecStartPre|EnvironmentFile)\s*=\s*$)/m;
 
 export interface NatsUnit {
-  /** Without ".service". */
+  /** The unit's name without ".service". */
   readonly name: string;
   readonly properties: UnitProperties;
-  /** Those of its own files, without our drop-ins. */
+  /** The settings in the unit's own files, excluding our drop-ins. */
   readonly settings: readonly UnitSetting[];
-  /** The paths of its drop-ins that would override a setting of ours. */
+  /** The paths of the drop-ins that would override one of our settings. */
   readonly overriding: readonly string[];
 }
 
-/** The name of the only unit that runs a nats-server, or is among `enabled`: a tunnel that fails closed keeps
- *  its server from running. Throws an Error that asks for --unit otherwise. */
+/** Returns the name of the only unit that runs a nats-server or is listed in `enabled`. Those units count
+ *  even when stopped, because a tunnel that fails closed keeps its server from running. Throws an Error that
+ *  asks for --unit unless there is exactly one. */
 export async function findNatsUnit(enabled: readonly string[]): Promise<string> {
   const units = await showUnits("--property=Id,ExecStart,MainPID", "*.service");
   const running = units
@@ -37,7 +38,8 @@ export async function findNatsUnit(enabled: readonly string[]): Promise<string> 
   );
 }
 
-/** systemd holds a copy of the nats-server's command that may be outdated, and cannot be made to drop it. */
+/** Thrown if systemd has loaded our copy of the nats-server's command, the copy may be outdated, and
+ *  `daemon-reload` fails. */
 export class OutdatedCommandError extends Error {}
 
 /**
@@ -91,15 +93,14 @@ export function startSetting({ settings }: NatsUnit): UnitSetting | undefined {
   return settings.findLast(({ key }) => key === "ExecStart");
 }
 
-/** The permissions of the file with the unit's command, whose flags may hold a password. */
+/** Returns the mode of the file that contains the unit's command. A copy of the command needs the same mode,
+ *  because its flags may include a password. */
 export function startFileMode(unit: NatsUnit): number {
   return statSync(startSetting(unit)!.file).mode & 0o644;
 }
 
-/**
- * The words of the unit's own command, with specifiers replaced and variables not. `systemctl show` has
- * replaced the specifiers, but prints no quotes; so the unit's file tells how many spaces each word has.
- */
+/** Returns the words of the unit's own command, with specifiers expanded but variables not. `systemctl show`
+ *  expands the specifiers but drops the quotes, so the word boundaries are taken from the unit file. */
 export function commandOf(unit: NatsUnit): string[] {
   const shown = shownCommand(unit.properties);
   return wordsOf(startSetting(unit)?.value ?? "").map((word) =>
@@ -124,7 +125,7 @@ export function isNatsServer(program: string | undefined): boolean {
   return PROGRAM.test(basename(program ?? ""));
 }
 
-/** The settings that a tunnel in a unit of its own cannot share, by the reason. */
+/** The settings that a tunnel in a separate unit cannot share, keyed by the reason. */
 const UNSHARED: Readonly<Record<string, RegExp>> = {
   "the tunnel needs the nats-server's user": /^DynamicUser$/,
   "the tunnel would see other files than the nats-server":
@@ -135,10 +136,10 @@ const UNSHARED: Readonly<Record<string, RegExp>> = {
     /^(?:SocketBindDeny|AppArmorProfile|SELinuxContext|SmackProcessLabel)$/,
 };
 
-/** Programs of `ExecStartPre` that write no configuration. */
+/** The `ExecStartPre` programs that are known not to write configuration files. */
 const HARMLESS = /^(?:mkdir|chown|chgrp|chmod|sleep|test|true)$/;
 
-/** Why no tunnel can be added to this unit, each with its place and remedy. Empty if one can. */
+/** Returns the reasons why this unit cannot have a tunnel, each with its location and remedy. */
 export function refusalsOf(unit: NatsUnit): string[] {
   const { name, properties, settings, overriding } = unit;
   if (properties["LoadState"] !== "loaded")

@@ -1,6 +1,6 @@
-// Checks that run as the nats-server's user, in its environment and with its restrictions, each in a
-// transient unit. So they find what the services will find, and root opens no file that this user can
-// replace. Their output is untrusted.
+// Checks a tunnel's configuration before it starts. Each check runs in a transient unit with the
+// nats-server's user, environment and restrictions. So the checks see what the services will see, and root
+// never opens a file that this user can replace. Their output is untrusted.
 
 import { closeSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,8 @@ import { unitSettings } from "./unit-syntax.ts";
 const CHECK_SECONDS = 20;
 const OUTPUT_BYTES_MAX = 65_536;
 
-/** `nats-server -t` also fails for warnings, with which the server starts. Source: its errors.go. */
+/** Matches warnings that make `nats-server -t` fail although the server would start.
+ *  Source: nats-server's errors.go. */
 const WARNING = /: invalid use of field /;
 
 /** The settings of the tunnel's unit that are part of its sandbox, besides those in BUILT_IN. */
@@ -42,11 +43,9 @@ export interface TunnelCheck {
   readonly setup: TunnelSetup;
 }
 
-/**
- * Checks the unit, lets the tunnel check its files, and lets the nats-server check the file that the tunnel
- * writes. "in place" uses the tunnel's own folder, so the nats-server must be stopped. Throws an Error with
- * the diagnostics.
- */
+/** Checks the unit, then runs the tunnel's own check, and then has the nats-server check the file that the
+ *  tunnel wrote. "aside" uses a temporary folder. "in place" uses the tunnel's own folder, so the nats-server
+ *  must be stopped. Throws an Error with the diagnostics. */
 export async function checkTunnel(
   unit: NatsUnit,
   config: string | undefined,
@@ -77,8 +76,8 @@ export async function checkTunnel(
     const setup = { ...files, monitor, lameDuckMillis: Number(found.lame_duck_millis) };
     return { found, warnings: errors, setup };
   } finally {
-    // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
-    // meanwhile.
+    // The folder belongs to the nats-server's user, who could plant a symlink during the removal. Unlike
+    // rmSync, rm would not follow it.
     if (where === "aside") await runTool("rm", "-rf", "--one-file-system", `/run/${aside}`);
   }
 }
@@ -116,14 +115,15 @@ async function natsArgumentsOf(unit: NatsUnit): Promise<string[]> {
   return output.split("\0").slice(1, -1);
 }
 
-/** Why the nats-server would not start with its command and `words`; null if it would. */
+/** Runs `nats-server -t` with the unit's command plus `words`. Returns its errors, or null if it would
+ *  start. */
 export async function natsRefusal(unit: NatsUnit, words: readonly string[] = []): Promise<string | null> {
   const { failure } = await runAs(unit, [...commandOf(unit), ...words, "-t"], natsSandbox(unit));
   return failure?.split("\n").every((line) => WARNING.test(line)) === false ? failure : null;
 }
 
-/** The arguments of `systemd-run` for the same check of the server's own command. The supervisor runs it
- *  without this executable. `environmentFile` must hold environmentFileText(). */
+/** Returns the `systemd-run` arguments for the same check without extra words, so that the supervisor can run
+ *  it without the isthmus executable. `environmentFile` must contain environmentFileText(). */
 export function natsCheckArguments(unit: NatsUnit, environmentFile: string): string[] {
   return runArguments(unit, [...commandOf(unit), "-t"], natsSandbox(unit), environmentFile);
 }
@@ -149,14 +149,16 @@ function folderPaths({ properties }: NatsUnit): [kind: string, paths: string[]][
   });
 }
 
-/** Sets only the variables. A transient unit that had the folders would remove some of them at its end. */
+/** Sets variables such as STATE_DIRECTORY directly. If the transient unit declared the folders instead,
+ *  systemd would remove some of them when it ends. */
 function foldersOf(unit: NatsUnit): string[] {
   return folderPaths(unit).map(
     ([kind, paths]) => `Environment=${kind.toUpperCase()}_DIRECTORY=${paths.join(":")}`,
   );
 }
 
-/** systemd replaces the variables in `command`. `failure` is null if it succeeds, and else says why not. */
+/** Runs a command in a transient unit as the nats-server's user. systemd expands the variables in `command`.
+ *  The result's `failure` is the error text, or null on success. */
 async function runAs(unit: NatsUnit, command: readonly string[], settings: readonly string[]) {
   // `systemd-run --pipe` would need D-Bus. systemd opens these files before it changes the user.
   const folder = mkdtempSync("/run/isthmus-output-");

@@ -1,4 +1,4 @@
-// The one restart with which a nats-server gets or loses its tunnel.
+// Performs the single restart that adds a nats-server's tunnel or removes it.
 
 import { existsSync } from "node:fs";
 import {
@@ -18,17 +18,17 @@ export function usesTunnel({ name, properties }: NatsUnit): boolean {
   return commandLineOf(properties).includes(placesOf(name).written);
 }
 
-/** Whether a command was killed before the end of its restart. */
+/** Whether `enable` or `disable` was killed before its restart had finished. */
 export function isRestartPending(name: string): boolean {
   return existsSync(placesOf(name).restartDropIn);
 }
 
-/** The gateways that such a command was waiting for; null if there is none. */
+/** Returns the gateways that an unfinished restart is waiting for, or null if no restart is pending. */
 export function pendingRegions(name: string): GatewayRegions | null {
   return noteIn<GatewayRegions>(readDropIn(placesOf(name).restartDropIn));
 }
 
-/** Makes the next stop one in lame duck mode, and notes the gateways that must come back. */
+/** Makes the next stop use lame duck mode, and records the gateways that must reconnect. */
 export function beginRestart(unit: NatsUnit, lameDuckMillis: number, wanted: GatewayRegions): void {
   writeDropIn(placesOf(unit.name).restartDropIn, restartDropInText(unit, lameDuckMillis, wanted));
 }
@@ -40,7 +40,7 @@ export function beginRestart(unit: NatsUnit, lameDuckMillis: number, wanted: Gat
 export async function restart(name: string): Promise<void> {
   const { natsUnit } = placesOf(name);
   await systemctl("daemon-reload");
-  // After several failed starts, systemd refuses the next one. It knows no unit that has never run.
+  // After several failed starts, systemd refuses the next one. The reset fails for a unit that has never run.
   await systemctl("reset-failed", natsUnit).catch(() => {});
   await systemctl("restart", natsUnit);
 }

@@ -2,7 +2,8 @@
 
 import { existsSync } from "node:fs";
 
-/** The properties of a unit by name. One that `systemctl show` prints several times has a line for each. */
+/** A unit's properties by name. If `systemctl show` prints one several times, its values are joined by
+ *  newlines. */
 export type UnitProperties = Readonly<Record<string, string | undefined>>;
 
 /** False in a container without systemd, and while an image is built. Source: sd_booted(3). */
@@ -22,7 +23,7 @@ export function systemctl(...words: readonly string[]): Promise<string> {
   return runTool("systemctl", ...words);
 }
 
-/** The properties of each unit that the words of `systemctl show` select. */
+/** Runs `systemctl show` with these arguments, and returns the properties of each unit. */
 export async function showUnits(...words: readonly string[]): Promise<UnitProperties[]> {
   return (await systemctl("show", ...words)).split("\n\n").map(propertiesOf);
 }

@@ -32,14 +32,15 @@ export function unitSettings(files: readonly UnitFile[]): UnitSetting[] {
   return settings;
 }
 
-/** Whether the last setting of this key turns a switch off. */
+/** Whether this key is a boolean whose last setting turns it off. */
 export function isOff(settings: readonly UnitSetting[], key: string): boolean {
   const { value = "" } = settings.findLast((each) => each.key === key) ?? {};
   // For other keys, 0 is a number.
   return /^(?:no|false|off)$/i.test(value) || (value === "0" && /^(?:Dynamic|Private|Protect)/.test(key));
 }
 
-/** Joins each line that ends with a backslash to the next one, and leaves out comments, also between them. */
+/** Joins each line that ends with a backslash to the next one. Comments are skipped, even between such
+ *  lines. */
 function logicalLines(text: string): { line: number; content: string }[] {
   const lines: { line: number; content: string }[] = [];
   let isContinued = false;
@@ -77,7 +78,7 @@ export function literal(value: string): string {
   return value.replaceAll("%", "%%");
 }
 
-/** One word of a list, such as `Environment`. No text can end the word or the line. */
+/** Quotes a word for a command line or a list, so that no character in it can end the word or the line. */
 export function quoted(word: string): string {
   if (/^[\w@%$+=:,./-]+$/.test(word)) return literal(word);
   const escaped = [...literal(word)].map((char) => {

@@ -15,18 +15,19 @@ const RETRY_MILLIS: Millis = 15_000;
 
 /** A peer to which this server is connected with TLS. */
 export interface ProbeTarget {
-  /** Unique, and the same from probe to probe. */
+  /** Identifies the target from one probe to the next. */
   readonly key: string;
   readonly peer: string;
   /** How often the peer's certificates have changed, according to its report; 0 if it sends no report. */
   readonly peerChanges: number;
-  /** Makes new connections that carry no messages. Returns for each one why it failed, or null. */
+  /** Opens test connections that carry no messages. Each promise resolves to that connection's failure, or to
+   *  null if the login succeeded. */
   probe(): Promise<DialFailure | null>[];
 }
 
 export interface RefusedLogin {
   readonly peer: string;
-  /** `code` is one of the reasons in docs/operate/troubleshooting.md; `why` is a text for people. */
+  /** `code` is one of the reasons in docs/operate/troubleshooting.md, and `why` is a description. */
   readonly code: string;
   readonly why: string;
   readonly since: Millis;
@@ -55,7 +56,8 @@ export class LoginProbes {
     return this.#refusals.all.map(({ value, since }) => ({ ...value, since }));
   }
 
-  /** Call it every few seconds. `ownChanges`: how often this server's certificates have changed. */
+  /** Runs the probes that are due. Call it every few seconds. `ownChanges` counts the changes of this
+   *  server's certificates. */
   async check(ownChanges: number, now: Millis): Promise<void> {
     const isForAll = ownChanges !== this.#ownChanges || now >= this.#routineAt;
     if (this.#isProbing || (!isForAll && now < this.#retryAt)) return;

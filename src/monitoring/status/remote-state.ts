@@ -1,4 +1,4 @@
-// Whether a configured region or hub is connected, and if not, why and since when.
+// Reports whether a configured region or hub is connected and, if it is not, why and since when.
 
 import { NEVER } from "../../lib/clock.ts";
 import { GatewayOutbound } from "../../router/gateway/outbound.ts";

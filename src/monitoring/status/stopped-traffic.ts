@@ -12,7 +12,7 @@ import type { Direction, GatewayAccount } from "../../server/statistics/region-c
 
 /** The rate before a reload is the median of up to this many samples, so that a burst does not raise it. */
 const SAMPLES_MAX = 12;
-/** Samples that are needed before a reload, and after it. */
+/** The number of samples needed both before and after a reload. */
 const SAMPLES_MIN = 2;
 /** Series with fewer messages per second than this are not watched, because they can pause by chance. */
 const RATE_MIN = 1;
@@ -127,7 +127,8 @@ export class StoppedTraffic {
   }
 }
 
-/** Whether the series can be forgotten: it is idle, or it has recovered, or it was listed for long enough. */
+/** Whether the series can be discarded because it is idle, has recovered, or has been listed for long
+ *  enough. */
 function isOver({ narrowed, rates }: Series, now: Millis): boolean {
   if (narrowed === null) return rates.every((rate) => rate === 0);
   const hasRecovered = rates.length >= SAMPLES_MIN && medianOf(rates) >= narrowed.before / 2;
@@ -145,7 +146,7 @@ function linkKey({ region, direction }: Pick<Series, "region" | "direction">): s
   return `${direction} ${region}`;
 }
 
-/** The lists that a message of the series must all pass. */
+/** Returns the permissions that apply to the series. A message must pass all of them. */
 function listsOf(rules: GatewayRuleOptions, { gateway, direction, account }: Series): Permission[] {
   const ofRegion = configuredRules(rules, gateway);
   if (ofRegion === null) return [];

@@ -1,5 +1,5 @@
-// What monitoring shows only of a tunnel: the names of its nats-servers, and the messages that its rules have
-// denied.
+// Collects the monitoring data that only a tunnel has: the names of its nats-servers, and the messages that
+// its rules have denied.
 
 import { printable, printableName } from "../../lib/printable.ts";
 import { partsOfAccountKey } from "../../server/statistics/totals.ts";
@@ -7,7 +7,7 @@ import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { TunnelSession } from "../../tunnel/sockets/session.ts";
 import type { DeniedMessages } from "../api/shapes/statusz.ts";
 
-/** Maximum number of accounts that an entry of denied messages names. */
+/** The maximum number of accounts listed in one entry of denied messages. */
 const ACCOUNTS_MAX = 5;
 
 /** The name of the nats-server that a socket leads to. It is peer input, so it is truncated and escaped. */

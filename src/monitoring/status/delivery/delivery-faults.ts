@@ -16,14 +16,15 @@ import { SILENT_HANDSHAKE } from "../remote-state.ts";
 import { serverNameOf } from "../tunnel-status.ts";
 import { type DeliveryFault, faultOfDial, isHeardFrom, isRefusal } from "./outage-faults.ts";
 
-/** From this share of retransmitted bytes on, TCP mostly waits for its timeouts. A congested link loses
- *  less. */
+/** At this share of retransmitted bytes, TCP spends most of its time waiting for timeouts. Congestion alone
+ *  causes less loss. */
 const HEAVY_LOSS_SHARE = 0.08;
 
-/** A link that sends this share of its `max_rate` is held back by it. */
+/** A link that sends at this share of its `max_rate` or more is considered to be limited by that setting. */
 const RATE_SHARE = 0.7;
 
-/** In the order of the checks, a cause comes before its effects. Returns null if messages arrive in time. */
+/** Returns the connection's fault, or null if its messages arrive in time. The checks are ordered so that a
+ *  cause is found before its effects. */
 export function faultOfConnection(
   tunnel: Tunnel,
   connection: AdmittedOutbound,
@@ -36,14 +37,16 @@ export function faultOfConnection(
   return null;
 }
 
-/** A tunnel that is short of processor time reads late, so its peers only seem to be slow or silent. */
+/** Blames a delay on this tunnel if it was recently short of CPU time. An overloaded tunnel reads its sockets
+ *  late, which makes healthy peers appear slow or silent. */
 function ownOverload({ tunnel }: AdmittedOutbound, millis: Millis, now: Millis): DeliveryFault | null {
   if (now - tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
   const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
   return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
 }
 
-/** It still reads each socket now and then, so it explains no long silence. */
+/** Blames a peer's silence on this tunnel's overload, but only if the silence is short. Even an overloaded
+ *  tunnel reads each socket now and then. */
 function overloadedInSilence(connection: AdmittedOutbound, since: Millis, now: Millis): DeliveryFault | null {
   const isExplained = connection.tunnel.load.overloadedAt > since && now - since < 2 * SILENT_MILLIS;
   return isExplained ? ownOverload(connection, now - since, now) : null;
@@ -53,13 +56,14 @@ export function secondsText(millis: Millis): string {
   return `${(millis / 1_000).toFixed(millis < 10_000 ? 1 : 0)} s`;
 }
 
-/** Just after a freeze, each peer seems to have been silent. */
+/** Returns a fault if this process was frozen a moment ago, because every peer then appears to be silent. */
 export function thawed({ tunnel }: Pick<AdmittedOutbound, "tunnel">, now: Millis): DeliveryFault | null {
   const { freeze } = tunnel.load;
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
 
-/** The faults of the past have no `since`, because the age of the entry would be read as their length. */
+/** This fault and failoverFault() describe past events. They have no `since`, because an operator would
+ *  mistake the entry's age for the fault's duration. */
 export function freezeFault({ millis }: { millis: Millis }): DeliveryFault {
   const reason = `this tunnel did not run for ${secondsText(millis)}, and passed no message meanwhile`;
   return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason };
@@ -75,9 +79,10 @@ export function failoverFault(
   return { state: "late", hop: suspect, kind: "recent failover", about, reason };
 }
 
-// ---- our own side ----
+// ---- the local nats-server ----
 
-/** The connection whose heartbeats tell of the nats-server of this one. */
+/** Returns the connection whose heartbeats are used to judge this connection's local nats-server. That is the
+ *  sibling with the latest heartbeat, except that a connection with a full backlog speaks only for itself. */
 function witnessOf(connection: AdmittedOutbound): AdmittedOutbound {
   const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.heartbeatSentAt;
   const isHeldUp = ({ queueMonitor, tunnel }: AdmittedOutbound): boolean =>
@@ -101,7 +106,7 @@ function localSilence(connection: AdmittedOutbound, now: Millis): DeliveryFault 
   return overloadedInSilence(connection, since, now) ?? { ...fault, about, reason, since };
 }
 
-/** Returns how long round trips take if that is too long; otherwise 0. */
+/** Returns the round-trip time if it is too long, and 0 otherwise. */
 function lateMillis(trips: RoundTrips, now: Millis, limitMillis = LATE_MILLIS): Millis {
   const [repeated, latest] = [trips.repeatedMillis(now), trips.latestMillis(now)];
   if (latest >= SILENT_MILLIS) return Math.max(repeated, latest);
@@ -123,9 +128,10 @@ function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
   return ownOverload(connection, millis, now) ?? { ...fault, about: server, reason };
 }
 
-// ---- the way to the remote server ----
+// ---- the path to the remote server ----
 
-/** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
+/** Finds the cause if messages have stopped reaching the remote server. An unanswered heartbeat is not enough
+ *  evidence: while TCP still makes progress, the heartbeat is only late. */
 function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
   const { region, relay, destination, failover } = connection;
   const { state, heldSince, faultSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover;
@@ -136,7 +142,7 @@ function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): 
   if (now - since < SILENT_MILLIS || !isStopped) return null;
   const stopped = { state: "stopped", since, about: region } as const;
   const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
-  // The socket already leads to the next server, which has no part in the silence.
+  // The socket already leads to the next server, which is not to blame for the silence.
   if (state === "Joining" || state === "Settling")
     return { ...stopped, kind: "no progress", reason: `${fact}: the connection is failing over` };
   const suspect = suspectOf(connection);
@@ -180,7 +186,8 @@ function symptomOf(
 function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, relay } = connection;
   const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed.progress.tcp ?? {};
-  // A longer delay causes retransmissions too. Loss delays few heartbeats by as much as some messages.
+  // A high RTT also causes retransmissions, so they count as packet loss only while the RTT is low. The limit
+  // is halved on a lossy link, because the few heartbeats rarely meet the worst delays.
   const isLossy = retransmitted >= HEAVY_LOSS_SHARE && rttMillis < LATE_MILLIS / 2;
   const millis = lateMillis(relay.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
   if (millis === 0) return null;
@@ -189,7 +196,8 @@ function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | nu
   const ofNetwork = { state: "late", hop: "WAN", kind: "slow round trip", about: region, reason } as const;
   if (rttMillis >= millis / 3) return ofNetwork;
   const cause = causeOfDelay(connection, effect, isLossy, now) ?? ownOverload(connection, millis, now);
-  // A nats-server without a tunnel sends no notice, but its kernel answers in time.
+  // A nats-server without a tunnel cannot report that it is slow. But if TCP acknowledgments arrive in time,
+  // the delay must be in that server.
   const isServer = connection.dialed.peerTunnel === null && !isStuck && !isBehindProxy(connection);
   return cause ?? (isServer ? remoteOverload(connection, "server", effect) : ofNetwork);
 }

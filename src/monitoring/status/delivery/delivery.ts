@@ -1,5 +1,5 @@
-// Judges whether the messages of a tunnel's nats-servers arrive in time in each other region. The tunnel's
-// problems with delivery all follow from this judgement; delivery-faults.ts finds the hop at fault.
+// Determines whether the messages of a tunnel's nats-servers reach each remote region in time. All delivery
+// problems that a tunnel reports are derived from this result. delivery-faults.ts finds the hop at fault.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import type { TunnelCore } from "../../../server/tunnel-core.ts";
@@ -17,8 +17,9 @@ export interface Judgement {
   readonly fault: DeliveryFault | null;
 }
 
-/** One for each outbound connection, and one for each region that lacks a connection. A tunnel on a host of
- *  its own lacks none as long as it reaches the region: the nats-servers may have chosen other tunnels. */
+/** Returns one entry for each outbound connection, and one for each region whose connection is missing. For a
+ *  tunnel on a dedicated host, no connection is missing as long as the region is reachable, because the
+ *  nats-servers may have chosen other tunnels. */
 export function deliveriesOf(core: TunnelCore): Delivery[] {
   return judgementsOf(core).map(({ delivery }) => delivery);
 }
@@ -36,7 +37,7 @@ export function judgementsOf(core: TunnelCore): Judgement[] {
   });
 }
 
-/** Whether the connection is open, and its login is accepted or is being repeated at its next peer. */
+/** Whether the connection is open and has logged in, or is logging in again during a failover. */
 function isInUse({ dialed, failover }: AdmittedOutbound): boolean {
   return dialed.closing === null && (dialed.confirmed || failover.state === "Joining");
 }
@@ -44,7 +45,7 @@ function isInUse({ dialed, failover }: AdmittedOutbound): boolean {
 function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
   const lack = faultWithoutConnection(tunnel, region);
   if (lack === null) return [];
-  // The nats-server gives up a frozen tunnel, and needs a moment to dial again.
+  // A nats-server closes its connection to a frozen tunnel, and needs a moment to dial again.
   const fault = { ...(thawed({ tunnel }, now) ?? lack), state: lack.state };
   const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
   return [{ delivery: { to: region.name, ...verdictOf(fault), ...arrival }, fault }];
@@ -68,8 +69,9 @@ function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop
   return hop === undefined ? { state } : { state, hop };
 }
 
-/** A heartbeat overtakes the queue, so a message takes the time of both. The PONG of our own server waits
- *  behind the messages that it has for us. */
+/** Estimates the one-way delay and the round-trip time. Heartbeats overtake the queue, so its waiting time is
+ *  added to the delay. The local round trip is added too, because the local server's PONG waits behind the
+ *  messages that the server has yet to send us. */
 function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now: Millis) {
   const trips = [connection.relay.toAcceptor.roundTrips, localRoundTrips(connection)];
   const [far, local] = trips.map((each) => {
@@ -77,7 +79,8 @@ function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now
     if (fault === null) return lastMillis;
     return Math.max(lastMillis, each.repeatedMillis(now), each.pendingMillis(now));
   }) as [Millis, Millis];
-  // What the remote end adds to a round trip, it adds on the way there.
+  // A delay at the remote end affects only the forward direction, so the return path is estimated from the
+  // shortest round trip.
   const backMillis = (fault?.hop?.startsWith("remote") ? trips[0]!.shortestMillis : far) / 2;
   const queueMillis = Math.max(0, connection.queue.ageMillis());
   return {
@@ -86,7 +89,7 @@ function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now
   };
 }
 
-/** Leaves out a time that is not known. */
+/** Returns the field rounded to 0.1 ms, or an empty object if the time is unknown. */
 function figure(name: keyof Delivery & `${string}_ms`, millis: Millis): Partial<Delivery> {
   return Number.isFinite(millis) ? { [name]: Math.round(millis * 10) / 10 } : {};
 }

@@ -25,13 +25,14 @@ export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"
 
 type Failure = Pick<RemoteOutage, "reason" | "why">;
 
-/** The remote end has answered, but with a refusal. */
+/** Whether the remote end actively refused the connection, as opposed to not responding. */
 export function isRefusal({ reason, why }: Failure): boolean {
   if (reason === "Dial Failed") return why.includes("connection refused");
   return reason !== NEVER_TRIED && !/Stale|Timeout/.test(reason) && !SILENT_HANDSHAKE.test(why);
 }
 
-/** Returns null for a tunnel on a host of its own that is merely idle. */
+/** Explains why there is no connection to the region. Returns null if the tunnel is on a dedicated host and
+ *  is merely idle. */
 export function faultWithoutConnection(tunnel: Tunnel, region: Destination): DeliveryFault | null {
   const outage = outageAt(region);
   const ofCluster = faultOfCluster(tunnel);
@@ -50,8 +51,9 @@ function isRedialing(tunnel: Tunnel, region: Destination): boolean {
   return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
 }
 
-/** One failed dial proves nothing: this process may have been too slow. A server that has a connection to us
- *  runs, and its heartbeats tell whether it works. */
+/** Returns a fault if the tunnel cannot reach its own cluster. After a first success, a single failed dial
+ *  does not count, because this process may have been too slow. Failed dials are also ignored while a server
+ *  is connected to us, because its heartbeats are better evidence. */
 export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   const { cluster, connections, host, load, localRegion, options } = tunnel;
   const { reason: code, lastError: why, outage, everConnected } = cluster;
@@ -61,7 +63,7 @@ export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
     const reason = "this tunnel lacks processor time, so that its dials time out";
     return { state: "stopped", hop: "local tunnel", kind: "tunnel overloaded", reason };
   }
-  // Beside its nats-server, a tunnel knows nothing of the rest of the cluster.
+  // A tunnel on the same host as its nats-server knows nothing about the rest of the cluster.
   const [kind, about, peer] =
     options.hop === null
       ? (["cluster down", cluster.name, `the nats-servers of ${cluster.name}`] as const)
@@ -75,7 +77,8 @@ export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   return { state: "stopped", hop: "local server", kind, about, code, reason, ...since };
 }
 
-/** `suspect`: the cause of the silence of the last connection; null if it was not silent. */
+/** Returns the fault for a failed dial. `suspect` is the hop that was blamed for the previous connection's
+ *  silence, or null if that connection was not silent. */
 export function faultOfDial(
   tunnel: Tunnel,
   region: Destination,
@@ -93,13 +96,14 @@ export function faultOfDial(
     const cause = `${about} connects to this tunnel, but its own gateway port cannot be reached`;
     return { ...fault, hop: "WAN", reason: `${cause}: ${failure.why}` };
   }
-  // Only the first connection gets time to come up.
+  // The code NEVER_TRIED gives a connection a grace period, which only the first connection should get.
   const code = (failure.reason === NEVER_TRIED && region.lastClose) || fault.code;
   const hop = hopOf(region, failure, silentHop);
   return { ...fault, code, ...(hop === null ? {} : { hop }), reason: outageText(about, failure) };
 }
 
-/** Whether a connection from the region works. One from a tunnel brings a heartbeat at least every 5 s. */
+/** Whether an inbound connection from the region works. A remote tunnel sends a heartbeat at least every 5
+ *  s. */
 export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
   const since = tunnel.host.now() - SILENT_MILLIS;
   return tunnel
@@ -115,8 +119,8 @@ function hopOf({ state, hasTunnel }: Destination, failure: Failure, silentHop: H
   if (reason === NEVER_TRIED) return state === "connected" ? "local server" : null;
   if (reason === "Destination Down") return "remote server";
   if (!isRefusal(failure)) return silentHop ?? "WAN";
-  // A tunnel closes its port while its nats-server is down. After a silence, the refusal may come from a host
-  // that has restarted, or from a router on the way.
+  // A tunnel closes its port while its nats-server is down. But after a network outage, the refusal may also
+  // come from a host that has restarted, or from an IP router on the path.
   if (reason === "Dial Failed") return silentHop === "WAN" ? null : (silentHop ?? "remote server");
   if (reason === "Wrong Gateway" || why.includes(REFUSED_CERTIFICATE)) return "local tunnel";
   return hasTunnel ? "remote tunnel" : "remote server";

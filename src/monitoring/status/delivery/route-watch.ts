@@ -1,17 +1,18 @@
-// Finds routes of a tunnel's nats-server that are open, but deliver nothing or too late. The server itself
-// needs a minute to notice that, so the kernel is asked about the route sockets of this host.
+// Finds routes of a tunnel's nats-server that are open but stalled or too slow. The server itself needs a
+// minute to notice that, so this file polls the kernel's statistics for the host's route sockets.
 
 import type { ListedConnection } from "../../../connection/linux/socket-diag.ts";
 import type { Clock, Millis } from "../../../lib/clock.ts";
 import { LATE_MILLIS } from "../../../wan/queueing/overdue.ts";
 
-/** A fault is found by the second look after its start. */
+/** The minimum interval between polls. A fault is detected by the second poll after it begins. */
 const LOOK_MILLIS: Millis = 3_900;
 
-/** The looks take at most this share of the time, so they are rarer on a host with very many clients. */
+/** Polling takes at most this share of the time, so it is less frequent on a host with very many sockets. */
 const TIME_SHARE = 0.002;
 
-/** A route that was idle for a part of the time between two looks has not shown its rate. */
+/** A route's throughput is meaningful only if the route was busy for this share of the time between two
+ *  polls. */
 const BUSY_SHARE = 0.8;
 
 export interface RouteFault {
@@ -22,13 +23,14 @@ export interface RouteFault {
 }
 
 export class RouteWatch {
-  /** The worst first. */
+  /** The faults found by the last poll, worst first. */
   faults: readonly RouteFault[] = [];
   #last = new Map<bigint, ListedConnection>();
   #lookedAt: Millis = 0;
   #looksAt: Millis = 0;
 
-  /** `pendingBytes` returns the most that the nats-server itself holds for one route. */
+  /** `pendingBytes` returns the largest number of bytes that the nats-server itself has pending for one
+   *  route. */
   constructor(
     private readonly list: () => ListedConnection[],
     private readonly pendingBytes: () => number,

@@ -12,7 +12,7 @@ import type { IncidentCause } from "../../api/losses.ts";
 import type { IncidentLog } from "./incident-log.ts";
 import { aboutOf, useOf } from "./link-use.ts";
 
-/** `account`: "" if it is unknown. */
+/** `account` is "" if it is unknown. */
 type Drops = readonly [cause: IncidentCause, account: string, messages: number];
 
 /** The drops of one connection that are already in the incident log. */
@@ -51,7 +51,8 @@ export class DroppedMessages {
     this.#record(session, added, now);
   }
 
-  /** Records the last drops of a closed connection, including the messages that were still queued for it. */
+  /** Records the incidents of a closed connection: its last drops, which include the messages still queued
+   *  for it, and the disconnect of a slow consumer. */
   ended(session: Session, now: Millis): void {
     this.check(session, now);
     if (session instanceof ClientSession && session.closing!.startsWith("Slow Consumer")) {

@@ -1,6 +1,6 @@
-// The incidents of this region in which messages were lost. Losses on one link that follow each other closely
-// are one record. Each server also keeps the records of the region's other servers, so that they outlast the
-// server that made them.
+// Stores this region's incidents of message loss. Losses on one link in close succession form one record.
+// Each server also stores the records of the region's other servers, so that a record outlives the server
+// that created it.
 
 import { type Clock, dateOf, type Millis } from "../../../lib/clock.ts";
 import { type Incident, readIncident } from "../../../protocol/incident.ts";
@@ -35,9 +35,9 @@ export interface LossEvent {
 }
 
 export class IncidentLog {
-  /** Grows with each change of the records. */
+  /** Incremented whenever the records change. */
   version = 0;
-  /** What this process has recorded, by `about`. */
+  /** The totals that this process has recorded, keyed by `about`. */
   readonly totals: Readonly<Record<LossCount, Map<string, number>>> = {
     lost_messages: new Map(),
     unconfirmed_messages: new Map(),
@@ -47,13 +47,13 @@ export class IncidentLog {
   /** For each record of this server: the date up to which the link's downtime is already counted. */
   readonly #gapEnds = new WeakMap<Incident, Millis>();
 
-  /** `server`: the name of this server in its records. */
+  /** `server` is this server's name as it appears in its records. */
   constructor(
     private readonly clock: Clock,
     private readonly server: string,
   ) {}
 
-  /** The latest first. */
+  /** All records, latest first. */
   get all(): Incident[] {
     return [...this.#records.values()].sort(latestFirst);
   }
@@ -136,7 +136,8 @@ export interface JoinedIncident extends Incident {
   readonly servers: readonly string[];
 }
 
-/** Joins the records that the servers of one region have made of the same incident. The latest first. */
+/** Merges the records that a region's servers have of the same incident. The result is sorted latest
+ *  first. */
 export function joined(records: readonly Incident[]): JoinedIncident[] {
   const incidents: JoinedIncident[] = [];
   for (const record of records.toSorted((one, other) => one.start - other.start)) {

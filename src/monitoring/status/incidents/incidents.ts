@@ -8,13 +8,13 @@ import { About, IncidentLog } from "./incident-log.ts";
 import { LinkGaps } from "./link-gaps.ts";
 import { RoleGaps } from "./role-gaps.ts";
 
-/**
- * How much the region depends on this server. none: it forwards nothing. shared: it forwards, and a standby
- * or another tunnel can take over. sole: no message crosses without it.
- */
+/** How much the region depends on this server.
+ *  - "none": it forwards nothing.
+ *  - "shared": it forwards, but a standby or another tunnel can take over.
+ *  - "sole": no message crosses without it. */
 export type Duty = "none" | "shared" | "sole";
 
-/** How the previous process has ended. */
+/** How the previous process ended. */
 export interface PreviousRun {
   readonly duty: Duty;
   readonly hasStopped: boolean;

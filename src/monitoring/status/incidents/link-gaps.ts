@@ -1,5 +1,5 @@
-// Finds the times without a link to a region or to the cluster. The losses of such a time cannot be counted:
-// without the link there is no interest, so the messages never reach this server.
+// Records the outages of links to other regions and to the cluster. The messages lost in an outage cannot be
+// counted: without the link there is no interest, so they never reach this server.
 
 import type { CloseReason } from "../../../connection/session/close.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -15,7 +15,8 @@ import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, silentSince, useOf } from "./link-use.ts";
 import { Redials } from "./redials.ts";
 
-/** held: the link is down, but its messages are buffered. Nothing is lost if it resumes in time. */
+/** "held" means that the link is down but its messages are buffered, so nothing is lost if it resumes in
+ *  time. */
 type LinkState = "up" | "held" | "down";
 
 interface Gap {
@@ -107,7 +108,7 @@ export class LinkGaps {
     };
   }
 
-  /** A connection has ended. The messages that were under way on it may be lost. */
+  /** Called when a connection has ended. The messages that were in flight on it may be lost. */
   ended(session: Session, now: Millis): void {
     if (session instanceof AcceptedSession) this.#tunneledEnded(session, now);
     else if (session instanceof DialedSession) this.#deliveryEnded(session, now);
@@ -148,9 +149,9 @@ export class LinkGaps {
     this.#gaps.set(about, { since: Math.min(since, gap?.since ?? NEVER), misses: 0, isLoss: true });
   }
 
-  /** If a tunnel gives up on output for its own cluster, it also discards what the socket has buffered, so
-   *  the number of messages is unknown. While messages are being returned, the sending tunnel counts them as
-   *  unconfirmed. */
+  /** Records a loss if a tunnel discarded output for its own cluster. The socket's buffer is discarded too,
+   *  so the number of messages is unknown. Nothing is recorded while messages are being returned to the
+   *  sending tunnel, because that tunnel counts them as unconfirmed. */
   #deliveryEnded(dialed: DialedSession, now: Millis): void {
     if (dialed.side === "cluster" && dialed.lostBytes > 0 && !dialed.connection!.remoteEnd?.isReturning)
       this.log.add({ about: aboutOf(dialed), cause: "disconnect", at: now });

@@ -1,5 +1,5 @@
-// Where a connection leads, and whether applications depend on it. Standbys have connections too, but a
-// standby's connections pass only messages of the system account.
+// Determines where a connection leads, and whether applications depend on it. Standbys have connections too,
+// but those carry only the system account's messages.
 
 import { Kind } from "../../../connection/session/kind.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -49,7 +49,7 @@ export function useOf(core: AnyCore, session: Session): LinkUse {
   return hasFailed(session) && outbounds.some(isSuccessor) ? "replaced" : "forwarding";
 }
 
-/** Since when the link is down or makes no progress, while messages wait for it; NEVER if it works. */
+/** Returns the time at which the link disconnected or stalled, or NEVER if it works. */
 export function silentSince({ disconnectedAt, progress }: Session): Millis {
   return Math.min(disconnectedAt, progress.stalledSince);
 }

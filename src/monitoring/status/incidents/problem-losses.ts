@@ -9,7 +9,7 @@ import type { Problem } from "../../api/shapes/servers.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 
 export class ProblemLosses {
-  /** By cause: the affected accounts. */
+  /** The affected accounts, keyed by cause. */
   readonly #causes = new Lasting<string[]>();
 
   constructor(private readonly log: IncidentLog) {}

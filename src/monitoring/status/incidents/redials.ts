@@ -1,6 +1,6 @@
 // Detects the losses of nats-servers that reconnect. A nats-server that stops closes its gateway connection
-// and loses nothing. But if the same process dials again, it was running without a link, and dropped the
-// messages of that time.
+// and loses nothing. But if the same process dials again, it has been running without a link, and has dropped
+// messages meanwhile.
 
 import type { Millis } from "../../../lib/clock.ts";
 import { KEPT_TEXT_MAX } from "../../../lib/limits.ts";

@@ -1,4 +1,4 @@
-// Finds the times in which neither sidecar forwarded for the cluster or a part of it.
+// Records the periods in which neither sidecar forwarded messages for the cluster, or for a part of it.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import type { Pair } from "../../../router/sidecar/failover/failover.ts";
@@ -9,7 +9,8 @@ export class RoleGaps {
   /** The last time at which a server of the region is known to have forwarded; NEVER if none has. */
   #forwardedAt: Millis = NEVER;
   #checkedAt: Millis;
-  /** At the last check, this server was a candidate, or had yielded to a peer that was not active yet. */
+  /** Whether, at the last check, this server was a candidate or had yielded to a peer that was not yet
+   *  active. */
   #wasWaiting = false;
   /** When the previous process ended, if it left the region without an active server. */
   #restart: { readonly cause: IncidentCause; readonly gapSince: Millis } | null = null;

@@ -1,4 +1,5 @@
-// The text of the state file: the incidents, the bytes sent to other regions, and how the process has ended.
+// Writes and parses the state file's text. It holds the incidents, the bytes sent to other regions, and how
+// the process ended.
 
 import type { UsageRow } from "../../../connection/gateway/wire-usage.ts";
 import { KEPT_TEXT_MAX } from "../../../lib/limits.ts";
@@ -22,7 +23,7 @@ export interface SavedState {
   readonly hasStopped: boolean;
   readonly incidents: readonly Incident[];
   readonly usage: Iterable<UsageRow>;
-  /** Only of a tunnel: its ledgers and its membership, which src/monitoring/super-cluster reads. */
+  /** Only a tunnel saves these two fields. They are parsed in src/monitoring/super-cluster. */
   readonly ledgers?: unknown;
   readonly membership?: unknown;
 }
@@ -32,7 +33,7 @@ export function stateText({ usage, ...state }: SavedState): string {
   let bytes = 0;
   for (const row of usage) {
     if (!isUsageRow(row)) continue;
-    // JSON needs up to six bytes for a character, but only one for those of usual names.
+    // An escaped character takes up to six bytes in JSON, but ordinary names need no escapes.
     const names = row[1] + row[2];
     bytes += ROW_BYTES_MAX + names.length * (/^[\w$./-]*$/.test(names) ? 1 : 6);
     if (bytes > USAGE_BYTES_MAX) break;
@@ -44,7 +45,8 @@ export function stateText({ usage, ...state }: SavedState): string {
 /** Maximum size of a usage row in bytes, not counting its cluster and account names. */
 const ROW_BYTES_MAX = 56;
 
-/** Throws an Error that says why the text is not the state of `owner`. Invalid entries are left out. */
+/** Parses a state file and skips invalid entries. Throws an Error if the text is not valid JSON, has another
+ *  format, or belongs to a server other than `owner`. */
 export function readState(text: string, owner: string): SavedState {
   const fields = Object(parsed(text));
   if (fields.format !== FORMAT) throw new Error("it is not a state file of this version");

@@ -65,7 +65,7 @@ interface Entry extends RegionProblem {
   readonly severity: ProblemSeverity;
 }
 
-/** Returns for how long the entry with this key has existed; null until two consecutive checks have found
+/** Returns how long the entry with this key has existed, or null until two consecutive checks have found
  *  it. */
 type LastedMillis = (key: string) => Millis | null;
 
@@ -135,8 +135,8 @@ function worstFirst(a: Entry, b: Entry): number {
   return SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity);
 }
 
-/** Merges the problems that the servers of one region report, so that each has one entry, the worst first.
- *  `active`: the active servers of other regions. */
+/** Merges the problems that one region's servers report into one entry per problem, worst first. `active`
+ *  contains the names of the other regions' active servers. */
 function merged(
   region: string,
   reports: readonly ServerReport[],
@@ -163,7 +163,7 @@ function merged(
   return entries.sort(worstFirst);
 }
 
-/** Makes one entry of a problem that these servers of a region have found. */
+/** Builds one entry for a problem that one or more servers of a region have reported. */
 export function entryOfGroups(
   region: string,
   all: readonly { server: string; group: ProblemGroup }[],
@@ -189,9 +189,9 @@ export function entryOfGroups(
   };
 }
 
-/** Whether another server forwards the messages of the region of `author`, the server that reports a problem.
- *  A server that has just started does not know the active server yet, so in that case the other reports of
- *  its region decide. `code`: the code of the problem. */
+/** Whether `author`, which reports a problem with this `code`, leaves the forwarding to another server of its
+ *  region. A server that has just started does not know the active server yet, so in that case the region's
+ *  other reports decide. */
 function isCovered(author: ServerReport, reports: readonly ServerReport[], code: string): boolean {
   const isStarting = author.report.active === "" || code === NEVER_TRIED;
   const isOtherActive = ({ server, gateway, report }: ServerReport): boolean =>

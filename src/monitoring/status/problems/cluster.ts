@@ -1,5 +1,5 @@
-// Problems of the cluster beside a sidecar: account settings that work differently across sidecars than
-// across nats-server's gateways.
+// Finds problems in a sidecar's cluster: account and JetStream settings that work differently across sidecars
+// than across nats-server's gateways.
 
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { bytesOf } from "../../../lib/bytes.ts";

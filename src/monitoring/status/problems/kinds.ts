@@ -1,4 +1,4 @@
-// The kinds of problems, and what an operator does about each. docs/operate/problems.md explains them.
+// Lists the kinds of problems and the remedy for each. docs/operate/problems.md explains them.
 
 import type { Problem } from "../../api/shapes/servers.ts";
 
@@ -190,12 +190,12 @@ export function remedyOf(kind: Found["kind"], code = "", reason = ""): string {
   return ofCause ?? REMEDIES[kind === "imports unknown" && code !== "" ? "account down" : kind];
 }
 
-/** Whether we know this kind. A report may name others, because its sender has a later version or lies. */
+/** Whether we know this kind. A report may contain other kinds if its sender is newer or malicious. */
 export function isKnownKind(kind: string): kind is Found["kind"] {
   return Object.hasOwn(REMEDIES, kind);
 }
 
-/** What a check has found. `kind`, `account` and `about` identify it; the reason may change meanwhile. */
+/** A check's finding. It is identified by `kind`, `account` and `about`, while its reason may change. */
 export interface Found extends Omit<Problem, "remedy"> {
   readonly kind: keyof typeof REMEDIES;
 }

@@ -1,4 +1,4 @@
-// Problems of limits: what is lost because of a limit of a peer, or of this server.
+// Finds messages and subscriptions that were refused because of a peer's limit or one of our own.
 
 import type { Session } from "../../../connection/session/session.ts";
 import type { Millis } from "../../../lib/clock.ts";

@@ -1,4 +1,5 @@
-// Problems of connections: to the other server of this region, to other regions, to hubs, and routes.
+// Finds problems with the connections to this region's other server, to other regions, to hubs, and over
+// routes.
 
 import type { Remote } from "../../../connection/dialing/remotes.ts";
 import { dateOf, type Millis } from "../../../lib/clock.ts";
@@ -31,7 +32,7 @@ export const LINK_CHECKS = [
 /** After a change of the active server, the previously active server becomes a standby within this time. */
 const NEW_ROLES_MILLIS: Millis = 3_000;
 
-/** The gateways of the cluster beside a sidecar, by name: the nats-servers that are connected to each. */
+/** Maps each region to which a sidecar's cluster has its own gateway to the nats-servers connected to it. */
 function gatewaysOfCluster({ inspector, leafs }: Core): Map<string, string[]> {
   const servers = new Map<string, string[]>();
   if (inspector.clusterGateways.size === 0 || !leafs!.remotes.ofAccounts.some(isAccountUp)) return servers;
@@ -117,10 +118,8 @@ function* yieldsDamped({ pair }: Core): Iterable<Found> {
   }
 }
 
-/**
- * One entry for each unreachable region, and for each missing server of a reachable region. Regions that are
- * not configured share one entry, because a peer can invent any number of them.
- */
+/** Yields one entry for each unreachable region, and for each missing server of a reachable region. Regions
+ *  that are not configured share one entry, because a peer can invent any number of them. */
 function* gatewaysDown(core: Core): Iterable<Found> {
   const regions = regionStates(core);
   const down = [...(core.remotes?.all.values() ?? [])].filter((each) => remoteState(each) !== "connected");
@@ -200,7 +199,7 @@ function* loops(core: Core): Iterable<Found> {
   }
 }
 
-/** Hubs and leaf nodes whose messages also arrive by another connection. */
+/** Finds hubs and leaf nodes whose messages also arrive over another connection. */
 function* duplicates({ leafs, accounts }: Core): Iterable<Found> {
   if (leafs === null) return;
   const found = (about: string, account: string, cluster: string, how: string): Found => {

@@ -21,7 +21,7 @@ export class ProblemLog {
 
   constructor(private readonly log: Log) {}
 
-  /** Call it every PROBLEM_CHECK_MILLIS. `isAtStandby`: another server of this region is active. */
+  /** Call it every PROBLEM_CHECK_MILLIS. `isAtStandby` is true if another server of this region is active. */
   check(problems: readonly Problem[], isAtStandby: boolean, now: Millis): void {
     const { ended } = this.#lasting.check(
       problems.map((problem) => [keyOf(problem), problem]),

@@ -52,7 +52,7 @@ export function ownReport(core: AnyCore, problems: readonly Problem[], reader?: 
   };
 }
 
-/** Sorts notices last, so that they are the first to go when a long report is cut off. */
+/** Sorts notices last, so that they are dropped first when a long report is truncated. */
 function noticesLast(a: ProblemGroup, b: ProblemGroup): number {
   return Number(isNoticeKind(a.kind)) - Number(isNoticeKind(b.kind));
 }
@@ -78,7 +78,7 @@ function censored(
   return about === "" || known.has(about) ? [{ ...facts, about }] : [];
 }
 
-/** Problems with the same key are one entry. */
+/** Returns the key by which problems are grouped into one entry of a report. */
 export function keyOfGroup(kind: string, code: string, about: string, hasAccounts: boolean): string {
   return hasAccounts ? `${kind}\n${code}\n` : `${kind}\n${about}`;
 }

@@ -1,6 +1,6 @@
-// The list of problems: what this server finds wrong and cannot fix itself. It is computed from the present
-// state each time, so an entry disappears with its cause. /healthz, the log and our report all show this
-// list.
+// Runs all checks and lists the problems that this server cannot fix by itself. The list is computed from the
+// current state each time, so an entry disappears with its cause. It is shown in /healthz, in the log and in
+// our status report.
 
 import type { Running } from "../../../config/running.ts";
 import { dateOf } from "../../../lib/clock.ts";
@@ -35,7 +35,7 @@ export interface ProblemSource {
  *  yield a bounded number of entries per account. Checks for problems that stop messages come first. */
 type Check<Of> = (core: Of) => Iterable<Found>;
 
-/** For the links of both a router and a tunnel. */
+/** The checks that apply to both routers and tunnels. */
 const SHARED: readonly Check<AnyCore>[] = [...CAPACITY_CHECKS, ...LIMIT_CHECKS];
 const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
 const OF_ROUTER: readonly Check<Core>[] = [

@@ -1,4 +1,4 @@
-// Problems of the process around the core: its files, its certificates, and what a reload has done.
+// Finds problems of the process as a whole, such as unusable files, expiring certificates and failed reloads.
 
 import type { Change } from "../../../config/plan.ts";
 import type { Running } from "../../../config/running.ts";
@@ -12,9 +12,10 @@ import type { TrafficStop } from "../stopped-traffic.ts";
 import type { Found } from "./kinds.ts";
 import { routeProblems } from "./tunnel.ts";
 
-/** What the server finds out about itself in the background; see appliance/self-checks.ts. */
+/** The results of the server's background checks; see appliance/self-checks.ts. */
 export interface SelfCheckResults {
-  /** Why the configuration or certificates on disk cannot be used. No text quotes a file. */
+  /** Why the configuration or certificates on disk cannot be used. The texts never quote a file's
+   *  contents. */
   readonly unusableFiles: readonly string[];
   /** What a reload would change. */
   readonly pendingChanges: readonly Change[];
@@ -27,7 +28,7 @@ export interface SelfCheckResults {
   readonly certificateChanges: number;
 }
 
-/** `date`: the current time in milliseconds since 1970. */
+/** Finds a failed reload and expiring certificates. `date` is the current time in milliseconds since 1970. */
 export function* processProblems({ reloadFailed, notAfter }: Running, date: Millis): Iterable<Found> {
   if (reloadFailed)
     yield { kind: "reload failed", reason: "the last reload failed, so an older configuration is in use" };

@@ -22,7 +22,7 @@ export const QUEUE_GROUP_CHECKS = [leafNodesNotPreferred, groupsWiderThanImports
 interface Interest {
   /** 0 for plain subscriptions. */
   readonly queue: number;
-  /** Whether the subscribers are in another region; else they are in the cluster. */
+  /** True if the subscribers are in another region, and false if they are in the local cluster. */
   readonly isRemote: boolean;
   readonly subject: string;
 }

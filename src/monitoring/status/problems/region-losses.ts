@@ -1,5 +1,5 @@
-// Message losses across regions: the incidents that we report to other servers, and the list of all regions'
-// losses that monitoring shows. Decision 59 has the reasons.
+// Shares incidents of message loss between servers. It selects the incidents that we report to others, and
+// builds the list of all regions' losses for monitoring. Decision 59 has the reasons.
 
 import { dateOf } from "../../../lib/clock.ts";
 import { dateText } from "../../../lib/go-time.ts";
@@ -13,7 +13,7 @@ import { About, type IncidentLog, type JoinedIncident, joined, recentOf } from "
 import { receivedReports } from "./all-regions.ts";
 import { rulesOfReader } from "./own-report.ts";
 
-/** Keeps the records that the other servers of our region report. */
+/** Stores the incidents that our region's other servers have reported. */
 export function learnIncidents(core: AnyCore, log: IncidentLog): void {
   for (const { gateway, report } of receivedReports(core))
     if (regionOf(gateway) === core.regions.own) log.learn(report.incidents ?? []);

@@ -1,4 +1,5 @@
-// Sends our report to the Isthmus servers that have connected to this one: once, and then when it changes.
+// Sends our status report to each Isthmus server that has connected to this one, and again whenever it
+// changes.
 
 import type { RemoteRuleOptions } from "../../../access/border/rules.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -63,14 +64,14 @@ export class ReportSender {
     private readonly incidents: IncidentLog,
   ) {}
 
-  /** `problems` is only called if a connection can take a report. */
+  /** Sends the reports that are due. `problems` is called only if some connection is ready for a report. */
   send(problems: () => readonly Problem[], certificateChanges = 0): void {
     const { core } = this;
     const readers = core.regions.connections.filter(
       (each) => readsReports(each) && this.#canTake(each.session),
     );
     if (readers.length === 0) return;
-    // A tunnel reports only its rules and certificates. It is asked for the rest:
+    // A tunnel reports only its rules and certificate changes. Other tunnels query it for the rest; see
     // src/monitoring/super-cluster.
     const found = core.isTunnel ? [] : problems();
     const options = core.regions.options!;

@@ -1,11 +1,12 @@
-// The severity of a finding. With a *problem*, messages are at risk, and `isthmus status` exits with 1. A
-// *notice* is only worth knowing. The server that reads a report decides the severity by its own tables; the
-// sender has no say.
+// Decides the severity of a finding. A *problem* means that messages are at risk, and makes `isthmus status`
+// exit with 1. A *notice* is only informational. The server that reads a report decides the severity from its
+// own tables, so the sender cannot influence it.
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { Found } from "./kinds.ts";
 
-/** The worst first. critical: a problem that keeps messages from crossing. warning: any other problem. */
+/** The severities, worst first. A problem is "critical" if it stops messages from crossing, and a "warning"
+ *  otherwise. */
 export const SEVERITIES = ["critical", "warning", "notice"] as const;
 export type ProblemSeverity = (typeof SEVERITIES)[number];
 

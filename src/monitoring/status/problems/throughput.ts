@@ -1,4 +1,4 @@
-// Problems of links that are connected, but send nothing or too little.
+// Finds links that are connected but stalled or too slow.
 
 import type { Session } from "../../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
@@ -13,14 +13,15 @@ import { topTalkerText } from "../../../wan/queueing/top-talker.ts";
 import { largestOf } from "../../../wan/queueing/traffic-class.ts";
 import type { Found } from "./kinds.ts";
 
-/** A tunnel judges stalls and waits by its deliveries instead. */
+/** These checks are for routers only. A tunnel detects stalls and delays in ../delivery. */
 export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, tooSlow];
 export const CAPACITY_CHECKS = [bottlenecks, highBacklog];
 
 /** Requests that wait for this long have usually timed out. */
 const LONG_WAIT_MILLIS: Millis = 10_000;
 
-/** The part of `max_backlog` from which it is reported: half of what one link may hold. */
+/** The backlog is reported once it exceeds this share of `max_backlog`, which is half of what one link may
+ *  hold. */
 const HIGH_BACKLOG_PART = 0.4;
 
 type Whose = { readonly account?: string; readonly about: string };
@@ -111,7 +112,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
   }
 }
 
-/** Warns before `max_backlog` pauses a sender, and names the link that holds most. */
+/** Warns before `max_backlog` pauses a sender, and names the link with the largest backlog. */
 function* highBacklog(core: AnyCore): Iterable<Found> {
   const { usedBytes, bytesMax } = core.backlogBound;
   const links = usedBytes > bytesMax * HIGH_BACKLOG_PART ? queuesByLink(core) : [];
@@ -123,7 +124,7 @@ function* highBacklog(core: AnyCore): Iterable<Found> {
   yield { kind: "backlog high", ...whose, ...(core.isTunnel ? { hop: "WAN" } : {}), reason };
 }
 
-/** A tunnel has several connections to one region. */
+/** Groups the queues by peer and account, because a tunnel has several connections to one region. */
 function queuesByLink(core: AnyCore): [Whose, FlowQueue[]][] {
   const links = Map.groupBy(senders(core), ([, { account, about }]) => `${account} ${about}`);
   return Array.from(links.values(), (all) => [all[0]![1], all.flatMap(([{ egress }]) => egress.queue ?? [])]);

@@ -1,4 +1,4 @@
-// Problems that only a tunnel has, or that a tunnel detects differently from other servers.
+// Finds the problems that only a tunnel has, or that a tunnel detects differently from a router.
 
 import { optionsOf } from "../../../connection/gateway/options.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -37,7 +37,7 @@ const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
 /** How long a problem is shown after an event, such as a freeze or a denied queue message. */
 const RECENT_MILLIS: Millis = 60_000;
 
-/** Several connections may have one fault, which is listed once. */
+/** Lists each delivery fault once, even if it affects several connections. */
 function deliveryFaults(core: TunnelCore): Iterable<Found> {
   const { tunnel, world } = core;
   const { freeze } = tunnel.load;
@@ -57,7 +57,8 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
   return found.values();
 }
 
-/** A nats-server gives up a region of gossip within seconds, which ends "region down" but not the outage. */
+/** Finds regions that were discovered by gossip and have disappeared. A nats-server forgets such a region
+ *  within seconds of losing it, which ends the "region down" problem but not the outage. */
 function* missingRegions({ tunnel: { directory } }: TunnelCore): Iterable<Found> {
   for (const about of directory.expected) {
     const reason = `${about} was known from gossip, but the nats-server has no gateway to it now`;
@@ -82,7 +83,7 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
   }
 }
 
-/** One entry for each address, by its worst route. */
+/** Yields one entry for each remote address, which describes the worst route to that address. */
 export function* routeProblems(faults: readonly RouteFault[]): Iterable<Found> {
   for (const [about, [worst]] of Map.groupBy(faults, ({ remoteIp }) => remoteIp)) {
     const { delayMillis, waitingBytes } = worst!;
@@ -111,7 +112,8 @@ function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
   yield { kind: "rules differ", about: localRegion.name, reason };
 }
 
-/** A gateway connection ends at one server, which drops the messages of an account that it lacks. */
+/** Finds servers of the cluster with different accounts. A gateway connection ends at one server, which drops
+ *  the messages of any account that it lacks. */
 function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
   if (localRegion.withOtherAccounts.length === 0) return;
   const others = namesText(localRegion.withOtherAccounts);
@@ -141,7 +143,7 @@ function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
  */
 function* systemAccount(core: TunnelCore): Iterable<Found> {
   const { connections, options } = core.tunnel;
-  // Beside its nats-server, a tunnel reads the name from nats.conf.
+  // A tunnel on the same host as its nats-server reads the name from nats.conf.
   if (options.hop !== null) return;
   const ready = [...connections].filter((connection) => connection.ready);
   const id = core.accounts.idOf(options.systemAccount);

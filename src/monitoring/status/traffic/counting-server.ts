@@ -1,4 +1,4 @@
-// Names the server that has counted traffic, and the active server if it is a standby.
+// Identifies the server that counted the traffic. If it is a standby, the active server is named too.
 
 import { printable } from "../../../lib/printable.ts";
 import type { AnyCore } from "../../../server/any-core.ts";

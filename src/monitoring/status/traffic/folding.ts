@@ -8,7 +8,8 @@ import { type Row, remainderRow, valuesMaxAt, weightOf } from "./row.ts";
  * A token value with at least this share of its link's traffic keeps its own row, even if the token varies.
  */
 const KEPT_PART = 1 / 200;
-/** The limit is needed because a peer may invent region names. */
+/** The number of extra remainder rows allowed for links. It is limited because a peer may invent region
+ *  names. */
 const LINKS_MAX = 200;
 const ROWS_AT_ONCE = 128;
 
@@ -118,7 +119,7 @@ function sumOf(one: Row, other: Row): Row {
   };
 }
 
-/** Denied messages are folded separately, so that they keep their subjects even if they are few. */
+/** Returns a key that separates denied messages from the others, so that even a few keep their subjects. */
 function linkKeyOf({ link, isDenied }: Row): string {
   return `${link.key}\n${isDenied}`;
 }

@@ -1,4 +1,5 @@
-// Counts the messages of about ten seconds, as the data path reports them.
+// Counts messages by link, account and subject pattern for one interval of about ten seconds. The data path
+// calls it for the messages that cross the border between regions.
 
 import { Crossing, type MeteredMessage, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
@@ -26,7 +27,7 @@ const SAMPLES = 65_536;
 /** The traffic of one account that its samples represent. */
 interface Volume {
   bytes: number;
-  /** Only sample() counts these. */
+  /** Counted only by sample(), not by the fast path. */
   messages: number;
 }
 
@@ -53,15 +54,15 @@ class LinkCounts implements CountedLink {
 }
 
 export class Interval implements TrafficMeter {
-  /** By their keys. */
+  /** The links, keyed by `LinkCounts.key`. */
   readonly #links = new Map<string, LinkCounts>();
   /** The same objects by gateway name. The gateways of one region share one. */
   readonly #outbound = new Map<string, LinkCounts>();
   readonly #inbound = new Map<string, LinkCounts>();
   readonly #direct = new Map<string, LinkCounts>();
-  /** By account. */
+  /** The volumes, keyed by account id. */
   readonly #volumes = new Map<number, Volume>();
-  /** The `#volumes` of the interval before. */
+  /** The previous interval's `#volumes`. */
   readonly #previousVolumes: ReadonlyMap<number, Volume>;
   readonly #tokens: Tokens;
   readonly #passed: PatternTree;
@@ -107,8 +108,8 @@ export class Interval implements TrafficMeter {
     }
   }
 
-  /** @hot Uses threshold sampling, as `meter` in fast-path.as does, once the account has SAMPLES messages in
-   *  this interval or had as many in the last one. */
+  /** @hot Counts a message. Once the account has more than SAMPLES messages in this interval or the previous
+   *  one, it uses threshold sampling, as `meter` in fast-path.as does. */
   sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void {
     const bytes = message.size + message.subjectTo - message.subjectFrom;
     const volume = this.#volumeOf(account);
@@ -118,7 +119,7 @@ export class Interval implements TrafficMeter {
     if (chance < 1) {
       this.#untilSample -= chance;
       if (this.#untilSample >= 0) return;
-      // Random distances keep the samples out of step with a publisher that repeats a sequence of messages.
+      // Random gaps keep the sampling from locking onto a publisher that repeats a sequence of messages.
       for (weight = 0; this.#untilSample < 0; weight += 1 / chance)
         this.#untilSample += 0.5 + this.#random.uint32() / 2 ** 32;
     }

@@ -35,7 +35,7 @@ export interface TrafficGroup {
   link: CountedLink;
   accountId: number;
   account: string;
-  /** The name of the stream that has delivered the message is buf[streamFrom, streamTo); may be empty. */
+  /** buf[streamFrom, streamTo) is the name of the stream that delivered the message. It may be empty. */
   streamFrom: number;
   streamTo: number;
 }
@@ -104,8 +104,8 @@ export class PatternTree {
     private readonly tokens: Tokens,
   ) {}
 
-  /** @hot Returns the counts for a message whose subject is in `buf` and was read into `tokens`; null if not
-   *  even its account has a node. `weight` decides which tokens are heavy hitters. */
+  /** @hot Returns the counters for a message whose subject is in `buf` and has been read into `tokens`.
+   *  Returns null if not even its group has a node. `weight` is used to find the heavy hitters. */
   find(group: TrafficGroup, buf: Uint8Array, weight: number): RowCounts | null {
     const { tokens } = this;
     this.#totalWeight += weight;

@@ -23,7 +23,8 @@ const EARLY_MILLIS: Millis = 1_000;
  */
 const PASSED_ROWS_MAX = 1_000;
 const DENIED_ROWS_MAX = 200;
-/** A bucket keeps longer examples only for denied messages. They would take a quarter of its memory. */
+/** Longer example subjects are stored only for denied messages, because they would take a quarter of a
+ *  bucket's memory. */
 const EXAMPLE_BYTES_MAX = 64;
 /** Maximum number of regions in one bucket. The limit is needed because a peer may invent region names. */
 const REGIONS_MAX = 256;
@@ -38,7 +39,7 @@ export interface RegionSums {
   readonly wireBytes: number;
   /** In a tunnel: the bytes received from nats-servers without a tunnel. */
   readonly directBytes: number;
-  /** null: the link has no price. */
+  /** The cost of the bytes sent, or null if the link has no price. */
   readonly cost: number | null;
   readonly unwantedMessages: number;
   readonly unwantedBytes: number;
@@ -66,16 +67,17 @@ const NO_SUMS = {
 
 export class TrafficPeriods {
   #interval: Interval;
-  /** The interval before, while its rows are being folded. */
+  /** The previous interval, while its rows are being folded. */
   #previous: RawBucket | null = null;
-  /** The bytes of each gateway when the interval began. */
+  /** Each gateway's byte counters at the start of the interval. */
   #usage = new Map<string, { readonly plainBytes: number; readonly wireBytes: number }>();
   #directBytes = new Map<string, number>();
   /** Oldest first. */
   readonly #finished: Record<TrafficPeriod, readonly Bucket[]> = { minute: [], hour: [], day: [] };
   readonly #current: Record<"hour" | "day", Bucket>;
 
-  /** Starts to count the core's messages. Returns null if the server has no gateways, or must not count. */
+  /** Starts counting the core's messages. Returns null if the server has no gateways, or counting is
+   *  disabled. */
   static start(core: AnyCore): TrafficPeriods | null {
     return core.regions.options === null || core.options.countsTraffic === false
       ? null

@@ -1,4 +1,5 @@
-// The counted traffic of a period as /trafficz shows it: one row for each verdict, with shares and costs.
+// Builds the /trafficz response for a period. It has one row for each pattern and verdict, with shares and
+// costs.
 
 import { textOf } from "../../../lib/bytes.ts";
 import { printable } from "../../../lib/printable.ts";
@@ -31,7 +32,7 @@ export interface TrafficQuery {
   readonly sort?: TrafficSort;
   /** The number of rows; default: all. */
   readonly limit?: number;
-  /** In a tunnel: leaves out the received messages that the tunnel of their sender has counted. */
+  /** If true, received messages that the sending tunnel has already counted are left out. */
   readonly isOnce?: boolean;
 }
 
@@ -80,7 +81,8 @@ function byText(one: string, other: string): number {
   return Number(one > other) - Number(one < other);
 }
 
-/** `seesUnwanted`: messages without interest reach this server, so it can count them. */
+/** Totals the rows of each link. `seesUnwanted` is true if messages without remote interest reach this
+ *  server, so that it can count them. */
 function linksOf(
   { rows, regions }: Bucket,
   seesUnwanted: boolean,
@@ -155,7 +157,7 @@ function partOf(part: number, whole: number): number {
   return whole === 0 ? 0 : Math.min(1, part / whole);
 }
 
-/** Decodes a text that has one character for each byte as UTF-8, and escapes control characters. */
+/** Decodes a string that holds one byte per character as UTF-8, and escapes its control characters. */
 function shownText(latin1: string): string {
   return printable(textOf(Buffer.from(latin1, "latin1")));
 }

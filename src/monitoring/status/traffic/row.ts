@@ -1,4 +1,4 @@
-// The counts of one subject pattern, as the server keeps them.
+// Defines a row of the traffic statistics, which holds the counts of one subject pattern.
 
 import type { TrafficDirection } from "../../api/shapes/trafficz.ts";
 
@@ -6,7 +6,7 @@ import type { TrafficDirection } from "../../api/shapes/trafficz.ts";
 export interface CountedLink {
   readonly region: string;
   readonly direction: TrafficDirection;
-  /** In a tunnel: inbound from nats-servers without a tunnel. */
+  /** True for messages that a tunnel receives from nats-servers without a tunnel. */
   readonly isDirect?: boolean;
   /** These fields joined into one string, and the hash of that string. */
   readonly key: string;
@@ -22,7 +22,7 @@ export interface RowCounts {
   droppedBytes: number;
 }
 
-/** The texts of subjects and streams have one character for each byte. */
+/** Subjects and stream names are stored as Latin-1 strings, with one byte per character. */
 export interface Row extends Readonly<RowCounts> {
   readonly link: CountedLink;
   readonly isDenied: boolean;
@@ -33,7 +33,7 @@ export interface Row extends Readonly<RowCounts> {
   readonly pattern: string;
   /** One of the counted subjects; "" if none is known in full, or none is kept. */
   readonly example: string;
-  /** false: the row has counted no subject but its example. */
+  /** False if the example is the only subject that the row has counted. */
   readonly varies: boolean;
 }
 

@@ -1,6 +1,6 @@
-// Compares what two lists of rules do to all subjects of a pattern. A part of a pattern counts as allowed or
-// denied only if a single entry covers it. So the comparison may report a difference that does not exist, but
-// never misses one.
+// Compares the effects of two lists of rules on all subjects that match a pattern. A subset of the pattern
+// counts as allowed or denied only if a single entry covers it. So the comparison may report a difference
+// that does not exist, but it never misses one.
 
 import type { Permission, SubjectFilter } from "../../../access/permissions/permission.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
@@ -44,7 +44,7 @@ export function passesAll(pattern: string, rules: Rules): boolean {
   return stricterRule(pattern, [], rules) === undefined;
 }
 
-/** Returns the parts of the pattern that all allow lists contain, except those that are denied as a whole. */
+/** Intersects the pattern with all allow lists, and omits the resulting patterns that are entirely denied. */
 export function passingParts(pattern: string, rules: Rules): string[] {
   let parts = [pattern];
   for (const rule of rules) parts = parts.flatMap((part) => allowedParts(rule, part));

@@ -1,5 +1,5 @@
-// Tries new rules on the counted traffic, for `isthmus plan`. A row has a pattern, not its subjects, so the
-// trial compares sets of subjects: it is certain only where a change affects the whole pattern.
+// Predicts the effect of new rules on the counted traffic, for `isthmus plan`. A row records a pattern and
+// not its subjects, so a prediction is certain only if the change affects the whole pattern.
 
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -38,7 +38,7 @@ export interface RuleChange {
   readonly after: GatewayRuleOptions;
   /** The gateway names by region: each server of a region can have rules of its own. */
   readonly gateways: ReadonlyMap<string, readonly string[]>;
-  /** The system account of a tunnel, to which no rule applies; null on other servers. */
+  /** A tunnel's system account, to which no rule applies. It is null for a router. */
   readonly exemptAccount: string | null;
   readonly filters: SharedFilters;
 }
@@ -88,15 +88,15 @@ export function* ruleTrialOf(core: AnyCore, hour: CountedHour, next: NextRules):
   return { ...countingServerOf(core), ...ofRegion, enabled, seconds, messages, ...result };
 }
 
-/** Whether a gateway of `region` could subscribe to all subjects of the row. One that claims to be of our own
- *  region cannot. */
+/** Whether a gateway of `region` could subscribe to all of the row's subjects. It is always false for a
+ *  gateway that claims to belong to our own region. */
 export function isVisibleTo(
   core: AnyCore,
   region: string,
   { region: other, direction, account, pattern, verdict }: TrafficRow,
 ): boolean {
   const { options, exemptAccount, own } = core.regions;
-  // Gateways never pass the messages of a third region on.
+  // Gateways never forward the messages of a third region.
   if (verdict === "denied" || region === own || (direction === "inbound" && other !== region)) return false;
   const gateways = new Map([[region, [region]]]);
   const change = {
@@ -109,7 +109,7 @@ export function isVisibleTo(
   return passesAll(pattern, rulesFor({ region, direction: "outbound", account }, change)[0]!.before);
 }
 
-/** Tries the change on each row of its regions. */
+/** Predicts which rows the change would stop, and which denied rows it would allow. */
 export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Generator<void, TrialResult> {
   const tried = { stopped: new Map<string, TriedRow>(), allowed: new Map<string, TriedRow>() };
   let [tightens, loosens] = [false, false];
@@ -220,7 +220,7 @@ function isInbox({ pattern }: TrafficRow): boolean {
   return INBOX_PREFIXES.some((prefix) => pattern.startsWith(prefix));
 }
 
-/** Sent and dropped messages of one pattern become one row. */
+/** Adds a row to `tried`, and merges the sent and the dropped messages of one pattern. */
 function add(tried: Map<string, TriedRow>, row: TrafficRow, effect: Effect): void {
   const { verdict, share, cost, example, ...counted } = row;
   const known = tried.get(subjectKeyOf(row));

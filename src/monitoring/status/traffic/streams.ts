@@ -1,5 +1,5 @@
-// Finds the stream to which a message of JetStream belongs. Source: jetstream_api.go of nats-server; ADR 8
-// and ADR 20 of NATS for key-value and object stores.
+// Finds the stream to which a JetStream message belongs.
+// Source: nats-server's jetstream_api.go; NATS ADR 8 and ADR 20 for key-value and object stores.
 
 import type { MeteredMessage } from "../../../access/border/traffic-meter.ts";
 import { DOT } from "../../../lib/ascii.ts";
@@ -8,14 +8,15 @@ import type { TrafficGroup } from "./pattern-tree.ts";
 import type { Row } from "./row.ts";
 
 const AT = 0x40;
-/** The name of a delivering stream is cut off after this many bytes. */
+/** Longer stream names are truncated. */
 const NAME_BYTES_MAX = 64;
-/** `$JS.ACK.<stream>.<consumer>` and five numbers. The format v2 has domain and account before the stream. */
+/** An ack subject is `$JS.ACK.<stream>.<consumer>` followed by five numbers. The v2 format has the domain and
+ *  the account before the stream. */
 const ACK_TOKENS = 9;
 const STREAM_INDEX = 2;
 const V2_STREAM_INDEX = 4;
 
-/** @hot Sets the group's stream to the name in the reply of a delivery; empty for other messages. */
+/** @hot Sets the group's stream from a delivery's reply subject, or clears it for other messages. */
 export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, group: TrafficGroup): void {
   group.streamFrom = group.streamTo = 0;
   if (replyTo === replyFrom) return;
@@ -53,7 +54,8 @@ function form(start: string, rest: string, streamPrefix = "") {
   return { regex: new RegExp(`^${start}(?=${rest})`), streamPrefix };
 }
 
-/** If the row's pattern names a stream, returns the row with that stream, and with `>` behind the name. */
+/** If the row's pattern names a stream, sets the row's stream and replaces the tokens after the name with
+ *  `>`. */
 export function byStream(row: Row): Row {
   const { pattern } = row;
   if (!pattern.startsWith("$") || row.stream !== "") return row;

@@ -4,7 +4,7 @@ import { DOT, ZERO } from "../../../lib/ascii.ts";
 import { HASH_PRIME } from "../../../lib/hash.ts";
 import { behindPrefixes, inboxPrefixBytes } from "../../../protocol/subject/reserved.ts";
 
-/** Further tokens and bytes of a subject are not read, and its pattern ends with `>`. */
+/** A subject is read only up to these limits. The pattern of a longer subject ends with `>`. */
 const TOKENS_MAX = 12;
 const SUBJECT_BYTES_MAX = 128;
 /** A token with a digit and at least this many bytes is an identifier, such as a NUID, UUID or digest. */
@@ -15,7 +15,7 @@ const DOLLAR = 0x24;
 
 /** The tokens of one subject at a time. */
 export class Tokens {
-  /** The subject without its routing prefixes is buf[from, to), as far as it is read. */
+  /** buf[from, to) is the portion of the subject that was read, without its routing prefixes. */
   from = 0;
   to = 0;
   count = 0;
@@ -28,7 +28,7 @@ export class Tokens {
   hash = 0;
   /** The hash of `hashes`, so subjects that differ only in numbers and identifiers have the same one. */
   patternHash = 0;
-  /** By token: where it ends, and its hash. Numbers and identifiers have the hash WILDCARD. */
+  /** Each token's end offset and hash. Numbers and identifiers have the hash WILDCARD. */
   readonly ends = new Int32Array(TOKENS_MAX);
   readonly hashes = new Int32Array(TOKENS_MAX);
 
