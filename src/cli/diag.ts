@@ -1,12 +1,14 @@
 // `isthmus diag`: writes an archive for bug reports with the server's state, without secrets.
+//
+// The subjects of messages and subscriptions are removed too. Applications put session ids, access tokens and
+// personal data in subjects, and such tokens cannot be recognized. Subjects from the configuration stay.
 
 import { writeFileSync } from "node:fs";
-import { withoutSecrets } from "../config/schema/secrets.ts";
+import { HIDDEN, withoutSecrets } from "../config/schema/secrets.ts";
 import { RESPONSE_BYTES_MAX } from "../connection/net/http-client.ts";
 import { printableLines } from "../lib/printable.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { Invocation } from "./command.ts";
-import { hideSubjects, withoutSubjects } from "./diag-subjects.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
@@ -114,4 +116,30 @@ function summary(file: string, count: number, missing: readonly string[], server
 
 function pretty(value: unknown): string {
   return `${JSON.stringify(value, hideSubjects, 2)}\n`;
+}
+
+/** The words after which a log line, an error or a problem quotes a peer's subject or its raw input. The rest
+ *  of the line is removed, because a subject may contain any delimiter. */
+const LEADS = [
+  /Permissions Violation for [\w ]+/,
+  / at byte \d+, near /,
+  / with an invalid name: /,
+  / - <<- \[[\w+-]+ /,
+  /System request /,
+  /the queue group .*? on /,
+];
+
+const QUOTING = new RegExp(`(${LEADS.map(({ source }) => source).join("|")}).*`, "g");
+
+function withoutSubjects(text: string): string {
+  return text.replace(QUOTING, `$1${HIDDEN}`);
+}
+
+/** A replacer for JSON.stringify that hides subjects. It removes a traffic row's example, and keeps at most
+ *  the first token of its pattern, because a rare subject's pattern is the whole subject. */
+function hideSubjects(name: string, value: unknown): unknown {
+  if (typeof value !== "string") return value;
+  if (name === "example") return undefined;
+  if (name !== "pattern" || value === ">") return withoutSubjects(value);
+  return value.slice(0, value.indexOf(".") + 1) + HIDDEN;
 }
