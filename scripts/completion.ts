@@ -10,7 +10,7 @@ interface CompletedFlag {
   readonly names: readonly string[];
   readonly takes: "file" | "value" | "nothing";
   readonly isRepeatable?: boolean;
-  readonly says: string;
+  readonly help: string;
 }
 
 const FOLDER = join(import.meta.dir, "../packaging/completion");
@@ -34,10 +34,10 @@ export function completionFiles(): Record<string, string> {
 }
 
 function flagsOf(command: string): CompletedFlag[] {
-  return [...COMMANDS[command]!.flags, HELP].map(({ takes, says, ...flag }) => ({
+  return [...COMMANDS[command]!.flags, HELP].map(({ takes, help, ...flag }) => ({
     ...flag,
     takes: takes === undefined ? "nothing" : takes === "file" ? "file" : "value",
-    says: says.replace(/ \(.*$/, ""),
+    help: help.replace(/ \(.*$/, ""),
   }));
 }
 
@@ -77,10 +77,10 @@ complete -o filenames -F _isthmus isthmus
 }
 
 function zsh(): string {
-  const spec = ({ names, takes, isRepeatable, says }: CompletedFlag): string[] => {
+  const spec = ({ names, takes, isRepeatable, help }: CompletedFlag): string[] => {
     const value = takes === "nothing" ? "" : takes === "file" ? ":file:_files" : ":value:";
     const excluded = names.length > 1 ? `(${names.join(" ")})` : "";
-    const told = `[${says.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
+    const told = `[${help.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
     return names.map((name) => `'${isRepeatable ? "*" : excluded}${name}${told}${value}'`);
   };
   const cases = SUBCOMMANDS.map(({ name, next, flags }) => {
@@ -104,9 +104,9 @@ function fish(): string {
     if (name.startsWith("--")) return `-l ${name.slice(2)}`;
     return name.length === 2 ? `-s ${name.slice(1)}` : `-o ${name.slice(1)}`;
   };
-  const line = ({ names, takes, says }: CompletedFlag, when: string): string => {
+  const line = ({ names, takes, help }: CompletedFlag, when: string): string => {
     const value = takes === "nothing" ? "" : takes === "file" ? " -r -F" : " -x";
-    const told = ` -d '${says.replaceAll("'", "\\'")}'`;
+    const told = ` -d '${help.replaceAll("'", "\\'")}'`;
     return `complete -c isthmus -n '${when}' ${names.map(option).join(" ")}${value}${told}`;
   };
   const subs = SUBCOMMANDS.map(({ name }) => name);

@@ -61,9 +61,9 @@ export const dismiss = adminCommand<Dismissal>(
 );
 
 /** Builds a command that sends one request and prints the response. It exits with 1 if the server refuses. */
-function adminCommand<Answer>(
+function adminCommand<Body>(
   requestOf: (word: string | undefined) => [method: string, path: string],
-  linesOf: (answer: Answer) => string[],
+  linesOf: (body: Body) => string[],
 ) {
   return async (server: ServerClient, { words, flags }: Invocation, out: Out): Promise<number> => {
     server.requireAdmin();
@@ -72,7 +72,7 @@ function adminCommand<Answer>(
     const { error } = body as { error?: string };
     if (flags["json"] === "true") out.line(JSON.stringify(body));
     else if (error !== undefined) throw new Error(error);
-    else out.lines(linesOf(body as Answer), false);
+    else out.lines(linesOf(body as Body), false);
     return status < 300 ? 0 : EXIT_REFUSED;
   };
 }

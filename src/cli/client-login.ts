@@ -9,16 +9,16 @@ type Environment = Invocation["environment"];
 
 /** Each flag with its environment variable, and its key in a context. */
 export const LOGIN = [
-  { key: "user", takes: "name", variable: "NATS_USER", saved: "user", says: "User" },
-  { key: "password", takes: "password", variable: "NATS_PASSWORD", saved: "password", says: "Password" },
-  { key: "token", takes: "token", variable: "NATS_TOKEN", saved: "token", says: "Token" },
-  { key: "creds", takes: "file", variable: "NATS_CREDS", saved: "creds", says: "Credentials" },
-  { key: "nkey", takes: "file", variable: "NATS_NKEY", saved: "nkey", says: "File with an NKey seed" },
-  { key: "jwt", takes: "jwt", variable: "NATS_JWT", saved: "user_jwt", says: "User JWT" },
-  { key: "seed", takes: "seed", variable: "NATS_SEED", saved: "user_seed", says: "NKey seed" },
-  { key: "tlscert", takes: "file", variable: "NATS_CERT", saved: "cert", says: "Client certificate" },
-  { key: "tlskey", takes: "file", variable: "NATS_KEY", saved: "key", says: "Its private key" },
-  { key: "tlsca", takes: "file", variable: "NATS_CA", saved: "ca", says: "Certificate authority" },
+  { key: "user", takes: "name", variable: "NATS_USER", saved: "user", help: "User" },
+  { key: "password", takes: "password", variable: "NATS_PASSWORD", saved: "password", help: "Password" },
+  { key: "token", takes: "token", variable: "NATS_TOKEN", saved: "token", help: "Token" },
+  { key: "creds", takes: "file", variable: "NATS_CREDS", saved: "creds", help: "Credentials" },
+  { key: "nkey", takes: "file", variable: "NATS_NKEY", saved: "nkey", help: "File with an NKey seed" },
+  { key: "jwt", takes: "jwt", variable: "NATS_JWT", saved: "user_jwt", help: "User JWT" },
+  { key: "seed", takes: "seed", variable: "NATS_SEED", saved: "user_seed", help: "NKey seed" },
+  { key: "tlscert", takes: "file", variable: "NATS_CERT", saved: "cert", help: "Client certificate" },
+  { key: "tlskey", takes: "file", variable: "NATS_KEY", saved: "key", help: "Its private key" },
+  { key: "tlsca", takes: "file", variable: "NATS_CA", saved: "ca", help: "Certificate authority" },
 ] as const;
 
 /** The flags, grouped by authentication method. */
@@ -29,10 +29,10 @@ const METHODS: readonly (readonly (keyof ClientLogin)[])[] = [
   ["nkey", "jwt", "seed"],
 ];
 
-export const TLS_FIRST: Flag = { names: ["--tlsfirst"], says: "Begin with the TLS handshake" };
+export const TLS_FIRST: Flag = { names: ["--tlsfirst"], help: "Begin with the TLS handshake" };
 
-export function flagOf({ key, takes, variable, says }: (typeof LOGIN)[number]): Flag {
-  return { names: [`--${key}`], takes, says: `${says} (default: $${variable})` };
+export function flagOf({ key, takes, variable, help }: (typeof LOGIN)[number]): Flag {
+  return { names: [`--${key}`], takes, help: `${help} (default: $${variable})` };
 }
 
 /** Returns the login given by the flags that begin with `prefix`. Environment variables are the defaults. */

@@ -18,7 +18,7 @@ export interface Flag {
    * it has only the last value.
    */
   readonly isRepeatable?: boolean;
-  readonly says: string;
+  readonly help: string;
 }
 
 export interface Command {
@@ -27,7 +27,7 @@ export interface Command {
   /** The advice to show if there are too many arguments (default: a pointer to the help). */
   readonly extraWordAdvice?: string;
   readonly flags: readonly Flag[];
-  readonly says: string;
+  readonly help: string;
   /** Returns the exit code. The message of an error that it throws is shown to the user. */
   run(invocation: Invocation, out: Out): number | Promise<number>;
 }

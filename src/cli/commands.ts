@@ -26,42 +26,42 @@ const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
 const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
 const URL = { takes: "http://host:port", pattern: /^https?:\/\/\S+$/ };
 
-const JSON_OUTPUT: Flag = { names: ["--json"], says: "Print JSON" };
+const JSON_OUTPUT: Flag = { names: ["--json"], help: "Print JSON" };
 const CONFIG: Flag = {
   names: ["-c", "--config"],
   takes: "file",
-  says: `Configuration file (default: ${DEFAULT_FILE})`,
+  help: `Configuration file (default: ${DEFAULT_FILE})`,
 };
 
 /** The flags of commands that need the admin socket. */
-const BY_SOCKET: readonly Flag[] = [
+const SOCKET_FLAGS: readonly Flag[] = [
   JSON_OUTPUT,
-  { names: ["--admin"], takes: "file", says: "Admin socket of the server" },
+  { names: ["--admin"], takes: "file", help: "Admin socket of the server" },
 ];
 
 /** The flags of commands that work with either the admin socket or the monitoring port. */
-const BY_SOCKET_OR_PORT: readonly Flag[] = [
-  ...BY_SOCKET,
-  { names: ["--url"], ...URL, says: "Its monitoring port" },
+const SOCKET_OR_PORT_FLAGS: readonly Flag[] = [
+  ...SOCKET_FLAGS,
+  { names: ["--url"], ...URL, help: "Its monitoring port" },
 ];
 
-const OF_SUPER_CLUSTER: readonly Flag[] = [
-  { names: ["--server"], takes: "name", says: "With tunnels: only this server" },
+const SUPER_CLUSTER_FLAGS: readonly Flag[] = [
+  { names: ["--server"], takes: "name", help: "With tunnels: only this server" },
   {
     names: ["--price"],
     takes: "number",
     pattern: /^\d{1,6}(?:\.\d{1,9})?$/,
-    says: "With tunnels: the price of one GB",
+    help: "With tunnels: the price of one GB",
   },
 ];
 
 /** The commands, keyed by their name of one or two words. The empty name runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
-  "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
+  "": { help: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: DEMO,
   survey: SURVEY,
   "tunnel run": {
-    says: "Run a tunnel at the gateway address of this host's nats-server",
+    help: "Run a tunnel at the gateway address of this host's nats-server",
     words: [],
     flags: TUNNEL_RUN_FLAGS,
     run: tunnelRun,
@@ -70,160 +70,165 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   "tunnel disable": TUNNEL_DISABLE,
   "tunnel prepare": TUNNEL_PREPARE,
   status: {
-    says: "Show every region and every problem, and exit with 0 or 1",
+    help: "Show every region and every problem, and exit with 0 or 1",
     words: [],
     flags: [
-      { names: ["--all"], says: "Show all problems, links and servers, even beyond one screen" },
-      ...OF_SUPER_CLUSTER,
-      ...BY_SOCKET_OR_PORT,
+      { names: ["--all"], help: "Show all problems, links and servers, even beyond one screen" },
+      ...SUPER_CLUSTER_FLAGS,
+      ...SOCKET_OR_PORT_FLAGS,
     ],
     run: status,
   },
   dismiss: {
-    says: "With tunnels: stop reporting a missing region or server, or a bypass",
+    help: "With tunnels: stop reporting a missing region or server, or a bypass",
     words: ["<name>"],
-    flags: BY_SOCKET,
-    run: asking(dismiss),
+    flags: SOCKET_FLAGS,
+    run: withClient(dismiss),
   },
   check: {
-    says: "Report all errors and warnings of a configuration file",
+    help: "Report all errors and warnings of a configuration file",
     words: [],
     extraWordAdvice: "write isthmus check -c FILE",
     flags: [CONFIG, JSON_OUTPUT],
     run: check,
   },
   import: {
-    says: "Convert a nats-server configuration, or add sidecars to it",
+    help: "Convert a nats-server configuration, or add sidecars to it",
     words: ["<nats.conf>", "[region=host,host]..."],
     flags: [
-      { names: ["--sidecar"], says: "Write the files for the sidecars of this cluster, given all regions" },
-      { names: ["--region"], takes: "name", says: "With --sidecar: the region of this cluster" },
+      { names: ["--sidecar"], help: "Write the files for the sidecars of this cluster, given all regions" },
+      { names: ["--region"], takes: "name", help: "With --sidecar: the region of this cluster" },
       {
         names: ["--servers"],
         takes: "host,host",
         pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
-        says: "With --sidecar: its nats-servers (default: the hosts that the file names)",
+        help: "With --sidecar: its nats-servers (default: the hosts that the file names)",
       },
       {
         names: ["-o", "--output"],
         takes: "file",
-        says: "File to write; with --sidecar, a folder",
+        help: "File to write; with --sidecar, a folder",
       },
     ],
     run: importFile,
   },
   plan: {
-    says: "Show what a reload would change, and which traffic its rules would stop",
+    help: "Show what a reload would change, and which traffic its rules would stop",
     words: [],
     flags: [
-      { ...CONFIG, says: "New configuration (default: the file of the server)" },
-      { names: ["--from"], takes: "file", says: "Compare with this file, without a server" },
-      ...BY_SOCKET,
+      { ...CONFIG, help: "New configuration (default: the file of the server)" },
+      { names: ["--from"], takes: "file", help: "Compare with this file, without a server" },
+      ...SOCKET_FLAGS,
     ],
     run: plan,
   },
   explain: {
-    says: "Show who receives a message, and why others do not",
+    help: "Show who receives a message, and why others do not",
     words: ["<account>", "<subject>"],
     flags: [
-      { names: ["--reply"], takes: "subject", says: "Reply subject of the message" },
-      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), says: "Its source" },
-      { names: ["--leaf"], takes: "name", says: "The leaf node or hub that sends it" },
-      { names: ["--size"], ...COUNT, takes: "bytes", says: "Its size" },
-      ...BY_SOCKET_OR_PORT,
+      { names: ["--reply"], takes: "subject", help: "Reply subject of the message" },
+      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), help: "Its source" },
+      { names: ["--leaf"], takes: "name", help: "The leaf node or hub that sends it" },
+      { names: ["--size"], ...COUNT, takes: "bytes", help: "Its size" },
+      ...SOCKET_OR_PORT_FLAGS,
     ],
-    run: asking(explainMessage),
+    run: withClient(explainMessage),
   },
   healthcheck: {
-    says: "Query /healthz, and exit with 0 or 1",
+    help: "Query /healthz, and exit with 0 or 1",
     words: [],
     flags: [
-      { names: ["--ready"], says: "Wait until /readyz?now=1 succeeds instead" },
-      { names: ["--any-rules"], says: "With --ready: a standby may have other rules than the active server" },
-      { names: ["--live"], says: "Query /livez instead" },
-      { names: ["--timeout"], ...SECONDS, says: "Time limit" },
-      ...BY_SOCKET_OR_PORT,
+      { names: ["--ready"], help: "Wait until /readyz?now=1 succeeds instead" },
+      { names: ["--any-rules"], help: "With --ready: a standby may have other rules than the active server" },
+      { names: ["--live"], help: "Query /livez instead" },
+      { names: ["--timeout"], ...SECONDS, help: "Time limit" },
+      ...SOCKET_OR_PORT_FLAGS,
     ],
     run: healthcheck,
   },
   traffic: {
-    says: "Show which subjects cross, what they cost, and which are denied or dropped",
+    help: "Show which subjects cross, what they cost, and which are denied or dropped",
     words: [],
     flags: [
-      { names: ["--period"], ...oneOf(PERIODS), says: "Time to show (default: minute)" },
-      { names: ["--region"], takes: "name", says: "Only the traffic with this region" },
-      { names: ["--direction"], ...oneOf(DIRECTIONS), says: "Only this direction" },
-      { names: ["--account"], takes: "name", says: "Only this account" },
-      { names: ["--verdict"], ...oneOf(VERDICTS), says: "Only messages with this verdict" },
-      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", says: `By ${TRAFFIC_SORTS.join(", ")}` },
-      { names: ["--limit"], ...COUNT, says: "Number of rows (default: one screen)" },
-      { names: ["--all"], says: "Show all rows" },
-      ...OF_SUPER_CLUSTER,
+      { names: ["--period"], ...oneOf(PERIODS), help: "Time to show (default: minute)" },
+      { names: ["--region"], takes: "name", help: "Only the traffic with this region" },
+      { names: ["--direction"], ...oneOf(DIRECTIONS), help: "Only this direction" },
+      { names: ["--account"], takes: "name", help: "Only this account" },
+      { names: ["--verdict"], ...oneOf(VERDICTS), help: "Only messages with this verdict" },
+      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", help: `By ${TRAFFIC_SORTS.join(", ")}` },
+      { names: ["--limit"], ...COUNT, help: "Number of rows (default: one screen)" },
+      { names: ["--all"], help: "Show all rows" },
+      ...SUPER_CLUSTER_FLAGS,
       WATCH,
-      ...BY_SOCKET,
+      ...SOCKET_FLAGS,
       {
         names: ["--url"],
         ...URL,
         isRepeatable: true,
-        says: "Its monitoring port; repeat it to add up servers",
+        help: "Its monitoring port; repeat it to add up servers",
       },
     ],
     run: watchable(traffic),
   },
   tap: {
-    says: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
+    help: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
     words: ["<link>"],
     flags: [
-      { names: ["--account"], takes: "name", says: "Only messages of this account" },
-      { names: ["--subject"], takes: "pattern", says: "Only messages on these subjects" },
-      { names: ["--limit"], ...COUNT, says: "Exit after this many messages" },
-      { names: ["--rate"], ...COUNT, says: "Maximum number of messages per second" },
-      { names: ["--seconds"], ...SECONDS, says: "Exit after this time" },
-      { names: ["--payload"], says: "Show payloads" },
-      ...BY_SOCKET,
+      { names: ["--account"], takes: "name", help: "Only messages of this account" },
+      { names: ["--subject"], takes: "pattern", help: "Only messages on these subjects" },
+      { names: ["--limit"], ...COUNT, help: "Exit after this many messages" },
+      { names: ["--rate"], ...COUNT, help: "Maximum number of messages per second" },
+      { names: ["--seconds"], ...SECONDS, help: "Exit after this time" },
+      { names: ["--payload"], help: "Show payloads" },
+      ...SOCKET_FLAGS,
     ],
-    run: asking(tap),
+    run: withClient(tap),
   },
   bench: {
-    says: "Load a running deployment through two NATS servers",
+    help: "Load a running deployment through two NATS servers",
     words: [],
     flags: BENCH_FLAGS,
     run: bench,
   },
   diag: {
-    says: "Write an archive for a bug report, without secrets",
+    help: "Write an archive for a bug report, without secrets",
     words: [],
     flags: [
-      { names: ["-o", "--output"], takes: "file", says: "File to write; - is standard output" },
-      ...BY_SOCKET_OR_PORT,
+      { names: ["-o", "--output"], takes: "file", help: "File to write; - is standard output" },
+      ...SOCKET_OR_PORT_FLAGS,
     ],
-    run: asking(diagnose),
+    run: withClient(diagnose),
   },
   reload: {
-    says: "Reload the configuration file, and show what changed",
+    help: "Reload the configuration file, and show what changed",
     words: [],
-    flags: BY_SOCKET,
-    run: asking(reload),
+    flags: SOCKET_FLAGS,
+    run: withClient(reload),
   },
-  drain: { says: "Close clients one by one, then stop", words: [], flags: BY_SOCKET, run: asking(drain) },
+  drain: {
+    help: "Close clients one by one, then stop",
+    words: [],
+    flags: SOCKET_FLAGS,
+    run: withClient(drain),
+  },
   kick: {
-    says: "Close a connection: cid:N, gid:N, lid:N",
+    help: "Close a connection: cid:N, gid:N, lid:N",
     words: ["<connection>"],
-    flags: BY_SOCKET,
-    run: asking(kick),
+    flags: SOCKET_FLAGS,
+    run: withClient(kick),
   },
   "log-level": {
-    says: "Show or set the log level: error, warn, info, debug, trace",
+    help: "Show or set the log level: error, warn, info, debug, trace",
     words: ["[level]"],
-    flags: BY_SOCKET,
-    run: asking(logLevel),
+    flags: SOCKET_FLAGS,
+    run: withClient(logLevel),
   },
   yield: {
-    says: "Stand down, and let the standby take over; exits with 1 if it does not",
+    help: "Stand down, and let the standby take over; exits with 1 if it does not",
     words: [],
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
-    flags: BY_SOCKET,
-    run: asking(yieldToStandby),
+    flags: SOCKET_FLAGS,
+    run: withClient(yieldToStandby),
   },
 };
 
@@ -232,7 +237,7 @@ function oneOf(values: readonly string[]): { takes: string; pattern: RegExp } {
 }
 
 /** Wraps `run`, so that it gets a client for the running server that the flags name. */
-function asking(
+function withClient(
   run: (server: ServerClient, invocation: Invocation, out: Out) => Promise<number>,
 ): Command["run"] {
   return async (invocation, out) => run(await ServerClient.find(invocation.flags), invocation, out);

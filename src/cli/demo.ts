@@ -13,7 +13,7 @@ import type { Out } from "./output.ts";
 const DASHBOARD_PORT = 8231;
 const ARCHIVE_BYTES = 8_000_000;
 const SLOW_MILLIS = 1_000;
-const CUT_MILLIS = 3_000;
+const OUTAGE_MILLIS = 3_000;
 const LABEL_COLUMNS = 44;
 const CELL_COLUMNS = 16;
 
@@ -28,10 +28,10 @@ resumption and fair queuing. For real ones, add --nats-server PATH.`;
 type Say = (text: string) => void;
 
 export const DEMO: Command = {
-  says: "Show tunnels beside plain gateways, on this machine",
+  help: "Show tunnels beside plain gateways, on this machine",
   words: [],
   flags: [
-    { names: ["--nats-server"], takes: "file", says: "Run this nats-server (default: Isthmus stands in)" },
+    { names: ["--nats-server"], takes: "file", help: "Run this nats-server (default: Isthmus stands in)" },
   ],
   run: demo,
 };
@@ -77,8 +77,8 @@ async function show(real: NatsServers | null, say: Say): Promise<void> {
   await showCongestedLink(sides, real !== null, say);
   say("2. West's receiving server restarts; another one stays up.");
   say(lostRow(await sides.restartRemoteServer()));
-  say(`3. The WAN drops all connections for ${CUT_MILLIS / 1_000} s.`);
-  say(lostRow(await sides.cutWan(CUT_MILLIS)));
+  say(`3. The WAN drops all connections for ${OUTAGE_MILLIS / 1_000} s.`);
+  say(lostRow(await sides.disconnectWan(OUTAGE_MILLIS)));
   say(row("4. Bytes that crossed the WAN", sides.crossedBytes.map(bytes)));
   await showModeTransition(ports, say);
   const program = programName();
@@ -96,7 +96,7 @@ The shop runs until Ctrl-C. Open http://${dashboard}/ui/, or try:
 async function showCongestedLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {
   const load = hasMirror ? "JetStream mirror" : "burst, in place of a mirror,";
   say(`1. Another tenant's ${load} copies ${bytes(ARCHIVE_BYTES)} of JSON.`);
-  const found = await sides.fillLink();
+  const found = await sides.congestLink();
   const slow = found.map(({ requestMillis: all }) => {
     return `${all.filter((millis) => millis > SLOW_MILLIS).length} of ${all.length}`;
   });

@@ -5,7 +5,7 @@ import { nearest } from "../config/schema/nearest.ts";
 import { type Arguments, type Command, type Flag, keyOf } from "./command.ts";
 
 /** Every command has this flag. */
-export const HELP: Flag = { names: ["-h", "--help"], says: "Show this message" };
+export const HELP: Flag = { names: ["-h", "--help"], help: "Show this message" };
 
 /** nats-server flags that are not supported. */
 const UNSUPPORTED = new Set([

@@ -28,15 +28,15 @@ export async function healthcheck({ flags }: Invocation, out: Out): Promise<numb
     ServerClient.find(flags)
       .then((server) => server.request(path + query, { timeoutMillis }))
       .catch((error: Error) => (path === "/livez" && isWaitingInBypass(error) ? IN_BYPASS : error));
-  let answer = await ask();
-  while ((answer instanceof Error || answer.status !== 200) && performance.now() < until) {
+  let response = await ask();
+  while ((response instanceof Error || response.status !== 200) && performance.now() < until) {
     await Bun.sleep(POLL_MILLIS);
-    answer = await ask();
+    response = await ask();
   }
   // Other commands exit with 2 if the server is unreachable. This command exits with 1, because Docker
   // reserves the exit code 2 of a health check.
-  if (answer instanceof Error) throw new CommandError(answer.message, EXIT_REFUSED);
-  const { status, body } = answer;
+  if (response instanceof Error) throw new CommandError(response.message, EXIT_REFUSED);
+  const { status, body } = response;
   const { status: word = "unavailable", error } = body as Partial<Healthz>;
   if (flags["json"] === "true") out.line(JSON.stringify({ path, http_status: status, ...(body as object) }));
   else out.lines([error === undefined ? word : `${word}: ${error}`], false);

@@ -16,7 +16,7 @@ interface Planned extends Pick<AppliedPlan, "changes" | "new_warnings"> {
 }
 
 /** The response to `POST /-/plan`; see docs/reference/endpoints.md. */
-type PlanAnswer = Planned | { diagnostics: Diagnostic[] } | { error: string };
+type PlanResponse = Planned | { diagnostics: Diagnostic[] } | { error: string };
 
 /** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */
 export async function plan(invocation: Invocation, out: Out): Promise<number> {
@@ -45,12 +45,12 @@ async function askServer({ flags }: Invocation): Promise<Planned> {
   server.requireAdmin();
   // Append a newline, so that the server can distinguish an empty file from a request without a file.
   const body = file === undefined ? null : `${readText(file)}\n`;
-  const answer = (await server.request("/-/plan", { method: "POST", body })).body as PlanAnswer;
+  const response = (await server.request("/-/plan", { method: "POST", body })).body as PlanResponse;
   const inFile = (one: Diagnostic): Diagnostic => (one.file === REQUEST_FILE ? { ...one, file: file! } : one);
-  if ("changes" in answer)
-    return { ...answer, ...(answer.new_warnings && { new_warnings: answer.new_warnings.map(inFile) }) };
-  if ("error" in answer) throw new Error(answer.error);
-  throw new ConfigurationError(answer.diagnostics.map(inFile));
+  if ("changes" in response)
+    return { ...response, ...(response.new_warnings && { new_warnings: response.new_warnings.map(inFile) }) };
+  if ("error" in response) throw new Error(response.error);
+  throw new ConfigurationError(response.diagnostics.map(inFile));
 }
 
 function compareFiles(from: string, { flags, environment }: Invocation): Planned {

@@ -11,7 +11,7 @@ import {
   uncountedText,
 } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
-import { cut } from "./screen.ts";
+import { truncate } from "./screen.ts";
 
 /** Number of rows that each list shows. */
 const ROWS_MAX = 10;
@@ -19,7 +19,7 @@ const ROWS_MAX = 10;
 /** Longer names and patterns are truncated. */
 const CELL_COLUMNS_MAX = 56;
 
-const DOUBTS: Readonly<Record<Doubt, string>> = {
+const UNCERTAINTIES: Readonly<Record<Doubt, string>> = {
   pattern: "the change affects only a part of these",
   remainder: "their accounts and subjects are not known",
   inbox: "responses pass an allow list, other messages to inboxes do not",
@@ -64,22 +64,22 @@ function listLines(verb: string, rows: readonly TriedRow[], { seconds }: RuleTri
     const shown = group.slice(0, ROWS_MAX);
     const [head, ...lines] = table([
       heads,
-      ...shown.map((row) => cellsOf(row).map((text) => cut(text, CELL_COLUMNS_MAX))),
+      ...shown.map((row) => cellsOf(row).map((text) => truncate(text, CELL_COLUMNS_MAX))),
     ]);
     const more = group.length - shown.length;
     return [
       "",
       isCertain ? `They would ${verb} ${amount}:` : `They may ${verb} up to ${amount}:`,
       `  ${head}`,
-      ...shown.flatMap((row, at) => [`  ${lines[at]}`, ...doubtLines(row)]),
+      ...shown.flatMap((row, at) => [`  ${lines[at]}`, ...uncertaintyLines(row)]),
       ...(more === 0 ? [] : [`  ${many(more, "more row")}, which --json shows`]),
     ];
   });
 }
 
-function doubtLines({ unsure, example }: TriedRow): string[] {
+function uncertaintyLines({ unsure, example }: TriedRow): string[] {
   if (unsure === undefined) return [];
-  return [`    unsure: ${DOUBTS[unsure]}${example === undefined ? "" : `, such as ${example}`}`];
+  return [`    unsure: ${UNCERTAINTIES[unsure]}${example === undefined ? "" : `, such as ${example}`}`];
 }
 
 /** Formats a message rate. Low rates are shown per hour, because they would be rounded to "0/s". */

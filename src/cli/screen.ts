@@ -31,7 +31,7 @@ export function largestFitting(rows: number, limitMax: number, draw: (limit: num
 }
 
 /** Escapes the text, and truncates it with an ellipsis to `columns`. */
-export function cut(text: string, columns: number): string {
+export function truncate(text: string, columns: number): string {
   const shown = printable(text);
   return Bun.stringWidth(shown) <= columns ? shown : Bun.sliceAnsi(shown, 0, columns, "…");
 }
@@ -46,9 +46,9 @@ export function wrapped(text: string, columns: number, indent = "  "): string[] 
 /** Formats rows like `table`, and truncates the longest cells until the table fits into `columns`. */
 export function narrowTable(rows: readonly string[][], columns: number, rightFrom?: number): string[] {
   for (let width = columns; ; width--) {
-    const cells = rows.map((row) => row.map((text) => cut(text, width)));
+    const cells = rows.map((row) => row.map((text) => truncate(text, width)));
     const lines = table(cells, rightFrom);
     if (width <= CELL_COLUMNS_MIN || lines.every((line) => Bun.stringWidth(line) <= columns))
-      return lines.map((line) => cut(line, columns));
+      return lines.map((line) => truncate(line, columns));
   }
 }

@@ -77,11 +77,11 @@ export class ServerClient {
 
   /** Throws CommandError if the server cannot be reached. Returns a body that is not JSON as text. */
   async request(path: string, request: Partial<HttpRequest> = {}): Promise<ServerResponse> {
-    const answer = await this.open(path, { timeoutMillis: RESPONSE_MILLIS, ...request });
+    const response = await this.open(path, { timeoutMillis: RESPONSE_MILLIS, ...request });
     try {
-      const text = await readText(answer);
-      const isJson = answer.headers.get("content-type")?.includes("json") === true;
-      return { status: answer.status, body: isJson ? parseJson(text) : text };
+      const text = await readText(response);
+      const isJson = response.headers.get("content-type")?.includes("json") === true;
+      return { status: response.status, body: isJson ? parseJson(text) : text };
     } catch (error) {
       throw new CommandError(`${this.address}: ${causeOf(error as Error)}`, EXIT_UNREACHABLE);
     }
@@ -108,12 +108,12 @@ export class ServerClient {
   async open(path: string, request: HttpRequest): Promise<Response> {
     const hint = this.#isGuessed ? `; write --url URL, or ${SOCKET_FLAG}` : "";
     const options = { ...request, unix: this.#unix };
-    const answer = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
+    const response = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
       throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
     });
     // A proxy may replace the Server header, so an address from the user is checked only after a 404.
-    const isDoubted = this.#isGuessed || answer.status === 404;
-    if (!isDoubted || answer.headers.get("server") === SERVER_HEADER) return answer;
+    const isSuspect = this.#isGuessed || response.status === 404;
+    if (!isSuspect || response.headers.get("server") === SERVER_HEADER) return response;
     const other = `the program at ${this.address} is not Isthmus`;
     const why = this.#isGuessed
       ? `no admin socket answers, and ${other}${hint}`

@@ -65,7 +65,7 @@ export function superClusterLines(superCluster: Superclusterz, columns: number, 
   const servers = regions.flatMap((region) => region.servers);
   const size = `${many(regions.length, "region")} and ${many(servers.length, "server")}`;
   const byLink = isWhole || links.length <= LINKS_MAX;
-  const isPart = links.some(({ uncounted }) => uncounted.length > 0);
+  const isPartial = links.some(({ uncounted }) => uncounted.length > 0);
   const tableColumns = isWhole ? Number.POSITIVE_INFINITY : columns;
   return [
     ...wrapped(
@@ -73,7 +73,7 @@ export function superClusterLines(superCluster: Superclusterz, columns: number, 
       columns,
       "",
     ),
-    ...totalsTexts(totals, isPart).flatMap((text) => wrapped(text, columns, "")),
+    ...totalsTexts(totals, isPartial).flatMap((text) => wrapped(text, columns, "")),
     "",
     ...(byLink ? linkTable(superCluster, tableColumns) : regionTable(superCluster, columns)),
     ...uncountedLines(links, columns),
@@ -120,15 +120,15 @@ export function oneServerLines({ regions }: Superclusterz, name: string, columns
   ];
 }
 
-/** Returns one line each for the bytes, the cost and the losses. `isPart` means that some traffic was not
+/** Returns one line each for the bytes, the cost and the losses. `isPartial` means that some traffic was not
  *  counted. */
-function totalsTexts(totals: SuperClusterTotals, isPart = false): string[] {
+function totalsTexts(totals: SuperClusterTotals, isPartial = false): string[] {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const saving = `${bytes(saved)} saved by compression${share && ` (${share})`}`;
   const money = `cost: ${costText(cost)} spent and ${costText(saved_cost)} saved, ${IN_CURRENCY}`;
   return [
-    `this month: ${isPart ? "at least " : ""}${bytes(wire)} sent, ${saving}`,
+    `this month: ${isPartial ? "at least " : ""}${bytes(wire)} sent, ${saving}`,
     ...(cost === undefined ? [] : [money]),
     lossTotalsText(totals),
   ];
@@ -255,14 +255,18 @@ function totalHeads(superCluster: SuperClusterTotals): string[] {
   ];
 }
 
-/** `isPart` means that some traffic was not counted, so the bytes are a lower bound. */
-function totalCells(totals: SuperClusterTotals, superCluster: SuperClusterTotals, isPart: boolean): string[] {
+/** `isPartial` means that some traffic was not counted, so the bytes are a lower bound. */
+function totalCells(
+  totals: SuperClusterTotals,
+  superCluster: SuperClusterTotals,
+  isPartial: boolean,
+): string[] {
   const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost, lost_messages: lost } = totals;
   const known = (value: number | undefined, text: (value: number) => string): string =>
     value === undefined ? UNKNOWN : text(value);
   return [
     known(rate, bytesPerSecond),
-    known(wire_bytes, (wire) => (isPart ? "≥ " : "") + bytes(wire)),
+    known(wire_bytes, (wire) => (isPartial ? "≥ " : "") + bytes(wire)),
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
     ...(superCluster.cost === undefined ? [] : [known(cost, costText)]),
     known(lost, count),

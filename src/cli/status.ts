@@ -8,7 +8,7 @@ import { accountsText, ageText, findingsOf } from "../monitoring/api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { cut, largestFitting, type Screen, screenOf, wrapped } from "./screen.ts";
+import { largestFitting, type Screen, screenOf, truncate, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 import { oneServerLines, routerLines, superClusterLines } from "./status-tables.ts";
 
@@ -110,7 +110,7 @@ function problemLines(found: Findings, columns: number, limit: number): string[]
   const shown = [...groups.values()].flatMap((group) => [
     "",
     ...group.flatMap((problem) => [
-      cut(titleOf(problem, found), columns),
+      truncate(titleOf(problem, found), columns),
       ...wrapped(reasonOf(problem), columns),
     ]),
     ...wrapped(`remedy: ${group[0]!.remedy}`, columns),

@@ -27,9 +27,9 @@ export function surveyLines(found: Survey, { columns, rows }: Screen, isWhole = 
         ? []
         : paragraph(`${title}: ${[...items.slice(0, limit), ...more].join("; ")}`);
     };
-    const isCut = [links, causes, signs, unseen].some(({ length }) => length > limit);
+    const isTruncated = [links, causes, signs, unseen].some(({ length }) => length > limit);
     const sections = [
-      paragraph(headline(found) + (isCut ? "; --all shows more" : "")),
+      paragraph(headline(found) + (isTruncated ? "; --all shows more" : "")),
       links.length === 0
         ? listed(
             "servers",

@@ -25,36 +25,36 @@ const DEFAULT_SECONDS = 60;
 const DEFAULT_PRICE = 0.02;
 
 export const SURVEY: Command = {
-  says: "Watch a super-cluster without Isthmus, and say whether tunnels would help",
+  help: "Watch a super-cluster without Isthmus, and say whether tunnels would help",
   words: [],
   flags: [
-    { names: ["--context"], takes: "name", says: "Context of the nats command, for the system account" },
+    { names: ["--context"], takes: "name", help: "Context of the nats command, for the system account" },
     {
       names: ["-s", "--server"],
       takes: "url",
-      says: "NATS server (default: $NATS_URL, or the selected context)",
+      help: "NATS server (default: $NATS_URL, or the selected context)",
     },
     {
       names: ["--sample"],
       takes: "context|creds|url",
       isRepeatable: true,
-      says: "Login of an account whose messages are sampled; repeat it for more",
+      help: "Login of an account whose messages are sampled; repeat it for more",
     },
     {
       names: ["--seconds"],
       takes: "seconds",
       pattern: /^[1-9]\d{0,4}$/,
-      says: `Time to watch (default: ${DEFAULT_SECONDS})`,
+      help: `Time to watch (default: ${DEFAULT_SECONDS})`,
     },
     {
       names: ["--price"],
       takes: "price",
       pattern: /^\d{1,6}(?:\.\d+)?$/,
-      says: `Of a GB between regions (default: ${DEFAULT_PRICE})`,
+      help: `Of a GB between regions (default: ${DEFAULT_PRICE})`,
     },
-    { names: ["--html"], takes: "file", says: "Also write a page with a map and charts" },
-    { names: ["--json"], says: "Print JSON" },
-    { names: ["--all"], says: "Show everything, even beyond one screen" },
+    { names: ["--html"], takes: "file", help: "Also write a page with a map and charts" },
+    { names: ["--json"], help: "Print JSON" },
+    { names: ["--all"], help: "Show everything, even beyond one screen" },
     ...LOGIN.map(flagOf),
     TLS_FIRST,
   ],

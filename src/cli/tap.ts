@@ -36,13 +36,13 @@ export async function tap(server: ServerClient, { words, flags }: Invocation, ou
     if (flags[name] !== undefined) query.set(name, flags[name]);
   }
   if (flags["payload"] === "true") query.set("payload", "1");
-  const answer = await server.open(`/-/tap?${query}`, { timeoutMillis: TAP_MILLIS_MAX });
-  if (answer.status !== 200) {
-    const { error } = parseJson(await readText(answer)) as { error: string };
+  const response = await server.open(`/-/tap?${query}`, { timeoutMillis: TAP_MILLIS_MAX });
+  if (response.status !== 200) {
+    const { error } = parseJson(await readText(response)) as { error: string };
     throw new Error(error);
   }
   let isOver = false;
-  for await (const line of readLines(answer)) {
+  for await (const line of readLines(response)) {
     const event = parseJson(line) as Line;
     isOver = event.ended !== undefined;
     out.lines([flags["json"] !== "true" ? lineText(event) : line], false);

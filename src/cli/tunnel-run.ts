@@ -41,23 +41,23 @@ const WAY_OUT =
   "To leave the bypass, correct the cause, stop both the nats-server and the tunnel, and start them again.";
 
 export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
-  { names: ["--nats-conf"], takes: "file", says: "Configuration of the nats-server, which is never edited" },
-  { names: ["--write"], takes: "file", says: "File to write, with which the nats-server must start" },
-  { names: ["-c", "--config"], takes: "file", says: "YAML file with rules, links, monitoring and logging" },
+  { names: ["--nats-conf"], takes: "file", help: "Configuration of the nats-server, which is never edited" },
+  { names: ["--write"], takes: "file", help: "File to write, with which the nats-server must start" },
+  { names: ["-c", "--config"], takes: "file", help: "YAML file with rules, links, monitoring and logging" },
   {
     names: ["--on-failure"],
     takes: "bypass|stop",
     pattern: /^(?:bypass|stop)$/,
-    says: "What to do if the tunnel cannot start (default: stop if it has rules)",
+    help: "What to do if the tunnel cannot start (default: stop if it has rules)",
   },
   {
     names: ["--loopback-port"],
     takes: "port",
     pattern: /^[1-9]\d{0,4}$/,
-    says: `Port between the tunnel and its nats-server (default: ${LOOPBACK_PORT})`,
+    help: `Port between the tunnel and its nats-server (default: ${LOOPBACK_PORT})`,
   },
-  { names: ["-t"], says: "Check everything, write the file, and exit" },
-  { names: ["--json"], says: "With -t: print what was found" },
+  { names: ["-t"], help: "Check everything, write the file, and exit" },
+  { names: ["--json"], help: "With -t: print what was found" },
   ...SERVER_FLAGS.filter(({ names }) => ["-m", "--admin", "-P", "-l", "-D"].includes(names[0]!)),
 ];
 

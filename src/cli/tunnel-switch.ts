@@ -23,23 +23,23 @@ const COMMON: readonly Flag[] = [
     names: ["--timeout"],
     takes: "seconds",
     pattern: /^\d{1,6}$/,
-    says: `Time for the gateways to come back (default: ${TIMEOUT_SECONDS})`,
+    help: `Time for the gateways to come back (default: ${TIMEOUT_SECONDS})`,
   },
-  { names: ["--dry-run"], says: "Only check, and show what would happen" },
-  { names: ["-y", "--yes"], says: "Do not ask on a terminal" },
+  { names: ["--dry-run"], help: "Only check, and show what would happen" },
+  { names: ["-y", "--yes"], help: "Do not ask on a terminal" },
 ];
 
 export const TUNNEL_ENABLE: Command = {
-  says: "Restart this host's nats-server with a tunnel, under systemd",
+  help: "Restart this host's nats-server with a tunnel, under systemd",
   words: [],
   flags: [
-    { ...UNIT, says: "Its unit (default: the one that runs a nats-server)" },
-    { names: ["-c", "--config"], takes: "file", says: "Rules and other settings for the tunnel" },
+    { ...UNIT, help: "Its unit (default: the one that runs a nats-server)" },
+    { names: ["-c", "--config"], takes: "file", help: "Rules and other settings for the tunnel" },
     {
       names: ["--on-failure"],
       takes: "bypass|stop|auto",
       pattern: /^(?:bypass|stop|auto)$/,
-      says: "If the tunnel fails (default: auto, which stops only with rules)",
+      help: "If the tunnel fails (default: auto, which stops only with rules)",
     },
     ...COMMON,
   ],
@@ -47,14 +47,14 @@ export const TUNNEL_ENABLE: Command = {
 };
 
 export const TUNNEL_DISABLE: Command = {
-  says: "Restart this host's nats-server without its tunnel",
+  help: "Restart this host's nats-server without its tunnel",
   words: [],
-  flags: [{ ...UNIT, says: "Its unit (default: each one with a tunnel)" }, ...COMMON],
+  flags: [{ ...UNIT, help: "Its unit (default: each one with a tunnel)" }, ...COMMON],
   run: disable,
 };
 
 export const TUNNEL_PREPARE: Command = {
-  says: "Start the tunnel before its nats-server (run by systemd)",
+  help: "Start the tunnel before its nats-server (run by systemd)",
   words: ["<unit>"],
   flags: [],
   run: prepare,

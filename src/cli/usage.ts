@@ -18,18 +18,18 @@ server cannot be reached (for status: 1).
 
 /** Returns the help of a command. The help of the server itself (name "") also lists all commands. */
 export function usage(name: string): string {
-  const { says, flags } = COMMANDS[name]!;
+  const { help, flags } = COMMANDS[name]!;
   const options = section(
     "Options",
-    [...flags, HELP].map(({ names, takes, says }) => [
+    [...flags, HELP].map(({ names, takes, help }) => [
       names.join(", ") + (takes === undefined ? "" : ` <${takes}>`),
-      says,
+      help,
     ]),
   );
-  if (name !== "") return [`Usage: isthmus ${synopsis(name)} [options]\n`, `${says}.\n`, options].join("\n");
+  if (name !== "") return [`Usage: isthmus ${synopsis(name)} [options]\n`, `${help}.\n`, options].join("\n");
   const commands = Object.entries(COMMANDS)
     .filter(([other]) => other !== "")
-    .map(([other, command]) => [synopsis(other), command.says]);
+    .map(([other, command]) => [synopsis(other), command.help]);
   const head = "Usage: isthmus [options]\n       isthmus <command> [options]\n";
   return [head, options, section("Commands", commands), NOTES].join("\n");
 }

@@ -12,7 +12,7 @@ const PAUSE_MILLIS: Millis = 5_000;
 /** q, Ctrl-C and Ctrl-D. The last two arrive as ordinary keys while the terminal is in raw mode. */
 const QUIT_KEYS = ["q", "\x03", "\x04"];
 
-export const WATCH: Flag = { names: ["--watch"], says: `Refresh every ${PAUSE_MILLIS / 1_000} s; q quits` };
+export const WATCH: Flag = { names: ["--watch"], help: `Refresh every ${PAUSE_MILLIS / 1_000} s; q quits` };
 
 /** Adds `--watch` to `run`. On a terminal each report replaces the previous one, and in a pipe it is
  *  appended. An error in the first report ends the command, since the command line may be wrong. Later errors

@@ -61,7 +61,7 @@ export class Comparison {
     return this.sides.map(({ cluster }) => cluster.wan.crossedBytes);
   }
 
-  async fillLink(): Promise<CopyFigures[]> {
+  async congestLink(): Promise<CopyFigures[]> {
     const requests = this.sides.map(({ shop }) => {
       const times: Promise<number>[] = [];
       shop.onRequest = (millis) => void times.push(millis);
@@ -80,8 +80,8 @@ export class Comparison {
     return this.#ordersDuring(({ remoteServer }) => remoteServer.restart());
   }
 
-  cutWan(millis: number): Promise<OrderCounts[]> {
-    return this.#ordersDuring(({ wan }) => wan.cut(millis));
+  disconnectWan(millis: number): Promise<OrderCounts[]> {
+    return this.#ordersDuring(({ wan }) => wan.disconnect(millis));
   }
 
   /** Injects a fault, and counts the orders sent and lost from just before it until both sides deliver

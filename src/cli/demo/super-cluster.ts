@@ -29,7 +29,7 @@ interface Region {
   readonly tunnel: Readonly<Record<"listen" | "hop", string>> | null;
   /** The WAN addresses at which the other region reaches this one's tunnel or, without a tunnel, its
    *  servers. */
-  readonly entrances: readonly string[];
+  readonly wanAddresses: readonly string[];
 }
 
 export class SuperCluster {
@@ -48,8 +48,8 @@ export class SuperCluster {
       await startIsthmus(tunnelSettings(west, east, ports.address()));
       await startIsthmus(tunnelSettings(east, west, dashboard));
     }
-    const far = await connected(east.hosts[0]!, west.hosts);
-    return new SuperCluster(wan, servers[far]!, { east: east.hosts[0]!, west: west.hosts[1 - far]! });
+    const reached = await connected(east.hosts[0]!, west.hosts);
+    return new SuperCluster(wan, servers[reached]!, { east: east.hosts[0]!, west: west.hosts[1 - reached]! });
   }
 
   private constructor(
@@ -88,7 +88,7 @@ async function regionOf(
   }));
   const tunnel = hasTunnel ? { listen: ports.address(), hop: ports.address() } : null;
   const listeners = tunnel === null ? hosts.map(({ gateway }) => gateway) : [tunnel.listen];
-  return { name, hosts, tunnel, entrances: await Promise.all(listeners.map((each) => wan.open(each))) };
+  return { name, hosts, tunnel, wanAddresses: await Promise.all(listeners.map((each) => wan.open(each))) };
 }
 
 function serverSettings(own: Region, other: Region, at: number, { hasJetStream }: ServerKind): DemoSettings {
@@ -108,8 +108,8 @@ function serverSettings(own: Region, other: Region, at: number, { hasJetStream }
     gateway: {
       name: own.name,
       listen: host.gateway,
-      advertise: own.entrances[at] ?? own.entrances[0],
-      gateways: [{ name: other.name, urls: urlsOf(own.tunnel ? [own.tunnel.hop] : other.entrances) }],
+      advertise: own.wanAddresses[at] ?? own.wanAddresses[0],
+      gateways: [{ name: other.name, urls: urlsOf(own.tunnel ? [own.tunnel.hop] : other.wanAddresses) }],
     },
   };
 }
@@ -123,12 +123,12 @@ function tunnelSettings(own: Region, other: Region, http: string): DemoSettings 
     gateway: {
       name: own.name,
       listen,
-      advertise: own.entrances[0],
+      advertise: own.wanAddresses[0],
       tunnel: { urls, system_account: "SYS", hosts: [LOOPBACK] },
       link: KNOWS_RATE ? { max_rate: BYTES_PER_SECOND } : {},
       gateways: [
-        { name: own.name, urls: urlsOf(own.entrances) },
-        { name: other.name, urls: urlsOf(other.entrances), tunnel_port: portOf(hop) },
+        { name: own.name, urls: urlsOf(own.wanAddresses) },
+        { name: other.name, urls: urlsOf(other.wanAddresses), tunnel_port: portOf(hop) },
       ],
     },
   };
@@ -140,11 +140,11 @@ function urlsOf(addresses: readonly string[]): string[] {
 
 /** Waits for all gateway connections. Returns the index of the server in `west` that east has reached. */
 async function connected(east: Host, west: readonly Host[]): Promise<number> {
-  let far = -1;
+  let reached = -1;
   await until("the regions did not connect", async () => {
     const [atEast, ...atWest] = await Promise.all([east, ...west].map(({ http }) => gatewayzOf(http, "SYS")));
-    far = atWest.findIndex(({ inbound_gateways }) => inbound_gateways?.["east"] !== undefined);
-    return far >= 0 && atEast!.inbound_gateways?.["west"]?.length === west.length;
+    reached = atWest.findIndex(({ inbound_gateways }) => inbound_gateways?.["east"] !== undefined);
+    return reached >= 0 && atEast!.inbound_gateways?.["west"]?.length === west.length;
   });
-  return far;
+  return reached;
 }

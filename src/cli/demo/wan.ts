@@ -13,7 +13,7 @@ const CHUNK_BYTES = 16 * 1024;
 export class Wan {
   /** Bytes that have arrived, in both directions. */
   crossedBytes = 0;
-  #isCut = false;
+  #isDown = false;
   readonly #sockets = new Set<Socket>();
 
   /** `edit` may change the bytes in place before they cross. */
@@ -24,11 +24,11 @@ export class Wan {
 
   /** Returns the address at which the other region reaches `address`. */
   async open(address: string): Promise<string> {
-    const relay = createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
-      if (this.#isCut) return void near.destroy();
-      const far = connect({ host: LOOPBACK, port: portOf(address), noDelay: true, allowHalfOpen: true });
-      this.#forward(near, far);
-      this.#forward(far, near);
+    const relay = createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+      if (this.#isDown) return void client.destroy();
+      const upstream = connect({ host: LOOPBACK, port: portOf(address), noDelay: true, allowHalfOpen: true });
+      this.#forward(client, upstream);
+      this.#forward(upstream, client);
     });
     const outer = this.ports.address();
     await new Promise<void>((resolve, reject) => {
@@ -38,11 +38,11 @@ export class Wan {
   }
 
   /** Closes all connections, discards the bytes in flight, and refuses new connections for `millis`. */
-  async cut(millis: number): Promise<void> {
-    this.#isCut = true;
+  async disconnect(millis: number): Promise<void> {
+    this.#isDown = true;
     for (const socket of this.#sockets) socket.destroy();
     await Bun.sleep(millis);
-    this.#isCut = false;
+    this.#isDown = false;
   }
 
   #forward(from: Socket, to: Socket): void {

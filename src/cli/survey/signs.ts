@@ -88,10 +88,10 @@ export function isLate(watch: Watch, link: WatchedLink): boolean {
 function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: WatchedLink): number {
   const home = system.home.region;
   if (from !== home && to !== home) return 0;
-  const [near = [], far = []] = [home, from === home ? to : from].map((region) =>
+  const [local = [], remote = []] = [home, from === home ? to : from].map((region) =>
     gateways.delays.get(region),
   );
-  const extras = far.flatMap((millis, poll) => millis - (near[poll] ?? millis));
+  const extras = remote.flatMap((millis, poll) => millis - (local[poll] ?? millis));
   // Cap the round trip, because congestion may have inflated even the shortest one.
   return medianOf(extras) - Math.min(rttMillisMin, LATE_MILLIS);
 }

@@ -58,7 +58,7 @@ export class Watch {
   /** Observes for `seconds`. It ends early if there are no gateways, or the connection is lost for good. */
   async run(seconds: number, samples: readonly Endpoint[]): Promise<void> {
     const { system, gateways, endpoint } = this;
-    const begunAt = performance.now();
+    const startedAt = performance.now();
     this.#poll();
     this.#askStatistics();
     await until(() => system.isRefused || gateways.hasAll(0), FIRST_WAIT_MILLIS);
@@ -70,15 +70,15 @@ export class Watch {
     this.#askAccounts();
     this.streams.begin();
     const systemAccount = accountOf(endpoint.connection, system);
-    const sampling = samples.map((each) => this.#sample(each, begunAt + 1_000 * seconds));
+    const sampling = samples.map((each) => this.#sample(each, startedAt + 1_000 * seconds));
     const apart = Math.max(1, seconds / POLLS_MAX, serverCount / RESPONSES_PER_SECOND_MAX);
     const last = Math.max(1, Math.round(seconds / apart));
     while (this.pollCount <= last && !endpoint.connection.isClosed()) {
       await Bun.sleep(
-        Math.max(STEP_MILLIS, begunAt + (1_000 * seconds * this.pollCount) / last - performance.now()),
+        Math.max(STEP_MILLIS, startedAt + (1_000 * seconds * this.pollCount) / last - performance.now()),
       );
       this.own = system.ownTraffic();
-      this.seconds = (performance.now() - begunAt) / 1_000;
+      this.seconds = (performance.now() - startedAt) / 1_000;
       this.#poll();
     }
     this.#askStatistics();

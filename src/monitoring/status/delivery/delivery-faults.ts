@@ -30,7 +30,7 @@ export function faultOfConnection(
   connection: AdmittedOutbound,
   now: Millis,
 ): DeliveryFault | null {
-  for (const check of [thawed, localSilence, farSilence, localDelay, farDelay, queueDelay]) {
+  for (const check of [justUnfrozen, localSilence, remoteSilence, localDelay, remoteDelay, queueDelay]) {
     const fault = check(connection, now, tunnel);
     if (fault !== null) return fault;
   }
@@ -57,7 +57,10 @@ export function secondsText(millis: Millis): string {
 }
 
 /** Returns a fault if this process was frozen a moment ago, because every peer then appears to be silent. */
-export function thawed({ tunnel }: Pick<AdmittedOutbound, "tunnel">, now: Millis): DeliveryFault | null {
+export function justUnfrozen(
+  { tunnel }: Pick<AdmittedOutbound, "tunnel">,
+  now: Millis,
+): DeliveryFault | null {
   const { freeze } = tunnel.load;
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
@@ -83,7 +86,7 @@ export function failoverFault(
 
 /** Returns the connection whose heartbeats are used to judge this connection's local nats-server. That is the
  *  sibling with the latest heartbeat, except that a connection with a full backlog speaks only for itself. */
-function witnessOf(connection: AdmittedOutbound): AdmittedOutbound {
+function heartbeatConnectionOf(connection: AdmittedOutbound): AdmittedOutbound {
   const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.heartbeatSentAt;
   const isHeldUp = ({ queueMonitor, tunnel }: AdmittedOutbound): boolean =>
     tunnel.host.now() - queueMonitor.fullAt < WINDOW_MILLIS;
@@ -93,11 +96,11 @@ function witnessOf(connection: AdmittedOutbound): AdmittedOutbound {
 }
 
 export function localRoundTrips(connection: AdmittedOutbound): RoundTrips {
-  return witnessOf(connection).relay.toDialer.roundTrips;
+  return heartbeatConnectionOf(connection).relay.toDialer.roundTrips;
 }
 
 function localSilence(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
-  const { accepted, relay } = witnessOf(connection);
+  const { accepted, relay } = heartbeatConnectionOf(connection);
   const since = Math.max(relay.toDialer.unansweredSince, aliveAt(accepted, now));
   if (now - since < SILENT_MILLIS) return null;
   const about = serverNameOf(accepted);
@@ -132,7 +135,7 @@ function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
 
 /** Finds the cause if messages have stopped reaching the remote server. An unanswered heartbeat is not enough
  *  evidence: while TCP still makes progress, the heartbeat is only late. */
-function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
+function remoteSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
   const { region, relay, destination, failover } = connection;
   const { state, heldSince, faultSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover;
   const { unansweredSince } = relay.toAcceptor;
@@ -183,7 +186,7 @@ function symptomOf(
   return `connections from ${region} still work, so a firewall may be blocking the gateway port there`;
 }
 
-function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
+function remoteDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, relay } = connection;
   const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed.progress.tcp ?? {};
   // A high RTT also causes retransmissions, so they count as packet loss only while the RTT is low. The limit

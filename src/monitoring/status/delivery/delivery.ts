@@ -8,10 +8,10 @@ import type { Destination } from "../../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../../tunnel/tunnel.ts";
 import type { Delivery } from "../../api/shapes/delivery.ts";
 import { serverNameOf } from "../tunnel-status.ts";
-import { faultOfConnection, localRoundTrips, thawed } from "./delivery-faults.ts";
+import { faultOfConnection, justUnfrozen, localRoundTrips } from "./delivery-faults.ts";
 import { type DeliveryFault, faultWithoutConnection } from "./outage-faults.ts";
 
-export interface Judgement {
+export interface Assessment {
   readonly delivery: Delivery;
   /** null if the messages arrive in time. */
   readonly fault: DeliveryFault | null;
@@ -21,10 +21,10 @@ export interface Judgement {
  *  tunnel on a dedicated host, no connection is missing as long as the region is reachable, because the
  *  nats-servers may have chosen other tunnels. */
 export function deliveriesOf(core: TunnelCore): Delivery[] {
-  return judgementsOf(core).map(({ delivery }) => delivery);
+  return assessmentsOf(core).map(({ delivery }) => delivery);
 }
 
-export function judgementsOf(core: TunnelCore): Judgement[] {
+export function assessmentsOf(core: TunnelCore): Assessment[] {
   const { tunnel } = core;
   const regions = [...tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return regions.flatMap((region) => {
@@ -32,8 +32,8 @@ export function judgementsOf(core: TunnelCore): Judgement[] {
       .connectionsOf(region.name, "outbound")
       .filter((each) => each.destination === region && isInUse(each));
     return connections.length > 0
-      ? connections.map((each) => judged(tunnel, each, core.now()))
-      : judgedLack(tunnel, region, core.now());
+      ? connections.map((each) => assess(tunnel, each, core.now()))
+      : assessMissing(tunnel, region, core.now());
   });
 }
 
@@ -42,16 +42,16 @@ function isInUse({ dialed, failover }: AdmittedOutbound): boolean {
   return dialed.closing === null && (dialed.confirmed || failover.state === "Joining");
 }
 
-function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
+function assessMissing(tunnel: Tunnel, region: Destination, now: Millis): Assessment[] {
   const lack = faultWithoutConnection(tunnel, region);
   if (lack === null) return [];
   // A nats-server closes its connection to a frozen tunnel, and needs a moment to dial again.
-  const fault = { ...(thawed({ tunnel }, now) ?? lack), state: lack.state };
+  const fault = { ...(justUnfrozen({ tunnel }, now) ?? lack), state: lack.state };
   const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
   return [{ delivery: { to: region.name, ...verdictOf(fault), ...arrival }, fault }];
 }
 
-function judged(tunnel: Tunnel, connection: AdmittedOutbound, now: Millis): Judgement {
+function assess(tunnel: Tunnel, connection: AdmittedOutbound, now: Millis): Assessment {
   const { region, relay, destination } = connection;
   const fault = faultOfConnection(tunnel, connection, now);
   const { answeredAt } = relay.toAcceptor.roundTrips;
@@ -74,18 +74,18 @@ function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop
  *  messages that the server has yet to send us. */
 function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now: Millis) {
   const trips = [connection.relay.toAcceptor.roundTrips, localRoundTrips(connection)];
-  const [far, local] = trips.map((each) => {
+  const [remote, local] = trips.map((each) => {
     const lastMillis = each.lastMillis === NEVER ? Number.NaN : each.lastMillis;
     if (fault === null) return lastMillis;
     return Math.max(lastMillis, each.repeatedMillis(now), each.pendingMillis(now));
   }) as [Millis, Millis];
   // A delay at the remote end affects only the forward direction, so the return path is estimated from the
   // shortest round trip.
-  const backMillis = (fault?.hop?.startsWith("remote") ? trips[0]!.shortestMillis : far) / 2;
+  const backMillis = (fault?.hop?.startsWith("remote") ? trips[0]!.shortestMillis : remote) / 2;
   const queueMillis = Math.max(0, connection.queue.ageMillis());
   return {
-    ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),
-    ...figure("rtt_ms", (local || 0) + far),
+    ...figure("delay_ms", (local || 0) + queueMillis + remote - backMillis),
+    ...figure("rtt_ms", (local || 0) + remote),
   };
 }
 

@@ -6,7 +6,7 @@ import type { Clock, Millis } from "../../../lib/clock.ts";
 import { LATE_MILLIS } from "../../../wan/queueing/overdue.ts";
 
 /** The minimum interval between polls. A fault is detected by the second poll after it begins. */
-const LOOK_MILLIS: Millis = 3_900;
+const POLL_MILLIS: Millis = 3_900;
 
 /** Polling takes at most this share of the time, so it is less frequent on a host with very many sockets. */
 const TIME_SHARE = 0.002;
@@ -26,8 +26,8 @@ export class RouteWatch {
   /** The faults found by the last poll, worst first. */
   faults: readonly RouteFault[] = [];
   #last = new Map<bigint, ListedConnection>();
-  #lookedAt: Millis = 0;
-  #looksAt: Millis = 0;
+  #polledAt: Millis = 0;
+  #nextPollAt: Millis = 0;
 
   /** `pendingBytes` returns the largest number of bytes that the nats-server itself has pending for one
    *  route. */
@@ -41,16 +41,16 @@ export class RouteWatch {
   check(): void {
     const { clock } = this;
     const now = clock.now();
-    if (now < this.#looksAt) return;
+    if (now < this.#nextPollAt) return;
     const cpuMillis = clock.cpuMillis?.() ?? 0;
     const all = this.list();
-    this.#looksAt = now + Math.max(LOOK_MILLIS, ((clock.cpuMillis?.() ?? 0) - cpuMillis) / TIME_SHARE);
+    this.#nextPollAt = now + Math.max(POLL_MILLIS, ((clock.cpuMillis?.() ?? 0) - cpuMillis) / TIME_SHARE);
     const rank = ({ delayMillis }: RouteFault): number => delayMillis ?? Number.MAX_VALUE;
     this.faults = all
-      .flatMap((each) => this.#faultOf(each, now - this.#lookedAt) ?? [])
+      .flatMap((each) => this.#faultOf(each, now - this.#polledAt) ?? [])
       .sort((a, b) => rank(b) - rank(a));
     this.#last = new Map(all.map((each) => [each.id, each]));
-    this.#lookedAt = now;
+    this.#polledAt = now;
   }
 
   #faultOf(route: ListedConnection, millis: Millis): RouteFault | null {

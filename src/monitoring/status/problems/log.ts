@@ -27,7 +27,7 @@ export class ProblemLog {
       problems.map((problem) => [keyOf(problem), problem]),
       now,
     );
-    const begun: Record<Title, Problem[]> = { Problem: [], Notice: [] };
+    const started: Record<Title, Problem[]> = { Problem: [], Notice: [] };
     for (const { key, value, since } of this.#lasting.all) {
       const severity = severityOf(value.kind, {
         isAtStandby,
@@ -36,12 +36,12 @@ export class ProblemLog {
         lastedMillis: now - since,
       });
       const title = severity === "notice" ? "Notice" : "Problem";
-      if (this.#titles.get(key) !== title) begun[title].push(value);
+      if (this.#titles.get(key) !== title) started[title].push(value);
       this.#titles.set(key, title);
     }
     const withRemedy = ({ reason, remedy }: Problem): string => `${reason}; ${remedy}`;
-    this.#write("warn", "Problem", begun.Problem, withRemedy);
-    this.#write("info", "Notice", begun.Notice, withRemedy);
+    this.#write("warn", "Problem", started.Problem, withRemedy);
+    this.#write("info", "Notice", started.Notice, withRemedy);
     for (const [title, streaks] of Map.groupBy(ended, ({ key }) => this.#titles.get(key))) {
       const values = streaks.map(({ value }) => value);
       this.#write("info", `${title} ended`, values, ({ reason }) => reason);

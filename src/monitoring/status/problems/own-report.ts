@@ -36,11 +36,11 @@ export function ownReport(core: AnyCore, problems: readonly Problem[], reader?: 
   const isActive = core.nameConflict === null;
   const servers = [ownName(core), reader ?? "", ...(status?.servers.map(({ name }) => name) ?? [])];
   const known = new Set([...servers, ...servers.map(regionOf)]);
-  const told = rules === null ? problems : problems.flatMap((each) => censored(each, isShared, known));
+  const visible = rules === null ? problems : problems.flatMap((each) => redacted(each, isShared, known));
   const accounts = new Set(remotes.map(({ options }) => options.account)).size;
   const accountsUp = new Set(remotes.filter(isAccountUp).map(({ options }) => options.account)).size;
   const isClusterLost = accounts > 0 && accountsUp === 0;
-  const causes = told.filter(({ kind }) => !(isClusterLost && EFFECTS_OF_LOST_CLUSTER.has(kind)));
+  const causes = visible.filter(({ kind }) => !(isClusterLost && EFFECTS_OF_LOST_CLUSTER.has(kind)));
   return {
     active: status?.active ?? (isActive ? ownName(core) : ""),
     standbys: status?.standbys ?? 0,
@@ -68,7 +68,7 @@ export function rulesOfReader({ rules, identity }: GatewayOptions, reader: strin
  * cannot leak anything. `known` has the names of our region, the reader's region and their servers. A problem
  * about anything else is left out, unless it concerns a shared account.
  */
-function censored(
+function redacted(
   { kind, code = "", since = "", account, about = "" }: Problem,
   isShared: (account: string) => boolean,
   known: ReadonlySet<string>,

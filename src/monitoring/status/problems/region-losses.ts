@@ -26,8 +26,8 @@ export function incidentsFor(core: AnyCore, log: IncidentLog, reader: string): I
   const rules = rulesOfReader(core.regions.options!, reader);
   const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
   const all = joined(log.recent).map(({ servers: _, ...incident }) => incident);
-  const told = rules === null ? all : all.flatMap((incident) => censored(incident, region, isShared));
-  return told.slice(0, REPORT_INCIDENTS_MAX);
+  const visible = rules === null ? all : all.flatMap((incident) => redacted(incident, region, isShared));
+  return visible.slice(0, REPORT_INCIDENTS_MAX);
 }
 
 /**
@@ -35,12 +35,12 @@ export function incidentsFor(core: AnyCore, log: IncidentLog, reader: string): I
  * region forwarded nothing. For those times the counts are removed, because they include messages
  * for other regions.
  */
-function censored(incident: Incident, region: string, isShared: (account: string) => boolean): Incident[] {
+function redacted(incident: Incident, region: string, isShared: (account: string) => boolean): Incident[] {
   const accounts = incident.accounts.filter(isShared);
   if (incident.about === region) return [{ ...incident, accounts }];
   const isAffected = accounts.length > 0 || incident.accounts.length === 0;
-  const isTold = incident.about === About.Own && incident.isUncounted && isAffected;
-  return isTold ? [{ ...incident, accounts, lost: 0, unconfirmed: 0 }] : [];
+  const isVisible = incident.about === About.Own && incident.isUncounted && isAffected;
+  return isVisible ? [{ ...incident, accounts, lost: 0, unconfirmed: 0 }] : [];
 }
 
 /** Returns the losses of our region, made from the records in `own`, followed by the other regions' losses of

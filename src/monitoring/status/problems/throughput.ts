@@ -22,7 +22,7 @@ const LONG_WAIT_MILLIS: Millis = 10_000;
 
 /** The backlog is reported once it exceeds this share of `max_backlog`, which is half of what one link may
  *  hold. */
-const HIGH_BACKLOG_PART = 0.4;
+const HIGH_BACKLOG_SHARE = 0.4;
 
 type Whose = { readonly account?: string; readonly about: string };
 
@@ -115,7 +115,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
 /** Warns before `max_backlog` pauses a sender, and names the link with the largest backlog. */
 function* highBacklog(core: AnyCore): Iterable<Found> {
   const { usedBytes, bytesMax } = core.backlogBound;
-  const links = usedBytes > bytesMax * HIGH_BACKLOG_PART ? queuesByLink(core) : [];
+  const links = usedBytes > bytesMax * HIGH_BACKLOG_SHARE ? queuesByLink(core) : [];
   if (links.length === 0) return;
   const [[whose, queues]] = largestOf(links, ([, all]) => all.reduce((sum, each) => sum + each.heldBytes, 0));
   const used = `waiting messages take ${Math.round((100 * usedBytes) / bytesMax)} % of max_backlog`;

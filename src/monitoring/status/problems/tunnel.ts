@@ -8,7 +8,7 @@ import { flag } from "../../../protocol/documents.ts";
 import type { TunnelCore } from "../../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../../tunnel/dialing/outages.ts";
 import { namesText } from "../../api/format.ts";
-import { judgementsOf } from "../delivery/delivery.ts";
+import { assessmentsOf } from "../delivery/delivery.ts";
 import { failoverFault, freezeFault, secondsText } from "../delivery/delivery-faults.ts";
 import { faultOfCluster } from "../delivery/outage-faults.ts";
 import type { RouteFault } from "../delivery/route-watch.ts";
@@ -43,7 +43,7 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
   const { freeze } = tunnel.load;
   const faults = [
     faultOfCluster(tunnel),
-    ...judgementsOf(core).map(({ fault }) => fault),
+    ...assessmentsOf(core).map(({ fault }) => fault),
     freeze !== null && core.now() - freeze.endedAt < RECENT_MILLIS ? freezeFault(freeze) : null,
     ...Array.from(tunnel.regions.values(), ({ name, lastFailover: last }) =>
       last !== null && core.now() - last.endedAt < RECENT_MILLIS ? failoverFault(name, last) : null,

@@ -7,7 +7,7 @@ import { type Row, remainderRow, valuesMaxAt, weightOf } from "./row.ts";
 /**
  * A token value with at least this share of its link's traffic keeps its own row, even if the token varies.
  */
-const KEPT_PART = 1 / 200;
+const OWN_ROW_SHARE = 1 / 200;
 /** The number of extra remainder rows allowed for links. It is limited because a peer may invent region
  *  names. */
 const LINKS_MAX = 200;
@@ -28,7 +28,7 @@ export function* folded(all: Iterable<Row>): Sliced<Row[]> {
     if (index % ROWS_AT_ONCE === 0) yield;
   }
   for (const entries of groups.values())
-    yield* foldTokens(entries, 0, totals.get(linkKeyOf(entries[0]!.row))! * KEPT_PART);
+    yield* foldTokens(entries, 0, totals.get(linkKeyOf(entries[0]!.row))! * OWN_ROW_SHARE);
   return yield* summed(groups.values().flatMap((entries) => entries.values().map(rowOf)));
 }
 
@@ -43,7 +43,7 @@ interface Entry {
 }
 
 /** Folds the tokens from `index` on. The entries have the same number of tokens, and agree before `index`. */
-function* foldTokens(entries: readonly Entry[], index: number, keptWeight: number): Sliced<void> {
+function* foldTokens(entries: readonly Entry[], index: number, ownRowWeight: number): Sliced<void> {
   if (entries.length === 1 || index === entries[0]!.tokens.length) return;
   yield;
   const byValue = () => Map.groupBy(entries, ({ tokens }) => tokens[index]!);
@@ -57,10 +57,10 @@ function* foldTokens(entries: readonly Entry[], index: number, keptWeight: numbe
     if (value === ">" || !(varies || same.every((entry) => foldedRests.has(restOf(entry))))) continue;
     // A value with a digit, such as `device17`, is taken for an identifier and folded whatever its weight.
     const isIdentifier = index > 0 && /\d/.test(value);
-    if (!isIdentifier && same.reduce((sum, { row }) => sum + weightOf(row), 0) >= keptWeight) continue;
+    if (!isIdentifier && same.reduce((sum, { row }) => sum + weightOf(row), 0) >= ownRowWeight) continue;
     for (const { tokens } of same) tokens[index] = "*";
   }
-  for (const same of byValue().values()) yield* foldTokens(same, index + 1, keptWeight);
+  for (const same of byValue().values()) yield* foldTokens(same, index + 1, ownRowWeight);
 }
 
 /**

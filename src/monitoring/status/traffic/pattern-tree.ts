@@ -10,9 +10,9 @@ import { type CountedLink, type Row, type RowCounts, valuesMaxAt } from "./row.t
 import { type Tokens, WILDCARD } from "./tokens.ts";
 
 /** A heavy hitter has at least this share of the total weight of all messages so far. */
-const HEAVY_PART = 1 / 8_192;
+const HEAVY_SHARE = 1 / 8_192;
 /** The share of the nodes that is reserved for heavy hitters. */
-const RESERVED_PART = 1 / 2;
+const RESERVED_SHARE = 1 / 2;
 /**
  * As the reserved nodes are used up, the weight required of a heavy hitter rises to this multiple. Otherwise
  * thousands of keys just above the threshold could leave no room for a heavier key.
@@ -73,7 +73,7 @@ class Root extends Node {
     readonly account: string,
     readonly stream: string,
     readonly tokenCount: number,
-    readonly isCut: boolean,
+    readonly isTruncated: boolean,
   ) {
     super(null, "", 0, 0, 0, 0);
   }
@@ -145,14 +145,14 @@ export class PatternTree {
 
   /** @hot */
   #root({ link, accountId, account, streamFrom, streamTo }: TrafficGroup, buf: Uint8Array): Root | null {
-    const { count, isCut } = this.tokens;
-    const groupHash = keyOf(keyOf(link.hash, accountId), 2 * count + Number(isCut));
+    const { count, isTruncated } = this.tokens;
+    const groupHash = keyOf(keyOf(link.hash, accountId), 2 * count + Number(isTruncated));
     const key = keyOf(groupHash, hashBytes(groupHash, buf, streamFrom, streamTo));
     const known = this.#nodes.get(key);
     this.#key = key;
     if (known instanceof Root) {
       const isSameGroup = known.link === link && known.account === account;
-      const isSameShape = known.tokenCount === count && known.isCut === isCut;
+      const isSameShape = known.tokenCount === count && known.isTruncated === isTruncated;
       const { stream } = known;
       return isSameGroup && isSameShape && isText(buf, streamFrom, streamTo, stream, 0, stream.length)
         ? known
@@ -160,7 +160,7 @@ export class PatternTree {
     }
     if (known !== undefined || !this.#admits(key, true)) return null;
     // Allocates only for a new node.
-    const root = new Root(link, account, latin1TextOf(buf, streamFrom, streamTo), count, isCut);
+    const root = new Root(link, account, latin1TextOf(buf, streamFrom, streamTo), count, isTruncated);
     this.#keep(key, root);
     return root;
   }
@@ -200,10 +200,10 @@ export class PatternTree {
     const { size } = this.#nodes;
     const hasOwnRoom = (this.#nodesByLink.get(this.#link) ?? 0) < LINK_NODES;
     if (size >= this.nodesMax + (hasOwnRoom ? EXTRA_NODES : 0)) return false;
-    const freePart = hasOwnRoom ? 1 : (this.nodesMax - size) / this.nodesMax;
-    const reserveUsed = Math.max(0, 1 - freePart / RESERVED_PART);
+    const freeShare = hasOwnRoom ? 1 : (this.nodesMax - size) / this.nodesMax;
+    const reserveUsed = Math.max(0, 1 - freeShare / RESERVED_SHARE);
     if (this.#completesPath || (parentHasRoom && reserveUsed === 0)) return true;
-    const heavyWeight = this.#totalWeight * HEAVY_PART * (1 + (HEAVY_FACTOR_MAX - 1) * reserveUsed);
+    const heavyWeight = this.#totalWeight * HEAVY_SHARE * (1 + (HEAVY_FACTOR_MAX - 1) * reserveUsed);
     // Allocates only once.
     this.#filter ??= new MultistageFilter();
     this.#isHeavy = this.#completesPath = this.#filter.add(key, this.#weight) >= heavyWeight;
@@ -237,8 +237,8 @@ function rowOf(node: Node, isDenied: boolean): Row {
   const path: string[] = [];
   let top = node;
   for (; top.parent !== null; top = top.parent) path.unshift(top.subject.slice(top.from, top.to) || "*");
-  const { link, account, stream, tokenCount, isCut } = top as Root;
-  const isWhole = path.length === tokenCount && !isCut;
+  const { link, account, stream, tokenCount, isTruncated } = top as Root;
+  const isWhole = path.length === tokenCount && !isTruncated;
   const { messages, bytes, droppedMessages, droppedBytes } = node;
   const pattern = (isWhole ? path : [...path, ">"]).join(".");
   const example = isWhole ? node.subject : "";

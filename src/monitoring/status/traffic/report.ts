@@ -148,12 +148,12 @@ function shownRows(row: Row, link: LinkTraffic): TrafficRow[] {
     const { messages, bytes } = rounded(VOLUMES[verdict](row));
     if (messages === 0) return [];
     const hasCost = verdict === "sent" && cost !== undefined;
-    const price = hasCost ? { cost: cost * partOf(bytes, sent.bytes) } : {};
-    return { ...names, verdict, messages, bytes, share: partOf(bytes, linkBytes), ...price };
+    const price = hasCost ? { cost: cost * shareOf(bytes, sent.bytes) } : {};
+    return { ...names, verdict, messages, bytes, share: shareOf(bytes, linkBytes), ...price };
   });
 }
 
-function partOf(part: number, whole: number): number {
+function shareOf(part: number, whole: number): number {
   return whole === 0 ? 0 : Math.min(1, part / whole);
 }
 

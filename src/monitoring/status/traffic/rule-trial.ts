@@ -123,7 +123,7 @@ export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Gene
         const isDenied = row.verdict === "denied";
         const effect =
           row.account === ""
-            ? doubted(isDenied ? link.loosened : link.tightened, "remainder")
+            ? uncertain(isDenied ? link.loosened : link.tightened, "remainder")
             : effectAtRegion(row, change);
         if (effect !== null) add(isDenied ? tried.allowed : tried.stopped, row, effect);
         yield;
@@ -192,7 +192,8 @@ function effectOnSent(row: TrafficRow, { before, after }: ChangedRules): Effect 
   // Responses pass an allow list by their tag, so only deny lists stop them for certain.
   const [wide, narrow] = isInbox(row) ? [denyLists(before), denyLists(after)] : [before, after];
   const rule = stricterRule(pattern, wide, narrow);
-  if (rule === undefined) return isInbox(row) ? doubted(stricterRule(pattern, before, after), "inbox") : null;
+  if (rule === undefined)
+    return isInbox(row) ? uncertain(stricterRule(pattern, before, after), "inbox") : null;
   const isAll = passingParts(pattern, [...wide, ...narrow]).length === 0;
   return isAll ? { rule: rule.name } : partly(row, rule, wide, narrow);
 }
@@ -203,11 +204,11 @@ function effectOnDenied(row: TrafficRow, { before, after }: ChangedRules): Effec
   const rule = stricterRule(pattern, after, before);
   if (rule !== undefined)
     return passesAll(pattern, after) ? { rule: rule.name } : partly(row, rule, after, before);
-  if (passesAll(pattern, [...before, ...after])) return doubted(anyStricterRule(after, before), "named");
-  return isInbox(row) ? doubted(stricterRule(pattern, denyLists(after), denyLists(before)), "inbox") : null;
+  if (passesAll(pattern, [...before, ...after])) return uncertain(anyStricterRule(after, before), "named");
+  return isInbox(row) ? uncertain(stricterRule(pattern, denyLists(after), denyLists(before)), "inbox") : null;
 }
 
-function doubted(rule: Rule | undefined, unsure: Doubt): Effect | null {
+function uncertain(rule: Rule | undefined, unsure: Doubt): Effect | null {
   return rule === undefined ? null : { rule: rule.name, unsure };
 }
 

@@ -23,7 +23,7 @@ export class Tokens {
    * True if the subject continues after the last token that was read. The unique part of an inbox is never
    * read.
    */
-  isCut = false;
+  isTruncated = false;
   /** The hash of all tokens. */
   hash = 0;
   /** The hash of `hashes`, so subjects that differ only in numbers and identifiers have the same one. */
@@ -66,7 +66,7 @@ export class Tokens {
     this.from = from;
     this.to = Math.max(from, end);
     this.count = count;
-    this.isCut = end < subjectTo;
+    this.isTruncated = end < subjectTo;
     this.hash = all;
     this.patternHash = pattern;
   }
