@@ -1,5 +1,5 @@
-// Routes of the admin API and their handlers. All responses are JSON, except that of a tap, which is a
-// stream.
+// The routes of the admin API and their handlers. Every response is JSON, except for a tap, which streams its
+// response.
 
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -12,7 +12,7 @@ import { SuperClusterBusyError, type SuperClusterMonitor } from "./super-cluster
 /** The operations that the admin API can run on a server. */
 export interface AdminActions {
   reload(): Promise<Outcome>;
-  /** What a reload would change, with the current file or with this text instead. */
+  /** Returns what a reload would change. `text`, if given, replaces the configuration file. */
   plan(text?: string): Promise<Outcome>;
   reopen(): { readonly reopened: boolean } | Failure;
   lameDuck(): void;
@@ -25,13 +25,13 @@ export interface AdminActions {
   config(): object;
   /** Internal state, for diagnosis. */
   state(): Sliced<object>;
-  /** A copy of a connection's traffic as JSON lines; or why it is not available. */
+  /** Streams a copy of a connection's traffic as JSON lines, or returns why that is not possible. */
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets the standby take over. Resolves to null when it has, or else to the reason why it has not. */
+  /** Lets the standby take over. Resolves to null on success, and otherwise to the reason for the failure. */
   yieldRole(): Promise<string | null>;
-  /** The gateway name of the active server of our region. */
+  /** The gateway name of our region's active server. */
   activeServer(): string;
   /** null unless the server is a tunnel. */
   superCluster(): Pick<SuperClusterMonitor, "dismiss" | "retire"> | null;
@@ -39,7 +39,7 @@ export interface AdminActions {
 
 export interface TapRequest {
   readonly link: string;
-  /** null: all accounts. */
+  /** null selects all accounts. */
   readonly account: string | null;
   readonly subject: string | null;
   readonly limit: number;
@@ -48,7 +48,7 @@ export interface TapRequest {
   readonly payload: boolean;
 }
 
-/** The changes made or planned, the errors of a configuration, or why it cannot be applied. */
+/** The result of a reload or a plan: the changes, the configuration's errors, or why it cannot be applied. */
 export type Outcome =
   | { readonly changes: readonly { readonly effect: string }[] }
   | { readonly diagnostics: readonly object[] }
@@ -107,7 +107,8 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
   "/-/retire": { POST: (acts) => acts.superCluster()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
 };
 
-/** 422: the configuration is invalid. 409: it is valid, but cannot be applied while the server runs. */
+/** The status is 422 for an invalid configuration, and 409 for a valid one that cannot be applied while the
+ *  server runs. */
 function outcome(of: Outcome): AdminResponse {
   if ("changes" in of) return done(of);
   return "diagnostics" in of ? done(of, 422) : done({ error: of.why }, 409);
@@ -130,7 +131,7 @@ function setLevel(acts: AdminActions, written: string): AdminResponse {
   return done({ level, before });
 }
 
-/** Default and maximum of each limit of a tap. */
+/** The default and the maximum for each of a tap's limits. */
 const TAP = {
   limit: { usual: 1_000, most: 1_000_000 },
   rate: { usual: 100, most: 10_000 },

@@ -1,5 +1,5 @@
-// The admin socket: all monitoring endpoints plus operations that change the server. File permissions are its
-// only access control: a process that can open the socket can do everything.
+// The HTTP server on the admin socket. It serves all monitoring endpoints, and the operations that change the
+// server. File permissions are its only access control: a process that can open the socket can do everything.
 
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
@@ -29,7 +29,8 @@ export class AdminServer {
     private readonly others: (request: Request, share: TimeBudget) => Response | Promise<Response>,
   ) {}
 
-  /** `received` is called with each request first. Throws an Error that names the path and the cause. */
+  /** Starts listening, or throws an Error that names the path and the cause. `received` is called before each
+   *  request is handled. */
   start(path: string, received: (request: Request) => void): void {
     try {
       this.#server = Bun.serve({
@@ -77,7 +78,6 @@ export class AdminServer {
   }
 }
 
-/** The response as JSON, made in slices. */
 function* shown(body: Sliced<object>): Sliced<Response> {
   return response(200, yield* jsonInSlices(yield* body, 0), "application/json");
 }

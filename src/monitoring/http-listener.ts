@@ -26,7 +26,7 @@ export class HttpListener implements PortOwner {
   constructor(
     private readonly at: BoundAddress & { readonly context?: SecureContext },
     private readonly answer: (request: Request) => Response | Promise<Response>,
-    /** Called when the port cannot be opened again; a retry follows. */
+    /** Called when reopening the port fails. The listener then retries. */
     private readonly failed: (why: string) => void,
   ) {
     this.#server = this.#open(at.port);
@@ -44,7 +44,7 @@ export class HttpListener implements PortOwner {
     return this.at.host === host && this.at.port === port && this.at.context === context;
   }
 
-  /** Requests in progress. */
+  /** The number of requests in progress. */
   get pending(): number {
     return this.#server.pendingRequests;
   }
@@ -59,7 +59,7 @@ export class HttpListener implements PortOwner {
     this.#reopen();
   }
 
-  /** Closes at once, including open connections. */
+  /** Closes the listener and its open connections immediately. */
   async close(): Promise<void> {
     this.#isStopped = true;
     await this.#server.stop(true);

@@ -1,4 +1,4 @@
-// Memory and CPU usage of this process, for /varz.
+// Measures this process's memory and CPU usage, for /varz and /metrics.
 
 import { availableParallelism } from "node:os";
 import type { ProcessFigures } from "./query/source.ts";

@@ -44,7 +44,7 @@ import { isOfRouter, type RouterSource } from "./query/source.ts";
 import type { SuperClusterMonitor } from "./super-cluster/super-cluster.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 
-/** The ways to query an endpoint. */
+/** The paths and subjects at which an endpoint can be queried. */
 interface RequestNames {
   /** Over HTTP, without the base path. */
   readonly path?: string;
@@ -52,7 +52,7 @@ interface RequestNames {
   readonly title?: string;
   /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
   readonly isProbe?: boolean;
-  /** Only a tunnel has it. It asks other tunnels, so its answer is a promise. */
+  /** True for an endpoint that only a tunnel has. It queries other tunnels, so its result is a promise. */
   readonly isOfSuperCluster?: boolean;
   /** The subject suffix after `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
   readonly server?: string;
@@ -69,10 +69,8 @@ interface RequestContext {
 
 export interface MonitorRequest extends RequestNames {
   readonly body: BodyShape;
-  /**
-   * Returns a JSON object or an HttpAnswer. For a request in the system account, null means that nothing is
-   * sent. Throws QueryError or RequestError.
-   */
+  /** Returns a JSON object or an HttpResponse. For a request in the system account, null means that nothing
+   *  is sent. Throws QueryError or RequestError. */
   answer(source: MonitorSource, given: GivenOptions, context: RequestContext): Sliced<object | null>;
 }
 
@@ -135,7 +133,7 @@ export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/trafficz", title: "Traffic by subject" }, TRAFFICZ_OPTIONS, trafficz),
   row({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
 
-  // The following endpoints belong to JetStream or the Go runtime, so the answers are empty.
+  // The following endpoints belong to JetStream or the Go runtime, so their responses are empty.
   row({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),
   row({ path: "/raftz", title: "Raft" }, NO_OPTIONS, () => new HttpAnswer(NO_RAFT, TEXT, 404)),
   row({ server: "RAFTZ" }, NO_OPTIONS, () => ({})),
@@ -169,7 +167,7 @@ export const REQUESTS: readonly MonitorRequest[] = [
   }),
 ];
 
-/** `path`: without the base path. */
+/** `path` must not include the base path. */
 export function requestAt(path: string): MonitorRequest | undefined {
   const name = path === "/subscriptionsz" ? "/subsz" : path;
   return REQUESTS.find((request) => request.path === name);
@@ -193,8 +191,8 @@ function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<
   };
 }
 
-/** Shows what only a router has. A tunnel answers with the fields of `empty`, so that tools need not know
- *  what they ask. */
+/** Wraps an endpoint that only a router has. A tunnel responds with the fields of `empty`, so that tools need
+ *  not know which kind of server they query. */
 function ofRouter<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
   return (source, options, context) =>
     isOfRouter(source) ? show(source, options, context) : { ...head(source), ...empty };

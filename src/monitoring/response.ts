@@ -1,5 +1,5 @@
-// HTTP responses of monitoring: their headers, and long bodies. Long bodies are sent in chunks, as fast as
-// the client reads, and the bytes that are kept for slow clients are limited.
+// Builds monitoring's HTTP responses. A long body is sent in chunks, as fast as the client reads it, and the
+// memory held for slow clients is limited.
 
 import { SERVER_HEADER } from "../lib/version.ts";
 
@@ -26,7 +26,7 @@ export function errorResponse(status: number, body: string, headers: Record<stri
 /** Maximum number of unsent bytes for all clients together: enough for two responses of the maximum size. */
 const UNSENT_BYTES_MAX = 192 * 1_048_576;
 
-/** Shorter bodies are given to the runtime at once. */
+/** The chunk size. A body up to this size is passed to Bun in one piece. */
 const CHUNK_BYTES = 262_144;
 
 export class LongBodies {
@@ -48,7 +48,7 @@ export class LongBodies {
       this.#bytes -= length;
       to.close();
     };
-    /** The connection was closed before the end. */
+    /** Called if the connection closes before the whole body is sent. */
     const cancel = (): void => {
       this.#bytes -= length;
     };

@@ -20,9 +20,9 @@ import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
 const URL_BYTES_MAX = 8_192;
 
 export interface MonitorOptions {
-  /** Port 0: any free port. null: no HTTP listener. */
+  /** null if there is no HTTP listener. Port 0 selects any free port. */
   readonly clear: BoundAddress | null;
-  /** null: no HTTPS listener. */
+  /** null if there is no HTTPS listener. */
   readonly secure: (BoundAddress & { readonly context: SecureContext }) | null;
   /** "" or `/path` without a trailing slash. */
   readonly basePath: string;
@@ -64,7 +64,6 @@ export class MonitorServer {
     this.stage(options).use();
   }
 
-  /** The open listeners. */
   get listeners(): HttpListener[] {
     return [this.#clear, this.#secure].filter((listener) => listener !== null);
   }
@@ -77,8 +76,8 @@ export class MonitorServer {
     return this.#secure?.port ?? 0;
   }
 
-  /** Opens the listeners that the options add. Calling `use` of the result then closes the listeners that are
-   *  no longer configured. Throws as `open` does. */
+  /** Prepares a reload by opening the new listeners. The result's `use()` then closes the listeners that are
+   *  no longer configured, and `drop()` undoes the preparation. Throws as `open()` does. */
   stage(options: MonitorOptions): Staged & { readonly ports: MonitorPorts } {
     const stage = new Stage();
     const before = [this.#clear, this.#secure];
@@ -126,7 +125,7 @@ export class MonitorServer {
     }
   }
 
-  /** Answers a request. The admin socket calls this too, with its own base path and time budget (`share`). */
+  /** Handles a request. The admin socket calls this too, with its own base path and time budget. */
   answer(
     request: Request,
     basePath = this.#options.basePath,
@@ -150,7 +149,7 @@ export class MonitorServer {
     return (isCrowded ? null : share.run(work)) ?? this.#refuse();
   }
 
-  /** Static files do not count against the time share of monitoring. */
+  /** Static files do not count against monitoring's time budget. */
   async #answerDashboard(path: string, headers: Headers): Promise<Response> {
     this.#count(DASHBOARD_PATH);
     if (this.#hasTooManyOpen) return this.#refuse();
@@ -162,7 +161,7 @@ export class MonitorServer {
     }
   }
 
-  /** The wait for other tunnels does not hold up other requests. */
+  /** Waits for the other tunnels outside the time budget, so that other requests are not held up. */
   async #answerForSuperCluster(
     endpoint: MonitorRequest,
     query: string,

@@ -1,8 +1,8 @@
-// Build of the dashboard's browser files from src/monitoring/dashboard. `bun src/main.ts` builds them on the
-// first request, in a few milliseconds; a binary has no sources, so packaging/build.ts replaces this module
-// with the built files.
+// Builds the dashboard's browser files from src/monitoring/dashboard. When Isthmus runs from source, the
+// first request builds them, which takes a few milliseconds. A binary has no sources, so packaging/build.ts
+// replaces this module with the built files.
 
-/** File name without folder, such as `app.js`, to its text. */
+/** Each file's text, keyed by its name, such as `app.js`. */
 export type DashboardFiles = Readonly<Record<string, string>>;
 
 const SOURCES = `${import.meta.dir}/dashboard`;

@@ -1,13 +1,13 @@
-// The dashboard below /ui/: static files. It reads all data from the JSON endpoints beside it, so it shows
-// nothing that its user cannot request.
+// Serves the dashboard's static files below /ui/. The dashboard reads all its data from the JSON endpoints,
+// so it shows nothing that its user could not request directly.
 
 import { buildDashboard, type DashboardFiles } from "./ui-build.ts";
 
 /** The dashboard's path after the base path. */
 export const DASHBOARD_PATH = "/ui/";
 
-/** Allows only files of this server: no inline scripts or styles, no text parsed as HTML, no embedding in
- *  frames. */
+/** The Content Security Policy allows only this server's files. It forbids inline scripts and styles, parsing
+ *  text as HTML, and embedding in frames. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",

@@ -1,4 +1,4 @@
-// The answer of /explainz in words, for `isthmus explain` and the dashboard.
+// Turns the response of /explainz into text, for `isthmus explain` and the dashboard.
 
 import { regionOf } from "../../lib/region-name.ts";
 import type {

@@ -1,4 +1,4 @@
-// Formats numbers, durations and times for display, and parses those of the endpoints.
+// Formats numbers, durations and times for display, and parses the endpoints' times and durations.
 
 import type { Sent } from "./shapes/gatewayz.ts";
 
@@ -43,7 +43,7 @@ export function sentText(sent: Sent | undefined): string {
   return parts.join(", ");
 }
 
-/** Formats the part of the bytes that compression has saved: "81 %"; "" if it has saved nothing. */
+/** Formats the share of bytes that compression has saved, such as "81 %". Returns "" if it saved nothing. */
 export function savedText(sent: Sent | undefined): string {
   if (sent === undefined || sent.saved_bytes <= 0) return "";
   return `${Math.floor((100 * sent.saved_bytes) / (sent.saved_bytes + sent.wire_bytes))} %`;

@@ -8,9 +8,8 @@ import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { RemoteFields, TrafficClassFields } from "./shapes/parts.ts";
 import type { Routez } from "./shapes/routez.ts";
 
-/**
- * oneway: a gateway with a connection in only one direction. down: closed, or dialing fails. off: disabled.
- */
+/** "oneway" is a gateway that is connected in only one direction. "down" means that the connection has closed
+ *  or that dialing fails, and "off" that the remote is disabled. */
 export type LinkHealth = "up" | "oneway" | "connecting" | "down" | "standby" | "off";
 
 export type LinkKind = "gateway" | "route" | "hub" | "spoke";
@@ -28,21 +27,21 @@ export interface LinkSummary {
   readonly id?: number;
   /** The name that the peer gives itself. */
   readonly name: string;
-  /** The region of a gateway, else the cluster of the peer; if that is unknown, the name of the link. */
+  /** A gateway's region, or another peer's cluster. If that is unknown, it is the link's name. */
   readonly cluster: string;
   /** The account of a leaf node link; "" for gateways, which carry all accounts. */
   readonly account: string;
   readonly state: LinkHealth;
   /** Why the link is not up. */
   readonly why: string;
-  /** When the link came up or went down; null: unknown. */
+  /** When the link came up or went down, in milliseconds since 1970; null if that is unknown. */
   readonly since: number | null;
   readonly nextAttempt: number | null;
   readonly rttMillis: number | null;
   /** Totals since the connections were opened: sent to the peer and received from it. */
   readonly out: LinkCounts;
   readonly in: LinkCounts;
-  /** Bytes on the wire to another region, by the date in UTC. Absent for leaf nodes. */
+  /** The bytes sent to another region today and this month (UTC). Only gateways have this field. */
   readonly sent?: { readonly today: Sent; readonly month: Sent };
   readonly pendingBytes: number;
   readonly suppressed: number;
@@ -123,7 +122,7 @@ export function busiestAccount(gatewayz: Gatewayz, gateway: string, systemAccoun
   return (accounts.find(({ name }) => name !== systemAccount) ?? accounts[0])?.name ?? "$G";
 }
 
-/** `now`: the server's time in UTC. */
+/** `now` is the server's time, as RFC 3339 text in UTC. */
 function gatewayLink(
   name: string,
   outbound: OutboundGateway | undefined,
@@ -356,7 +355,7 @@ export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
   return [...up, ...down];
 }
 
-/** All connections to one server as one link. */
+/** Combines all route connections to one server into one link. */
 function routeLink(connections: Routez["routes"]): LinkSummary {
   const first = connections[0]!;
   const sum = (count: (route: typeof first) => number): number =>

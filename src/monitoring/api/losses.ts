@@ -1,5 +1,5 @@
-// What the command line and the dashboard say about lost and unconfirmed messages. docs/operate/losses.md
-// defines the terms.
+// The texts about lost and unconfirmed messages that the command line and the dashboard share.
+// docs/operate/losses.md defines the terms.
 
 import { duration, timeOf } from "./format.ts";
 import type { RegionLoss } from "./shapes/statusz.ts";
@@ -29,7 +29,6 @@ const CAUSE_TEXTS = {
 
 export type IncidentCause = keyof typeof CAUSE_TEXTS;
 
-/** Adds up the counts of these incidents. */
 export function lossCountsOf(losses: readonly RegionLoss[]): Record<LossCount, number> {
   return {
     lost_messages: losses.reduce((sum, loss) => sum + loss.lost_messages, 0),
@@ -48,10 +47,11 @@ export function lossAmount(loss: RegionLoss): string {
   return amountText([loss], loss.accounts.length === 0 ? "" : ` of ${loss.accounts.join(", ")}`, "");
 }
 
-/** `whose` follows the word "messages", and `when` follows the counts. */
+/** `whose` is inserted after the word "messages", and `when` after the counts. */
 function amountText(losses: readonly RegionLoss[], whose: string, when: string): string {
   const { lost_messages: lost, unconfirmed_messages: unconfirmed, ...rest } = lossCountsOf(losses);
-  // Always mention the time without a link: far more messages may have been lost in it than were counted.
+  // Always mention how long the link was down, because far more messages may have been lost during that time
+  // than were counted.
   const gap = Math.max(...losses.map(({ no_link_ms }) => no_link_ms));
   const during = gap === 0 ? "" : ` in ${duration(gap)} without a link`;
   if (lost + unconfirmed === 0) return `an unknown number of messages${whose} possibly lost${when || during}`;
@@ -66,7 +66,8 @@ export function messagesText(messages: number): string {
   return `${messages.toLocaleString("en-US")} ${messages === 1 ? "message" : "messages"}`;
 }
 
-/** Such as "a connection closed; the link was down". A cause that only a newer peer knows keeps its name. */
+/** Such as "a connection closed; the link was down". An unknown cause from a newer peer is shown by its
+ *  name. */
 export function causesText({ causes }: RegionLoss): string {
   const texts = causes.map((cause) =>
     Object.hasOwn(CAUSE_TEXTS, cause) ? CAUSE_TEXTS[cause as IncidentCause] : cause,

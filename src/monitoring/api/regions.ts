@@ -1,5 +1,5 @@
-// Combines the gateway links of a region's servers into one link, and puts our own region into words. For
-// the dashboard.
+// Combines the gateway links to a region's servers into one link, and describes the roles of our own region's
+// servers. Only the dashboard uses this file.
 
 import type { LinkHealth, LinkSummary } from "./links.ts";
 import type { OwnRegion } from "./shapes/gatewayz.ts";
@@ -15,13 +15,14 @@ export interface RegionLink extends LinkSummary {
 /** A lower rank is a better state. */
 const RANKS: Record<LinkHealth, number> = { up: 0, oneway: 1, standby: 2, down: 3, connecting: 4, off: 5 };
 
-/** Returns one link for each region but our own. It has the state of the region's best server. */
+/** Returns one link for each other region. Its state is the best state among the links to that region's
+ *  servers. */
 export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | undefined): RegionLink[] {
   const gateways = links.filter(({ kind, cluster }) => kind === "gateway" && cluster !== own?.name);
   return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(combined);
 }
 
-/** The counts are those of the best link. A standby's link would count every message as suppressed. */
+/** Uses only the best link's counts, because a link to a standby counts every message as suppressed. */
 function combined(servers: readonly LinkSummary[]): RegionLink {
   const rank = ({ state }: LinkSummary): number => RANKS[state];
   const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;

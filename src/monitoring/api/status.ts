@@ -1,4 +1,4 @@
-// Puts /statusz and /superclusterz into words, for `isthmus status` and the dashboard.
+// Turns /statusz and /superclusterz into text, for `isthmus status` and the dashboard.
 
 import { duration, many, timeOf } from "./format.ts";
 import { lossSummary } from "./losses.ts";
@@ -29,13 +29,13 @@ export function deliveryText({ state, hop }: Pick<SuperClusterLink, "state" | "h
   return hop === undefined ? state : `${state}: ${hop}`;
 }
 
-/** Such as "EU, US" or "1000 accounts: EU, US, …"; "" if it is not a problem of accounts. */
+/** Such as "EU, US" or "1000 accounts: EU, US, …"; "" if the problem does not concern accounts. */
 export function accountsText({ accounts, account_count: count }: RegionProblem): string {
   const names = accounts.join(", ");
   return count > accounts.length ? `${count} accounts: ${names}, …` : names;
 }
 
-/** Such as "for 5 s"; "" if its start is not known. `now`: in milliseconds since 1970. */
+/** Such as "for 5 s"; "" if the problem's start is unknown. `now` is in milliseconds since 1970. */
 export function ageText({ since }: RegionProblem, now: number): string {
   const start = timeOf(since);
   return start === null ? "" : `for ${duration(Math.max(1_000, now - start))}`;

@@ -1,4 +1,4 @@
-// What `isthmus traffic`, `isthmus plan` and the dashboard make of /trafficz: sums, order and texts.
+// Adds up, sorts and formats the rows of /trafficz, for `isthmus traffic`, `isthmus plan` and the dashboard.
 
 import { bytes, count, duration, namesText } from "./format.ts";
 import {
@@ -33,7 +33,8 @@ export function subjectKeyOf({ from, region, direction, account, pattern, stream
   return JSON.stringify([from, region, direction, account, pattern, stream]);
 }
 
-/** Adds up the counts of several servers, each with all its rows. The rows are in no order. */
+/** Adds up the counts of several servers, each of which must include all its rows. The result is not
+ *  sorted. */
 export function sumOfTraffic(all: readonly Pick<Trafficz, "seconds" | "links" | "rows">[]) {
   const byLink = Map.groupBy(
     all.flatMap((each) => each.links),
@@ -64,7 +65,7 @@ function sumOfLinks(links: readonly LinkTraffic[]): LinkTraffic {
   };
 }
 
-/** The volume and the number of the rows of each verdict. */
+/** Returns the total volume and the number of rows for each verdict. */
 export function totalsOf(rows: readonly TrafficRow[]): Trafficz["totals"] {
   return byVerdict((verdict) => {
     const own = rows.filter((row) => row.verdict === verdict);
@@ -134,7 +135,7 @@ export function shareText(share: number): string {
   return share > 0 && share < 0.001 ? "<0.1 %" : `${(100 * share).toFixed(1)} %`;
 }
 
-/** The cost of a minute is small, so it has two significant digits, and at least two decimal places. */
+/** Formats two significant digits and at least two decimal places, because one minute's cost is small. */
 export function costText(cost: number | undefined): string {
   if (cost === undefined) return "";
   if (cost < 1e-6) return cost === 0 ? "0" : "<0.000001";

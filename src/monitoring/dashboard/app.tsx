@@ -72,7 +72,7 @@ export function App(): JSX.Element {
   );
 }
 
-/** Shows an error of a page in its place; the tabs and the other pages still work. */
+/** If a page throws, this shows the error in its place, so that the tabs and the other pages still work. */
 function Content({ tab: { page: Page }, path }: { tab: Tab; path: readonly string[] }): JSX.Element {
   const [error] = useErrorBoundary();
   if (error !== undefined) return <p class="trouble">This page cannot be shown: {String(error)}</p>;

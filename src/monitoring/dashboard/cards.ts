@@ -1,5 +1,5 @@
-// Makes the cards of the map: one for each other region, one for all leaf node links to the same cluster,
-// and one for all routes.
+// Builds the map's cards: one for each other region, one for all leaf node links to the same cluster, and one
+// for all routes.
 
 import { many } from "../api/format.ts";
 import { isAccepted, type LinkHealth, type LinkSummary } from "../api/links.ts";
@@ -10,15 +10,15 @@ import type { RegionReport, Statusz } from "../api/shapes/statusz.ts";
 type Shown = "key" | "kind" | "name" | "why" | "since" | "nextAttempt" | "rttMillis";
 
 export interface Card extends Pick<LinkSummary, Shown> {
-  /** degraded: some of its links are down, or the region reports a problem. */
+  /** "degraded" means that some of the card's links are down, or that the region reports a problem. */
   readonly state: LinkHealth | "degraded";
-  /** At least one. */
+  /** Never empty. */
   readonly links: readonly LinkSummary[];
   /** The state that the region reports about itself. */
   readonly report?: RegionReport;
 }
 
-/** The worst first. */
+/** Ordered from worst to best. */
 const STATES: readonly LinkHealth[] = ["down", "oneway", "connecting", "up", "standby", "off"];
 
 type Status = Pick<Statusz, "regions" | "problems">;

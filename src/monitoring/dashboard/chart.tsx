@@ -8,7 +8,7 @@ import { clock } from "./clock.ts";
 export interface Line {
   readonly title: string;
   readonly values: readonly (number | null)[];
-  /** "out" is a solid line and "in" a dashed one, so that they differ not only in colour. */
+  /** "out" is drawn solid and "in" dashed, so that colour is not the only difference. */
   readonly of: "out" | "in";
 }
 

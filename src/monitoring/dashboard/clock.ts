@@ -2,7 +2,6 @@
 
 import { NONE } from "../api/format.ts";
 
-/** The language of the browser, for times. */
 const LANGUAGE = languageOf(globalThis.navigator?.language);
 
 /** Formats a time of day in the user's time zone, with the date unless it is today. */

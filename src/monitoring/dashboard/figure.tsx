@@ -1,4 +1,4 @@
-// One figure in the row above a map.
+// One key figure in the row above a map, with its label and a line of detail.
 
 import type { JSX } from "preact";
 

@@ -1,4 +1,4 @@
-// The charts of the last hour of one series.
+// The charts that show the last hour of one series.
 
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, duration, perSecond } from "../api/format.ts";
@@ -7,10 +7,8 @@ import { urlOf } from "./api.ts";
 import { Chart, type Line } from "./chart.tsx";
 import { useAsked } from "./hooks.ts";
 
-/**
- * `name`: the key of a series in /historyz. `sum`: for a series that sums many peers, text to append to the
- * title.
- */
+/** `name` is a series' key in /historyz. If the series adds up many peers, `sum` is a text to append to the
+ *  titles. */
 export function HistoryCharts({ name, sum }: { name: string; sum?: string }): JSX.Element | null {
   const { answer } = useAsked<Historyz>(urlOf("historyz", { series: name }));
   if (answer === null) return null;

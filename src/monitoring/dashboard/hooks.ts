@@ -22,7 +22,7 @@ export interface Asked<T> {
   readonly error: string;
 }
 
-/** Polls an endpoint at a fixed rate while the page is visible. */
+/** Polls an endpoint at a fixed rate while the page is visible. A `url` of null suspends the polling. */
 export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): Asked<T> {
   const live = useContext(LiveContext)!;
   const [state, setState] = useState<Asked<T> & { url: string | null }>({ url, answer: null, error: "" });
@@ -59,7 +59,7 @@ export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): 
   return state.url === url ? state : { answer: null, error: "" };
 }
 
-/** Polls the traffic by subject: that of the super-cluster on a tunnel, else that of this server. */
+/** Polls the traffic by subject. A tunnel shows the whole super-cluster's traffic, and a router its own. */
 export function useTraffic(params: Params): Asked<Trafficz> {
   const { picture, isTunnel, price } = useLive();
   const url =
@@ -103,7 +103,8 @@ function decoded(part: string): string {
   }
 }
 
-/** Returns the value once it has not changed for `millis`; used for text input. */
+/** Returns the value once it has been unchanged for `millis`, so that typing does not send a request per
+ *  key. */
 export function useResting<T>(value: T, millis = 250): T {
   const [resting, setResting] = useState(value);
   useEffect(() => {

@@ -88,7 +88,7 @@ function useBusiestAccount(gateway: string | null): string | null {
 interface ExplorerProps {
   readonly links: readonly LinkSummary[];
   readonly link: LinkSummary;
-  /** null: not known yet. */
+  /** null until the account is known. */
   readonly account: string | null;
   onLink(key: string): void;
   onAccount(name: string): void;
@@ -192,7 +192,7 @@ function pageOf(
   return { subjects, total, isCut: of?.subscriptions_truncated ?? false, mode };
 }
 
-/** A form that shows who would receive a message, from /explainz. `children`: further fields of the form. */
+/** A form that uses /explainz to show who would receive a message. `children` are additional form fields. */
 function ExplainPanel(props: { account: string; children?: ComponentChildren }): JSX.Element {
   const { account, children } = props;
   const [subject, setSubject] = useState("");

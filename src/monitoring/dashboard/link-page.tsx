@@ -148,7 +148,7 @@ const TUNNELED: readonly Column<TunneledConnection>[] = [
   figure("Dropped", ({ connection }) => count(connection.dropped)),
 ];
 
-/** The connections of nats-servers that pass this tunnel on one link. */
+/** Lists the nats-servers' connections that pass through this tunnel on one link. */
 function TunneledPanel({ connections }: { connections: readonly TunneledConnection[] }): JSX.Element {
   return (
     <section class="panel" aria-label="Connections">
@@ -195,7 +195,7 @@ const DROPS: readonly Column<TrafficClassDrop>[] = [
   figure("Dropped bytes", (drop) => bytes(drop.bytes)),
 ];
 
-/** What waits in each traffic class of a slow link, and which messages were dropped and why. */
+/** Shows what is queued in each traffic class of a slow link, and which messages were dropped and why. */
 function TrafficClassesPanel({
   traffic_classes: trafficClasses = [],
   traffic_class_drops: drops = [],

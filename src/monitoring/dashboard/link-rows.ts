@@ -6,7 +6,7 @@ import type { Card } from "./cards.ts";
 import { type Rate, rateOf } from "./rates.ts";
 
 export interface LinkRow extends Readonly<Record<Rate, number | null>> {
-  /** The link that the row leads to. */
+  /** The key of the link whose page this row opens. */
   readonly key: string;
   readonly name: string;
   readonly state: Card["state"];

@@ -13,7 +13,7 @@ import { ask, type Params, urlOf } from "./api.ts";
 
 export const POLL_MILLIS = 2_000;
 
-/** The least time between two polls of the super-cluster, for each of which a tunnel asks all other
+/** The minimum time between two polls of the super-cluster. Each poll makes the tunnel query all other
  *  servers. */
 export const SUPER_CLUSTER_POLL_MILLIS = 5_000;
 
@@ -41,9 +41,9 @@ export interface Picture {
 
 export class Live {
   picture: Picture | null = null;
-  /** Only a tunnel has it; null before the first response. */
+  /** null until the first response, and always null for a router. */
   superCluster: Superclusterz | null = null;
-  /** The price of a gigabyte that the user has entered; "": the configured one. */
+  /** The price per GB that the user has entered; "" selects the configured price. */
   price = "";
   #pictureError = "";
   #superClusterError = "";
@@ -65,7 +65,7 @@ export class Live {
     return this.#pictureError || this.#superClusterError;
   }
 
-  /** The problems and losses to show: on a tunnel those of the super-cluster, once it is known. */
+  /** The problems and losses to show. A tunnel shows the super-cluster's, once they have been received. */
   get findings(): Superclusterz | Statusz | null {
     return this.superCluster ?? this.picture?.status ?? null;
   }
@@ -89,7 +89,7 @@ export class Live {
     this.#tick();
   }
 
-  /** Also polls this leaf node; null: only the busiest. */
+  /** Includes this leaf node in the polls even if it is not among the busiest. null ends that. */
   follow(leaf: number | null): void {
     if (this.#leaf === leaf) return;
     this.#leaf = leaf;
@@ -140,7 +140,7 @@ export class Live {
     }
   }
 
-  /** Runs apart from the other polls, because it takes seconds if a server is silent. */
+  /** Runs separately from the other polls, because it takes seconds if a server does not respond. */
   async #readSuperCluster(): Promise<void> {
     const isDue = performance.now() - this.#superClusterAskedAt >= SUPER_CLUSTER_POLL_MILLIS;
     if (!this.isTunnel || !isDue || document.hidden || this.#isAskingSuperCluster) return;

@@ -1,4 +1,5 @@
-// The map: this server beside its cluster, other regions above, leaf nodes below, with message rates.
+// The map page. It shows this server beside its cluster, with other regions above and leaf nodes below, and
+// the message rates between them.
 
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../api/format.ts";
@@ -133,7 +134,7 @@ const APART = 0.5;
 /** The vertical offset of each line of a horizontal link, in pixels. */
 const LEVEL_APART = 5;
 
-/** Draws two lines per link, one per direction; those with traffic are animated. */
+/** Draws one line for each direction of each link. Lines with traffic are animated. */
 function Lines(props: { places: MapPlaces; history: Historyz }): JSX.Element {
   const { cards, height, centre } = props.places;
   return (
@@ -166,7 +167,8 @@ function isBusy(perSecond: number | null): boolean {
   return perSecond !== null && perSecond > 0;
 }
 
-/** Returns the width of a line, 1 to 4, from the power of ten of its message rate; 0: no messages. */
+/** Returns a line's width, from 1 to 4, by its message rate's order of magnitude. Returns 0 without
+ *  messages. */
 function weightOf(perSecond: number | null): number {
   return perSecond === null || perSecond <= 0
     ? 0

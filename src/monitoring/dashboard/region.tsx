@@ -1,4 +1,4 @@
-// Regions with their servers inside: our own in the centre of the map, and the others on their cards.
+// Shows a region's servers: our own region's in the centre of the map, and other regions' on their cards.
 
 import type { JSX } from "preact";
 import { duration, many, timeOf } from "../api/format.ts";

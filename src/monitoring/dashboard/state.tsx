@@ -3,8 +3,8 @@
 import type { JSX } from "preact";
 import { LINK_STATES, type LinkHealth } from "../api/links.ts";
 
-/** degraded: it works, with a problem. changed: an event that is neither good nor bad. missing: a server
- *  that does not answer. */
+/** "degraded" is something that works but has a problem, "changed" is an event that is neither good nor bad,
+ *  and "missing" is a server that does not respond. */
 export type ShownState = LinkHealth | "degraded" | "changed" | "missing";
 
 const SHAPES: Readonly<Record<ShownState, JSX.Element>> = {
@@ -75,7 +75,8 @@ export function StateBadge({ state }: { state: LinkHealth | "degraded" }): JSX.E
   return <Badge icon={state} text={state === "degraded" ? "Degraded" : LINK_STATES[state]} />;
 }
 
-/** A name chosen by a peer: truncated if too long, complete in the tooltip, with its own text direction. */
+/** Shows a name that a peer has chosen. It has its own text direction, and a long name is truncated, with the
+ *  full name in the tooltip. */
 export function Name({ text, of }: { text: string; of?: string }): JSX.Element {
   return (
     <bdi class={`name ${of ?? ""}`} title={text}>

@@ -1,5 +1,5 @@
-// /statusz or /superclusterz as `isthmus status` shows it: a summary for the header, then problems, notices
-// and losses.
+// Shows /statusz or /superclusterz as `isthmus status` does: a summary for the header, and the lists of
+// problems, notices and losses.
 
 import type { JSX } from "preact";
 import { lossLine } from "../api/losses.ts";

@@ -1,4 +1,5 @@
-// A few regions as a map: a card for each with its servers, and a line for each link.
+// Shows a super-cluster with few regions as a map. Each region is a card with its servers, and each link is a
+// line.
 
 import type { JSX } from "preact";
 import { many } from "../api/format.ts";
@@ -11,7 +12,8 @@ import { DELIVERY_ICONS, linkRateText, ownStateOf, serversText } from "./super-c
 /** The centre of a card: `x` in percent of the map's width, `y` in pixels. */
 type Place = readonly [x: number, y: number];
 
-/** By the number of regions. No two places have the same `x`, so an arrow left or right tells a direction. */
+/** The cards' positions, indexed by the number of regions. No two cards have the same `x`, so a left or right
+ *  arrow identifies a link's direction. */
 const PLACES: readonly (readonly Place[])[] = [
   [],
   [[50, 110]],
@@ -29,10 +31,10 @@ const PLACES: readonly (readonly Place[])[] = [
 /** More regions are shown as a matrix. */
 export const MAP_REGIONS_MAX = PLACES.length - 1;
 
-/** A card with more servers has only their icons. */
+/** A card with more servers than this shows only their icons. */
 const NAMED_SERVERS_MAX = 3;
 
-/** The vertical distance of each line from the middle between the two directions, in pixels. */
+/** The vertical offset, in pixels, that separates the lines for a link's two directions. */
 const APART = 5;
 
 export function SuperClusterMap({

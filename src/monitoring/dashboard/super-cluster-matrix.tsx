@@ -1,5 +1,5 @@
-// Many regions on one screen: a row for each sending region with its servers, a column for each receiving
-// one.
+// Shows a super-cluster with many regions as a matrix. Each row is a sending region with its servers, and
+// each column is a receiving region.
 
 import type { JSX } from "preact";
 import { duration } from "../api/format.ts";
@@ -82,12 +82,12 @@ function Cell({ link }: { link: SuperClusterLink | undefined }): JSX.Element {
   );
 }
 
-/** The delay while messages arrive, else the state. */
+/** Returns the delay if messages are arriving and it is known, and otherwise the state. */
 export function delayText({ state, delay_ms }: SuperClusterLink): string {
   return delay_ms === undefined || state === "stopped" ? state : duration(delay_ms);
 }
 
-/** One icon for each server, which links to its page. */
+/** Shows one icon for each server, as a link to that server's page. */
 export function ServerIcons({ region }: { region: SuperClusterRegion }): JSX.Element {
   return (
     <span class="server-icons">

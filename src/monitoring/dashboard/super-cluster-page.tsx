@@ -1,4 +1,4 @@
-// The first page of a tunnel: the whole super-cluster, one region, or one server.
+// A tunnel's overview page, which shows the whole super-cluster, one region, or one server.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -19,7 +19,7 @@ import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./super-clu
 import { moneyText, rateText, serversText, shown, stateOf } from "./super-cluster-texts.ts";
 import { Field } from "./table.tsx";
 
-/** `path`: the names of a region and of one of its servers; both may be absent. */
+/** `path` has a region's name and then a server's name. Both are optional. */
 export function SuperClusterPage({ path }: { path: readonly string[] }): JSX.Element {
   const { superCluster } = useLive();
   if (superCluster === null) return <p class="empty">Asking the other servers …</p>;
@@ -181,7 +181,7 @@ function uncountedIn(links: readonly SuperClusterLink[]): number {
   return new Set(links.flatMap(({ from, uncounted }) => uncounted.map((name) => `${from} ${name}`))).size;
 }
 
-/** `uncounted`: the number of servers whose traffic `totals` does not include, wholly or lately. */
+/** `uncounted` is the number of servers whose traffic, or recent traffic, is not included in `totals`. */
 function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }): JSX.Element {
   const { totals, uncounted } = props;
   const { wire_bytes, saved_bytes, cost, saved_cost, lost_messages } = totals;

@@ -31,7 +31,7 @@ const SERVER_ICONS = {
   "not asked": "off",
 } as const;
 
-/** A server with deliveries has the state of the worst one. */
+/** Returns the state of the server's worst delivery, or the server's own state if it has no deliveries. */
 export function stateOf({ state, deliveries = [] }: SuperClusterServer): ServerState {
   const rank = (delivery: Delivery): number => DELIVERY_STATES.indexOf(delivery.state);
   const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a));
@@ -39,10 +39,8 @@ export function stateOf({ state, deliveries = [] }: SuperClusterServer): ServerS
   return { icon: DELIVERY_ICONS[worst.state], text: deliveryText(worst) };
 }
 
-/**
- * The state of a server in an overview. Faults at the remote end are left to the links; else one failed
- * region would mark all servers of the others.
- */
+/** Returns a server's state for an overview. Faults at the remote end are shown only on the links, because
+ *  otherwise one failed region would mark every server in the other regions. */
 export function ownStateOf(server: SuperClusterServer): ServerState {
   const deliveries = (server.deliveries ?? []).flatMap(({ hop, ...delivery }) =>
     hop === undefined || hop === "remote tunnel" || hop === "remote server" ? [] : [delivery],
@@ -60,7 +58,7 @@ export function serversText(servers: readonly SuperClusterServer[]): string {
   ].join(", ");
 }
 
-/** `isPartial`: some of the traffic is not counted, so the rate is a lower bound, and 0 says nothing. */
+/** `isPartial` means that some traffic is not counted. The rate is then a lower bound, and 0 is not shown. */
 export function rateText({ bytes_per_second: rate }: SuperClusterTotals, isPartial = false): string {
   if (rate === undefined || (isPartial && rate === 0)) return NONE;
   return `${isPartial ? "≥\u00a0" : ""}${bytesPerSecond(Math.round(rate))}`;
@@ -70,13 +68,13 @@ export function linkRateText({ totals, uncounted }: SuperClusterLink): string {
   return rateText(totals, uncounted.length > 0);
 }
 
-/** The currency is that of the price. */
+/** Formats an amount without a currency, because Isthmus does not know the price's currency. */
 export function moneyText(amount: number): string {
   if (amount > 0 && amount < 0.01) return "<\u00a00.01";
   return amount.toLocaleString("en-US", { minimumFractionDigits: 2, maximumFractionDigits: 2 });
 }
 
-/** Compression can make data slightly larger; that is shown as no saving. */
+/** Formats a figure that may be absent. A negative saving, from incompressible data, is shown as 0. */
 export function shown(value: number | undefined, format: (value: number) => string): string {
   return value === undefined ? NONE : format(Math.max(0, value));
 }

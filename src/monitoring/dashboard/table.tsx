@@ -4,13 +4,13 @@ import type { ComponentChildren, JSX } from "preact";
 
 export interface Column<Row> {
   readonly title: string;
-  /** The endpoint's name of this sort order; undefined: not sortable. */
+  /** The endpoint's name for this sort order. Absent if the column cannot be sorted. */
   readonly sort?: string;
   readonly isFigure?: boolean;
   cell(row: Row): ComponentChildren;
 }
 
-/** Returns a right-aligned column for numbers. `sort`: see Column. */
+/** Returns a right-aligned column for numbers. */
 export function figure<Row>(
   title: string,
   cell: (row: Row) => ComponentChildren,

@@ -1,4 +1,4 @@
-// The page of the traffic with other regions: the totals of each link, and the subjects by their verdict.
+// The traffic page, which shows each link's totals and the subjects that were sent, denied or dropped.
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -33,7 +33,7 @@ import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 /** Dropped and denied messages come first, so that the larger list of sent messages does not hide them. */
 const PANELS = ["dropped", "denied", "sent"] as const;
 
-/** `path`: a region and, on a tunnel, the one server whose traffic is shown. */
+/** `path` has the selected region and, on a tunnel, the selected server. */
 export function TrafficPage({ path: [region = "", server = ""] }: { path: readonly string[] }): JSX.Element {
   const { picture, superCluster, isTunnel } = useLive();
   const [period, setPeriod] = useState("minute");
@@ -99,7 +99,7 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
   );
 }
 
-/** The choices of a filter, of which "" selects everything. */
+/** Returns a filter's choices, starting with "all", whose value is "". */
 function allOr(values: readonly string[]): [string, string][] {
   return [
     ["", "all"],

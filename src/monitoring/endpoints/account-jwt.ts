@@ -1,4 +1,5 @@
-// Fields of JWT accounts and users in the monitoring responses. Source: monitoring.md, nats-server 2.15.
+// The fields that monitoring responses add for accounts and users with a JWT. Source: monitoring.md,
+// nats-server 2.15.
 
 import { dateOf } from "../../lib/clock.ts";
 import { dateText } from "../../lib/go-time.ts";
@@ -14,7 +15,7 @@ export function nameTag(core: Core, account: string): string {
   return core.operator?.account(account)?.claims.name || account;
 }
 
-/** Fields of /accountz for one account; none for a configured account. */
+/** Returns the JWT fields of /accountz for one account. An account from the configuration file has none. */
 export function accountFields(core: Core, account: string): Partial<AccountDetail> {
   const known = core.operator?.account(account) ?? null;
   if (known === null) return {};

@@ -16,7 +16,7 @@ const ORDERS = { name: (name: string) => name };
 
 export const ACCOUNTZ_OPTIONS = declared(
   {
-    /** "": lists all accounts. */
+    /** "" lists all accounts. */
     account: text("acc", "account"),
     listing: listingOptions(ORDERS),
   },

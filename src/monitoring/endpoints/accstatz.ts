@@ -28,7 +28,7 @@ export const ACCSTATZ_OPTIONS = declared(
   {
     /** Includes accounts without connections. */
     unused: flag("unused", "include_unused"),
-    /** Empty: all. */
+    /** An empty list selects all accounts. */
     accounts: texts("accounts"),
     listing: listingOptions(ORDERS),
   },

@@ -1,5 +1,5 @@
-// Connections in /connz, /gatewayz and /leafz: which are listed, and their fields. Source: monitoring.md,
-// gateway.md §9.1.
+// Selects the connections that /connz, /gatewayz and /leafz list, and builds the fields that they share.
+// Source: monitoring.md, gateway.md §9.1.
 
 import { Kind } from "../../connection/session/kind.ts";
 import type { Session } from "../../connection/session/session.ts";
@@ -157,7 +157,7 @@ function ratio(name: keyof WireFields, plainBytes: number, wireBytes: number): P
   return wireBytes === 0 ? {} : { [name]: Math.round((plainBytes / wireBytes) * 1_000) / 1_000 };
 }
 
-/** Selects the connections of an account; "" is for all accounts. */
+/** Returns a filter for an account's connections. The name "" selects all accounts. */
 export function inAccount(core: AnyCore, name: string): (session: { readonly account: number }) => boolean {
   if (name === "") return () => true;
   const account = core.accounts.idOf(name);

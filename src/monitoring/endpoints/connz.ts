@@ -52,10 +52,10 @@ export const CONNZ_OPTIONS = declared(
     subs: SUBS,
     offset: int("offset", "offset"),
     limit: int("limit", "limit"),
-    /** 0: all. */
+    /** 0 selects all connections. */
     cid: uint("cid", "cid"),
     state: STATE,
-    /** null: clients and leaf nodes. */
+    /** null selects both clients and leaf nodes. */
     kind: parsed(text("kind"), kindOf),
     /** For each of the next four filters, "" selects all connections. */
     user: text("user", "user"),
@@ -97,7 +97,7 @@ export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Conn
   const open = options.state === "closed" ? [] : yield* openEntries(core, isListed);
   const closed = options.state === "open" ? [] : closedEntries(core).filter(isListed);
   const { cid, user, mqttClient, filterSubject, sort, subs } = options;
-  // As in nats-server, the subject filters open connections only.
+  // As in nats-server, the subject filter applies only to open connections.
   const interested = filterSubject === "" ? open : yield* interestedIn(core, open, filterSubject);
   const { items: shown, total } = yield* pick([...interested, ...closed], {
     // There is no MQTT listener, so no client has an MQTT id.
@@ -232,7 +232,7 @@ const counter =
   ({ session }) =>
     session.counters[index]!;
 
-/** Sort keys: the largest number comes first. */
+/** The sort keys. Larger numbers come first, so ascending orders are negated. */
 const ORDERS = {
   cid: ({ session }) => -session.id,
   start: ({ session }) => -session.id,

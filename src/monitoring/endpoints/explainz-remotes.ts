@@ -1,5 +1,5 @@
 // The parts of /explainz that concern other servers: whether each region would get the message and why, which
-// patterns of gateways and leaf nodes match its subject, and the bytes that it would take.
+// subscriptions of gateways and leaf nodes match its subject, and how many bytes would be sent.
 
 import { rulesOf } from "../../access/border/rules.ts";
 import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";
@@ -25,7 +25,7 @@ import { isStandby, lacksAccount, receivedReports } from "../status/problems/all
 import { remoteState } from "../status/remote-state.ts";
 import { costFields } from "./usage.ts";
 
-/** The keys are stable, for tools; the texts in `says` are for people. */
+/** The keys are stable, for tools. The values appear in the field `says`, for people. */
 const REASONS = {
   interest: "interest",
   passes: "if it has interest, which only the nats-servers know",
@@ -192,9 +192,8 @@ const LOGIN_CODES: ReadonlySet<string> = new Set<CloseReason>([
   "Account Mismatch",
 ]);
 
-/**
- * Returns null if the region simply has no subscriber, or if the report is from a standby, which cannot tell.
- */
+/** Uses a region's report to explain why the region has no interest. Returns null if it simply has no
+ *  subscriber, or if the report is from a standby, which cannot know. */
 function reportedCause(
   core: Core,
   author: ServerReport,
@@ -250,8 +249,8 @@ export class Patterns {
     if (known.texts.size < PATTERNS_MAX) known.texts.add(pattern);
   }
 
-  /** The patterns, each followed by a space and its queue group if it has one; empty without matching
-   *  interest. */
+  /** Returns a connection's matching patterns. A queue subscription's pattern is followed by a space and the
+   *  group. */
   of(owner: number): string[] {
     return [...(this.#by.get(owner)?.texts ?? [])];
   }
@@ -267,7 +266,7 @@ export function* patternsOf(core: Core, account: number, subject: Uint8Array): S
   const { store, queues } = core;
   const matched = new MatchList();
   store.match(account, subject, 0, subject.length, matched);
-  // Groups and rows may be removed at a yield, so all are read in this step.
+  // Groups and rows may be removed during a yield, so read all of them first.
   const groups: { readonly isLeaf: boolean; readonly text: string; readonly owners: number[] }[] = [];
   for (let i = 0; i < matched.length; i++) {
     const group = matched.ids[i]!;
@@ -297,11 +296,12 @@ export interface ExplainedMessage {
   readonly reply: Uint8Array;
   /** Payload size in bytes. */
   readonly size: number;
-  /** The reply subject gets a routed reply prefix when the message crosses a gateway. */
+  /** Whether the reply subject gets a routed reply prefix when the message crosses a gateway. */
   readonly isMapped: boolean;
 }
 
-/** Sums the receivers and the bytes of all lines. */
+/** Counts the copies of a message and their bytes. Each method for a kind of receiver adds one copy, and
+ *  returns its size in bytes. */
 export class Cost {
   receivers = 0;
   bytes = 0;
@@ -328,7 +328,7 @@ export class Cost {
     return this.#line(["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])], replyBytes, asked);
   }
 
-  /** Adds receivers that are not listed, each with this average size. */
+  /** Adds `count` receivers that are not listed, at an average size of `bytesEach`. */
   more(count: number, bytesEach: number): void {
     this.receivers += count;
     this.bytes += Math.round(count * bytesEach);

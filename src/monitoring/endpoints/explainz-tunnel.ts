@@ -1,6 +1,6 @@
-// /explainz of a tunnel. The nats-servers decide by their interest whether a message is sent, and a tunnel
-// stores no interest. So the response says only what happens to a message if it is sent: the rules of both
-// ends, the traffic class and the cost.
+// /explainz for a tunnel. A tunnel stores no interest, because the nats-servers decide whether a message is
+// sent. So the response says only what happens to a message that is sent: the rules at both ends, the traffic
+// class and the cost.
 
 import { rulesOf } from "../../access/border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -19,7 +19,7 @@ import { Cost, explainedRegion, isDenied } from "./explainz-remotes.ts";
 import { costFields } from "./usage.ts";
 
 interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> {
-  /** "": none. */
+  /** "" if the message has no reply subject. */
   readonly reply: string;
 }
 
@@ -50,7 +50,7 @@ export function explainTunnel(
   return { gateways, receivers: cost.receivers, bytes: cost.bytes };
 }
 
-/** Returns null if the account exists, or if the tunnel cannot know. */
+/** Returns why the account is unknown, or null if it exists or the tunnel cannot tell. */
 function whyUnknown({ tunnel, accounts }: TunnelCore, account: string): string | null {
   const { accountNames, systemAccount } = tunnel.options;
   if (accountNames !== null) return accountNames.includes(account) ? null : "does not exist";

@@ -1,5 +1,5 @@
-// /explainz: who would receive a message, by which rule and connection, and how many bytes it would take.
-// Uses the same resolver as real messages, but changes no counters.
+// /explainz shows who would receive a message, through which rule and connection, and how many bytes would be
+// sent. It uses the same resolver as real messages, but changes no counters.
 
 import { Kind, Source } from "../../connection/session/kind.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
@@ -56,10 +56,12 @@ import {
 import { explainTunnel } from "./explainz-tunnel.ts";
 import { standbyOf } from "./region.ts";
 
-/** Maximum number of clients, members or links listed per kind; the others are only counted. */
+/** The maximum number of clients, members or links that are listed for each kind. The rest are only
+ *  counted. */
 const LIST_MAX = 256;
 
-/** Maximum number of subjects explained, over all accounts: mappings and imports may fan out. */
+/** The maximum number of subjects explained in all accounts together, because mappings and imports can fan
+ *  out. */
 const EXPLAINED_MAX = 256;
 
 /** Source of the message. A message from a gateway is not forwarded to other gateways. */
@@ -72,11 +74,11 @@ const FROM = {
 
 export const EXPLAINZ_OPTIONS = declared({
   from: parsed(text("from"), (from) => sourceNamed(from || "client")),
-  /** The name of the leaf node or hub that sends; implies `from=leaf`. */
+  /** The name of the sending leaf node or hub. It implies `from=leaf`. */
   leaf: text("leaf"),
   account: parsed(text("acc"), (name) => name || GLOBAL_ACCOUNT),
   subject: parsed(text("subject"), (subject) => literal("subject", subject)),
-  /** "": no reply subject. */
+  /** "" if the message has no reply subject. */
   reply: parsed(text("reply"), (reply) => reply && literal("reply", reply)),
   /** Payload size in bytes. */
   size: uint("size"),
@@ -171,8 +173,8 @@ class Explainer {
     this.#resolver = new Resolver(core);
   }
 
-  /** `depth`: the number of service imports that the message has passed so far. `isMapped`: the account's
-   *  mappings are already applied. */
+  /** `depth` is the number of service imports that the message has passed so far. `isMapped` is true if the
+   *  account's mappings have already been applied. */
   *explain(
     account: number,
     subject: Uint8Array,
@@ -230,7 +232,7 @@ class Explainer {
     });
   }
 
-  /** The origin of the message after `depth` service imports. */
+  /** Returns the message's origin after `depth` service imports. The origin does not get the message back. */
   #exceptAt(depth: number): Origin | null {
     const { sender } = this;
     return sender === null || depth === 0 ? sender : originBehindService(sender);
@@ -283,7 +285,8 @@ class Explainer {
     return { cid: session.id, ...omitEmpty({ name: session.clientName }), sid, by };
   }
 
-  /** Leaf nodes with plain interest; those chosen as queue members are listed with the queue groups. */
+  /** Explains the leaf nodes with plain interest. Queue members are listed with their queue groups
+   *  instead. */
   #leafs(set: TargetSet, patterns: Patterns, except: Origin | null, subject: string): ExplainedReceiver[] {
     const reached = new Set(set.leafs.map(({ session }) => session.id));
     const plain = this.#firstOf(
@@ -349,7 +352,7 @@ class Explainer {
     };
   }
 
-  /** Shows the first entries in full; the cost of the others is estimated from their average. */
+  /** Explains the first LIST_MAX receivers, and estimates the cost of the rest from their average. */
   #firstOf<T>(all: readonly T[], show: (one: T) => ExplainedReceiver): ExplainedReceiver[] {
     const shown = all.slice(0, LIST_MAX).map(show);
     const bytes = shown.reduce((sum, { bytes: each }) => sum + Number(each), 0);

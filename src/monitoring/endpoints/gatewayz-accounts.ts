@@ -1,4 +1,4 @@
-// Accounts of one gateway connection in /gatewayz: interest mode, traffic and subjects.
+// The accounts of one gateway connection in /gatewayz, with their interest mode, traffic and subjects.
 
 import { changesOf } from "../../connection/gateway/mode-history.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
@@ -43,14 +43,14 @@ export const ACCOUNT_ORDERS = {
 } as const satisfies Orders<Named, string>;
 
 export interface AccountOptions {
-  /** Only this account; "": all. */
+  /** The account to show; "" selects all. */
   readonly account: string;
   readonly subs: Subs;
   readonly listing: Listing<keyof typeof ACCOUNT_ORDERS>;
   readonly subjects: SubjectOptions;
 }
 
-/** `accounts`, by default sorted by name, and `accounts_total` if only a page is shown. */
+/** Returns `accounts`, sorted by name by default, and also `accounts_total` if the list is paged. */
 export function* accountFields(
   core: Core,
   session: GatewayOutbound | GatewayInbound,
@@ -106,14 +106,14 @@ function inboundAccount(core: AnyCore, name: string, state: InboundAccount): Gat
   };
 }
 
-/** Messages that configured rules blocked: the count per rule, and the last rule. */
+/** Returns how many messages each rule has denied, and which rule denied one last. */
 function refusedFields({ ruleHits }: State): Partial<GatewayAccountInfo> {
   const { total, last } = ruleHits;
   const rules = total === 0 ? {} : { refused_by_rule: Object.fromEntries(ruleHits.byRule()) };
   return { ...omitEmpty({ refused: total, refused_by: last }), ...rules };
 }
 
-/** Reads the accounts one by one, since a region may name very many. */
+/** Returns a lazy iterator, because a region may name a very large number of accounts. */
 function chosen(core: AnyCore, accounts: Accounts, only: string): Iterable<Named> {
   if (only === "")
     return Iterator.from<[number, State]>(accounts).map(([id, state]) => [core.accounts.text(id), state]);
@@ -198,7 +198,8 @@ function* subjectLists(
   return page.fields(lines, subs, isCut || budget.truncated);
 }
 
-/** The queue groups (0: none) in which this remote wants the node's subject. */
+/** Returns the queue groups in which a remote has interest in the node's subject. 0 stands for plain
+ *  interest. */
 function queuesOf(core: Core, node: number, owner: number): number[] {
   const { store } = core;
   const queues: number[] = [];

@@ -32,7 +32,7 @@ import { isPaged, type Orders, selectionOf } from "./listing.ts";
 import { usageFields } from "./usage.ts";
 
 interface Options extends AccountOptions {
-  /** The region to show; "": all. */
+  /** The region to show; "" selects all. */
   readonly name: string;
   readonly accounts: boolean;
   readonly history: boolean;

@@ -1,5 +1,5 @@
-// /gatewayz: nats-server's fields of gateway connections, plus the history of each remote. Source: gateway.md
-// §9.1.
+// /gatewayz: nats-server's fields for gateway connections, plus each remote's state and history. Source:
+// gateway.md §9.1.
 
 import { urlKey } from "../../connection/gateway/options.ts";
 import { NEVER } from "../../lib/clock.ts";
@@ -32,11 +32,11 @@ import { usageFields } from "./usage.ts";
 
 export const GATEWAYZ_OPTIONS = declared(
   {
-    /** The name of a gateway, or of a region to select all its gateways; "": all. */
+    /** A gateway's name, or a region's name to select all its gateways. "" selects all regions. */
     name: text("gw_name", "name"),
-    /** Only with `accounts`. */
+    /** Takes effect only together with `accounts`. */
     subs: SUBS,
-    /** "": all. A name implies `accounts`. */
+    /** An account's name, which implies `accounts`. "" selects all accounts. */
     account: text("acc_name", "account_name"),
     /** Implies `history`. */
     accounts: flag("accs", "accounts"),
@@ -80,7 +80,7 @@ function isAsked(gateway: string, { name }: GatewayzOptions): boolean {
   return ["", gateway, regionOf(gateway)].includes(name);
 }
 
-/** Builds the response of one request to a router. */
+/** Builds a router's response to one request. */
 class GatewayView {
   readonly #core: Core;
   readonly #budget = new Budget();
@@ -169,7 +169,7 @@ class GatewayView {
     let suppressed = 0;
     for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
     const connection = { ...gatewayFields(this.source, session, session.interestCount), suppressed };
-    // While a resumable link is disconnected, it buffers messages and keeps its counters; only `cid` is 0.
+    // A disconnected resumable link buffers messages and keeps its counters, so only `cid` is shown as 0.
     return session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 };
   }
 }

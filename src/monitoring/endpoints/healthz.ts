@@ -33,7 +33,7 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
   const error = notReady ?? source.core.nameConflict;
   const more = details && notReady === null ? detailsOf(source) : {};
   if (error === null) return { status: 200, body: { status: "ok", ...more } };
-  // This is the format in which nats-server 2.15 answers in lame duck mode.
+  // nats-server 2.15 responds in this format in lame duck mode.
   const why = details ? { errors: [{ type: "CONNECTION", error }] } : { error };
   return { status: 500, body: { status: "error", ...why, ...more } };
 }
@@ -49,13 +49,14 @@ function roleFields({ core: { pair } }: MonitorSource): JsonObject {
   return { region: { name, role, active } };
 }
 
-/** /livez always succeeds: a process that hangs does not answer. */
+/** /livez always succeeds. A process that hangs fails the probe by not responding. */
 export function livez(): Health {
   return { status: 200, body: { status: "ok" } };
 }
 
 export const READYZ_OPTIONS = declared({
-  /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
+  /** Also fail if the server is not active. This is for a load balancer in front of clients and leaf
+   *  nodes. */
   active: flag("active"),
   /** Also fail if the server was ready once, but does not meet the conditions now. Used by `healthcheck`. */
   now: flag("now"),
@@ -66,17 +67,15 @@ export const READYZ_OPTIONS = declared({
   anyRules: flag("any_rules"),
 });
 
-/**
- * Returns why the server is not ready: a listener does not accept, or src/server/router-readiness.ts has a
- * reason. Returns null if it is ready.
- */
+/** Returns why the server is not ready, or null if it is. It is not ready while a listener does not accept
+ *  connections, or while the core's `readiness` gives a reason. */
 export function whyNotReady(source: MonitorSource, anyRules = false): string | null {
   const { core } = source;
   const why = source.notReady() ?? core.readiness.whyNot();
   return why ?? (anyRules || core.isTunnel ? null : core.readiness.otherRules());
 }
 
-/** /readyz: 503 with the reason until the server is ready, and again during shutdown. */
+/** /readyz responds with 503 and the reason until the server is ready, and again during shutdown. */
 export function readyz(
   source: MonitorSource,
   { active = false, now = false, anyRules = false } = {},

@@ -1,4 +1,4 @@
-// /historyz and /eventz: the traffic of the last hour, and what has happened.
+// /historyz and /eventz show the last hour's traffic and the server's recent events.
 
 import { causesText, lossAmount, lossPlace } from "../api/losses.ts";
 import type { Eventz, Historyz, ServerEvent } from "../api/shapes/history.ts";
@@ -12,7 +12,7 @@ import { lossesOfRegions } from "../status/problems/region-losses.ts";
 const OVERVIEW_SAMPLES = 60;
 
 export const HISTORYZ_OPTIONS = declared({
-  /** The series to return for the whole hour; "": the last five minutes of all series. */
+  /** The series to return for the whole hour. "" selects the last five minutes of all series. */
   series: text("series"),
 });
 

@@ -1,5 +1,5 @@
-// /leafz: nats-server's fields of leaf node connections, plus traffic, errors and configured remotes. Source:
-// monitoring.md.
+// /leafz: nats-server's fields for leaf node connections, plus traffic, errors and the configured remotes.
+// Source: monitoring.md.
 
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { urlKey } from "../../connection/gateway/options.ts";
@@ -55,7 +55,7 @@ interface Named {
   readonly account: string;
 }
 
-/** true: only connections that this server dialed; false: only accepted ones; null: all. */
+/** true selects the connections that this server dialed, false the accepted connections, and null both. */
 const SOLICITED: Option<boolean | null> = {
   members: {},
   read: ({ query }) => (query.text("solicited") === "" ? null : query.flag("solicited")),
@@ -65,10 +65,10 @@ export const LEAFZ_OPTIONS = declared(
   {
     /** Whether to list the subjects. As in nats-server, there is no detailed form. */
     subs: flag("subs", "subscriptions"),
-    /** The local account; "": all. */
+    /** The local account; "" selects all. */
     account: text("acc", "account"),
     history: flag("history"),
-    /** 0: all. */
+    /** 0 selects all connections. */
     id: uint("id"),
     solicited: SOLICITED,
     listing: listingOptions(ORDERS),
@@ -221,7 +221,7 @@ function leafRemoteFields(clock: Clock, remote: LeafRemote, index: number, histo
   };
 }
 
-/** The URL without credentials. */
+/** Formats the URL without its credentials. */
 function leafUrlText(url: LeafUrl): string {
   return `${url.scheme}://${urlKey(url)}${url.path}`;
 }

@@ -1,5 +1,5 @@
-// Paging, sorting and filtering of long lists of accounts or leaf nodes. Without these parameters an answer
-// equals nats-server's.
+// Paging, sorting and filtering for long lists of accounts or leaf nodes. Without these parameters, a
+// response is the same as nats-server's.
 
 import { declared, int, type Option, parsed, text } from "../query/options.ts";
 import type { Selection, SortKey } from "../query/pick.ts";
@@ -7,12 +7,12 @@ import { QueryError } from "../query/query.ts";
 import { LIST_MAX } from "../query/response.ts";
 
 export interface Listing<Order extends string> {
-  /** "": nats-server's order. */
+  /** "" keeps nats-server's order. */
   readonly sort: Order | "";
-  /** The text to search for, in lower case; "": all entries. */
+  /** The text to search for, in lower case; "" matches all entries. */
   readonly filter: string;
   readonly offset: number;
-  /** 0: as many as an answer can hold. */
+  /** 0 selects as many entries as a response can hold. */
   readonly limit: number;
 }
 
@@ -38,7 +38,7 @@ export function orderNamed<Order extends string>(name: string, orders: Record<Or
   throw new QueryError(`invalid sorting option: ${name}`);
 }
 
-/** Whether any paging parameter is set; the answer then includes the total. */
+/** Whether any paging, sorting or filter parameter is set. The response then includes the total. */
 export function isPaged({ sort, filter, offset, limit }: Listing<string>): boolean {
   return sort !== "" || filter !== "" || offset > 0 || limit > 0;
 }

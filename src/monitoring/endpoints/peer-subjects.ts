@@ -1,5 +1,5 @@
-// Subjects that the peers of leaf node connections and routes want. Each account's interest is scanned once,
-// whatever its number of connections.
+// Lists the subjects in which leaf nodes and routes have interest. Each account's interest is scanned only
+// once, however many connections the account has.
 
 import { InterestKind, Kind } from "../../connection/session/kind.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
@@ -24,7 +24,7 @@ export class PeerSubjects {
     this.#page = new SubjectPage(options);
   }
 
-  /** False when the answer is full. */
+  /** Returns false if the response is full. */
   add(subject: string, budget: Limits): boolean {
     if (this.#page.matches(subject) && this.#page.addMatch()) {
       if (!budget.line()) return false;
@@ -34,10 +34,8 @@ export class PeerSubjects {
     return true;
   }
 
-  /**
-   * Returns the subjects as strings, or in the shape of a client's subscriptions. `wanted`: the number of
-   * subjects in which the peer has interest.
-   */
+  /** Returns the subjects as strings, or in the shape of a client's subscriptions. `wanted` is the number of
+   *  subjects in which the peer has interest. */
   fields(wanted: number, subs: Subs): SubjectFields {
     if (wanted === 0) return {};
     const detailOf = (subject: string) => ({ subject, sid: subject, msgs: 0, cid: this.id });
@@ -69,7 +67,7 @@ export function* peerSubjects(
   return lists;
 }
 
-/** The limits of one answer. */
+/** The limits on one response's size and work. */
 type Limits = Pick<Budget, "line" | "visit">;
 
 /**
@@ -116,7 +114,7 @@ function* collect(
   }
 }
 
-/** The connections that want the node's subject, once for each queue group. */
+/** Returns the ids of the connections with interest in the node's subject, once for each queue group. */
 function peersOf(core: Core, node: number, budget: Limits): number[] {
   const { store, routes } = core;
   const peers: number[] = [];

@@ -1,4 +1,4 @@
-// Which server of our region is active, since when and why.
+// Tells the endpoints which of our region's servers is active, since when, and why.
 
 import { timeText } from "../../lib/go-time.ts";
 import type { AnyCore } from "../../server/any-core.ts";

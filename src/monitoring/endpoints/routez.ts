@@ -1,5 +1,5 @@
-// /routez: nats-server's fields of the routes to the other servers of this cluster, plus the servers that
-// this one dials. Source: monitoring.md, nats-server 2.15.
+// /routez: nats-server's fields for the routes to this cluster's other servers, plus the servers that this
+// server dials. Source: monitoring.md, nats-server 2.15.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -66,7 +66,6 @@ function routeFields(source: RouterSource, session: RouteSession, now: Millis): 
   };
 }
 
-/** A server that this one dials, configured or learned. */
 function remoteFields({ world }: Core, remote: RouteRemote): RouteRemoteInfo {
   const { name, isExplicit, state, outage, nextAt, lastError, reason } = remote;
   const { since } = outage;

@@ -1,4 +1,4 @@
-// /statusz: every region and every problem, as this server knows them.
+// /statusz lists every region and every problem that this server knows of.
 
 import { dateOf, NEVER } from "../../lib/clock.ts";
 import { dateText, rttText } from "../../lib/go-time.ts";
@@ -41,7 +41,7 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
   };
 }
 
-/** `problems`: those of this server. */
+/** Builds the regions, problems and notices of /statusz. `problems` are this server's own problems. */
 export function statusOf(
   { core, lasting }: Omit<ProblemSource, "running">,
   problems: readonly Problem[],

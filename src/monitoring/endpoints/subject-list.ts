@@ -1,5 +1,5 @@
-// Lists of subjects in the monitoring responses: subscriptions of clients, and the subjects that a peer
-// wants, with paging and a filter. Source: monitoring.md.
+// Builds the paged and filtered lists of subjects in monitoring responses, both for a client's subscriptions
+// and for a peer's interest. Source: monitoring.md.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { collides } from "../../protocol/subject/match.ts";
@@ -14,10 +14,10 @@ import type { Budget } from "../query/response.ts";
 import { Pace, type Sliced } from "../query/slices.ts";
 
 export interface SubjectOptions {
-  /** "": all. */
+  /** "" matches all subjects. */
   readonly filter: string;
   readonly offset: number;
-  /** Infinity: all. */
+  /** Infinity if there is no limit. */
   readonly limit: number;
 }
 
@@ -26,7 +26,7 @@ export type SubjectLine = string | SubscriptionDetail;
 
 export const EVERY_SUBJECT: SubjectOptions = { filter: "", offset: 0, limit: Number.POSITIVE_INFINITY };
 
-/** Maximum number of interest entries that a paged answer visits: a bound for its processor time. */
+/** The maximum number of interest entries that a paged response visits, which bounds its CPU time. */
 const PAGE_VISITS_MAX = 100_000;
 
 /** The options for paging subjects. They exist only in URLs, not in JSON bodies. */
@@ -56,13 +56,12 @@ export class SubjectPage {
     this.#wanted = isValidSubject(bytes, 0, bytes.length) ? bytes : null;
   }
 
-  /** Counts one more visited entry; false if the limit is exceeded. Without paging only the answer's budget
-   *  applies. */
+  /** Counts a visited entry, and returns false beyond the limit. Without paging, only the response's own
+   *  limit applies. */
   visit(): boolean {
     return this.#isWhole || this.#visits++ < PAGE_VISITS_MAX;
   }
 
-  /** Whether the subject matches the filter. */
   matches(subject: string): boolean {
     if (this.options.filter === "" || subject.toLowerCase().includes(this.#text)) return true;
     const wanted = this.#wanted;
@@ -78,7 +77,7 @@ export class SubjectPage {
     return at >= offset && at < offset + limit;
   }
 
-  /** The list, and with paging the number of matching subjects found. */
+  /** Returns the list and, with paging, the number of matching subjects that were found. */
   fields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
     const total = this.#isWhole ? {} : { subscriptions_total: this.#total };
     return { ...listFields(lines, subs, cut), ...total };
@@ -106,8 +105,8 @@ export function* subscriptionsIn(client: ClientSession): Generator<Subscription>
     if (subscription.session === client) yield subscription;
 }
 
-/** `subscriptions_list` or `subscriptions_list_detail`, marked as truncated if the budget ended it; empty
- *  without subscriptions. */
+/** Returns `subscriptions_list` or `subscriptions_list_detail`, marked as truncated if it reached the
+ *  response's limit. Returns no fields for a client without subscriptions. */
 export function* subscriptionLists(
   core: Core,
   client: ClientSession,

@@ -1,5 +1,5 @@
-// /subsz: the subscriptions of clients. As in nats-server, those of leaf nodes are only counted, and interest
-// of remote clusters is not included (gateway.md §9.2).
+// /subsz lists the clients' subscriptions. As in nats-server, the subscriptions of leaf nodes are only
+// counted, and the interest of remote clusters is not included (gateway.md §9.2).
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { matches } from "../../protocol/subject/match.ts";
@@ -34,9 +34,9 @@ export const SUBSZ_OPTIONS = declared(
     subs: flag("subs", "subscriptions"),
     offset: int("offset", "offset"),
     limit: int("limit", "limit"),
-    /** "": all accounts. */
+    /** "" selects all accounts. */
     account: text("acc", "account"),
-    /** A literal subject; lists only subscriptions that match it. "": all. */
+    /** A literal subject that the listed subscriptions must match. "" selects all subscriptions. */
     test: parsed(text("test", "test"), (subject) => {
       const bytes = bytesOf(subject);
       if (subject === "" || isPublishable(bytes, 0, bytes.length)) return subject;
@@ -79,7 +79,7 @@ export function* subsz(source: RouterSource, options: SubszOptions): Sliced<Subs
   return { ...fields, total, ...(list.length === 0 ? {} : { subscriptions_list: list }) };
 }
 
-/** Subscriptions of clients and leaf nodes in one account; "": in all accounts. */
+/** Counts the subscriptions of clients and leaf nodes in one account, or in all accounts if it is "". */
 export function countSubscriptions(core: Core, account: string): number {
   const isOfAccount = inAccount(core, account);
   let count = 0;

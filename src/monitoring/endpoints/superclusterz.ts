@@ -1,4 +1,4 @@
-// /superclusterz and /superclusterz/traffic: all regions and servers, as a tunnel has just asked them.
+// /superclusterz and /superclusterz/traffic, for which a tunnel queries all servers of the super-cluster.
 
 import type { Superclusterz } from "../api/shapes/superclusterz.ts";
 import type { Trafficz } from "../api/shapes/trafficz.ts";

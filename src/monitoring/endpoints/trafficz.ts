@@ -1,4 +1,4 @@
-// /trafficz: which subjects have crossed between this server and the other regions.
+// /trafficz shows the subjects that crossed between this server and the other regions.
 
 import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, type Trafficz, VERDICTS } from "../api/shapes/trafficz.ts";
 import { declared, type Option, type OptionValue, parsed, text, uint } from "../query/options.ts";

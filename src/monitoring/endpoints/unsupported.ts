@@ -1,11 +1,11 @@
-// Answers for features that do not exist here: JetStream, Raft, Go's queues and stacks. They have the
-// shape that a nats-server without these features returns, so that tools can parse them.
+// The responses for features that Isthmus does not have: JetStream, Raft, and Go's queues and stacks. They
+// have the shape that a nats-server without these features returns, so that tools can parse them.
 
 import { declared, flag, int, text } from "../query/options.ts";
 import { head, type JsonObject } from "../query/response.ts";
 import type { MonitorSource } from "../query/source.ts";
 
-/** The answer of a nats-server without JetStream. */
+/** Returns the response of a nats-server without JetStream. */
 export function jsz(source: MonitorSource): JsonObject {
   return {
     memory: 0,
@@ -68,10 +68,12 @@ export function profilez(name: string): JsonObject {
   return { profile: null, error };
 }
 
-/** The only thread is always answering this request, so there is no other stack to show. */
+/** The response of /stacksz. The only thread is busy with this request, so there is no other stack to
+ *  show. */
 export const STACKS = "thread 1 [running]: answers this request\n";
 
-/** Go's expvar variables, as far as they exist here. Omits the arguments, since they may contain secrets. */
+/** Returns the Go expvar variables that have an equivalent here. The command line's arguments are omitted,
+ *  because they may contain secrets. */
 export function debugVars(source: MonitorSource): JsonObject {
   return {
     cmdline: [source.running().configuration.labels.metadata.product],

@@ -1,4 +1,4 @@
-// What was sent to a remote cluster by day and month, in the bytes that a provider bills.
+// The fields for the bytes sent to a remote cluster by day and month, counted as a provider bills them.
 
 import type { Period } from "../../connection/gateway/wire-usage.ts";
 import type { AnyCore } from "../../server/any-core.ts";
@@ -6,10 +6,8 @@ import type { ExplainedRegion } from "../api/shapes/explainz.ts";
 import type { Sent, UsageByDate } from "../api/shapes/gatewayz.ts";
 import { GB } from "../api/traffic.ts";
 
-/**
- * Returns the usage by day and month (UTC), leaving out periods without traffic. `account`: "" for the total
- * of the cluster. `all`: include earlier periods, not only the current day and month.
- */
+/** Returns the usage by day and month (UTC), leaving out periods without traffic. `account` is "" for the
+ *  cluster's total. With `all`, earlier periods are included as well as the current day and month. */
 export function usageFields(
   core: AnyCore,
   cluster: string,

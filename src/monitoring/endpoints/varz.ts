@@ -97,7 +97,6 @@ function limits(core: AnyCore): JsonObject {
   };
 }
 
-/** The fields about monitoring itself. */
 function listenerFields(listener: MonitorListener): JsonObject {
   return {
     http_host: listener.host,
@@ -203,7 +202,7 @@ function advertiseText(listener: ListenerAddresses): string {
   return listener.advertise === null ? "" : urlKey(advertisedAddress(listener));
 }
 
-/** "" for null, so that omitEmpty removes it. */
+/** Returns "" for null, so that omitEmpty() removes the field. */
 function timeOrNothing(at: Millis | null = null): string {
   return at === null ? "" : dateText(at);
 }
@@ -262,7 +261,7 @@ export function routerCounts(core: AnyCore) {
     clients: core.clients.all.size,
     leafs: linkedLeafs(core).length,
     routes: core.routes.ready.length,
-    /** The other servers of the cluster. */
+    /** The number of other servers in the cluster. */
     servers: core.routes.servers.length,
     subscriptions: countSubscriptions(core, ""),
     fastMessages: core.fastPath?.messages ?? 0,

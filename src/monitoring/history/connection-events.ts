@@ -11,7 +11,8 @@ import { type Happening, listText } from "./timeline.ts";
 /** Close reasons that result from a failover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
 
-/** Connections to other servers that have ended or broken after `from`. `region`: our own. */
+/** Yields events for the connections to other servers that closed or were interrupted after `from`. `region`
+ *  is our own region. */
 export function* closedEvents(core: AnyCore, region: string, from: Millis): Iterable<Happening> {
   const closed = core.past.recent
     .toArray()
@@ -31,7 +32,8 @@ export function* closedEvents(core: AnyCore, region: string, from: Millis): Iter
   }
 }
 
-/** Accounts that have reached another mode after `from`. A connection keeps only its last changes. */
+/** Yields events for the accounts whose interest mode changed after `from`. The list may be incomplete,
+ *  because a connection records only its most recent changes. */
 export function* modeEvents(core: AnyCore, from: Millis): Iterable<Happening> {
   for (const { gateway, direction, modes } of core.regions.connections) {
     const changes = modes.recent.toArray().filter(({ at }) => at > from);

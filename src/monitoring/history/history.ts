@@ -1,5 +1,5 @@
-// What the server remembers for the dashboard: the traffic of the last hour, and events. It is sampled in
-// slices, and kept only in memory; see decision 43.
+// The last hour's traffic and the recent events, which the dashboard shows. They are sampled in time slices
+// and kept only in memory; see decision 43.
 
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
@@ -37,7 +37,8 @@ export class History implements HistorySource {
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
   }
 
-  /** Call it every five seconds with this server's problems. One sample must end before the next. */
+  /** Takes a sample. Call it every five seconds with this server's problems, and let each sample finish
+   *  before the next starts. */
   *sample(problems: readonly Problem[]): Sliced<void> {
     yield* this.#traffic.sample();
     yield* this.subjects?.advance() ?? [];
@@ -52,7 +53,7 @@ export class History implements HistorySource {
     this.#collect();
   }
 
-  /** `result`: the changed keys, or why the reload was refused. */
+  /** Records a reload. `result` is the list of changed keys, or the reason why the reload was refused. */
   reloaded(result: readonly string[] | string): void {
     const now = this.core.now();
     if (typeof result === "string")

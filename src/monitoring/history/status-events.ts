@@ -1,11 +1,12 @@
-// Events from the changes of /statusz: its problems and notices, and other regions' active servers.
+// Derives events from changes in /statusz: problems and notices that start or end, and changes of another
+// region's active server.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
 import { listText, type Timeline } from "./timeline.ts";
 
-/** The problems or notices of one kind in one region, whatever their number. */
+/** All problems or notices of one kind in one region. */
 interface Group {
   readonly title: "problem" | "notice";
   readonly first: RegionProblem;

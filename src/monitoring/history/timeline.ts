@@ -1,5 +1,5 @@
-// The events that the server remembers. Each source has a ring of its own, so that flapping connections or
-// another region's reports cannot push a failover out.
+// The server's recent events. Each source of events has its own ring buffer, so that flapping connections or
+// another region's reports cannot evict a failover.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
@@ -9,7 +9,7 @@ import type { ServerEvent } from "../api/shapes/history.ts";
 /** Maximum number of events kept for each source. */
 export const EVENTS_MAX = 200;
 
-/** Longer texts are cut. */
+/** Longer texts are truncated. */
 const TEXT_LENGTH_MAX = 400;
 
 /** Identical "closed" events are merged into one if they are less than this time apart. */
@@ -54,7 +54,7 @@ export class Timeline {
   }
 }
 
-/** Such as "A, B, C and 200 more". `count`: the total number, if `names` has only the first few. */
+/** Such as "A, B, C and 200 more". `count` is the total number, if `names` has only the first few. */
 export function listText(names: readonly string[], count = names.length): string {
   const shown = names.slice(0, 3);
   return `${shown.join(", ")}${count > shown.length ? ` and ${count - shown.length} more` : ""}`;

@@ -1,6 +1,6 @@
-// The traffic of the last hour: of the server, of each gateway and route, and of each cluster behind leaf
-// node connections. All connections to one peer share a series, so memory use does not grow with the number
-// of connections.
+// Records the last hour's traffic for the whole server, for each gateway and route, and for each cluster
+// behind leaf node connections. All connections to one peer share a series, so memory use does not grow with
+// the number of connections.
 
 import type { Session } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -14,14 +14,12 @@ import { forEachInSlices, type Sliced } from "../query/slices.ts";
 /** Number of samples kept: one hour, at one sample every five seconds. */
 export const SAMPLES_MAX = 720;
 
-/**
- * Maximum number of series; each takes 17 kB. At the limit, a new series replaces the leaf node series that
- * has gone longest without a connection among the BUSIEST_LEAFS.
- */
+/** The maximum number of series, each of which takes 17 kB. At the limit, a new series replaces the leaf node
+ *  series that was least recently among the busiest. */
 export const SERIES_MAX = 128;
 
-/** A cluster of accepted leaf nodes gets a series only if one of its connections is among the busiest. This
- *  is the number of those connections; they are ranked by the bytes received from them. */
+/** A cluster of accepted leaf nodes gets a series only if one of its connections is among this many busiest
+ *  connections, ranked by bytes received. */
 const BUSIEST_LEAFS = 50;
 
 /** A peer with a longer name gets no series. */
@@ -36,12 +34,13 @@ const WIDTH = SERIES_COLUMNS.length;
 class Recording {
   /** A ring buffer with one row for each sample; NaN means that there was no connection. */
   readonly rows = new Float32Array(SAMPLES_MAX * WIDTH).fill(Number.NaN);
-  /** The row that is being summed up. */
+  /** The next row, in which the current sample is accumulated. */
   readonly next = new Float64Array(WIDTH).fill(Number.NaN);
   /** The number of the latest sample in which this series was recorded. */
   chosenAt = 0;
 
-  /** `before`: the counters at the previous sample; null: unknown. */
+  /** Adds the increase since `before`, the counters at the previous sample. If they are unknown (null),
+   *  nothing is added. */
   add(counters: Float64Array, before: Float64Array | null): void {
     const { next } = this;
     if (before === null) return;
@@ -71,9 +70,8 @@ export class TrafficHistory {
     this.#lastTotals = core.totals().all;
   }
 
-  /**
-   * Takes one sample. Traffic of a connection between its last sample and its close counts only in `total`.
-   */
+  /** Takes one sample. A connection's traffic between its last sample and its close counts only in
+   *  `total`. */
   *sample(): Sliced<void> {
     const { core } = this;
     const now = core.now();

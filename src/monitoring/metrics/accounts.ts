@@ -1,5 +1,5 @@
-// Metrics of accounts on gateway connections. Remote clusters choose account names, so the number of series
-// is bounded, and a metric counts the accounts left out.
+// The metrics for accounts on gateway connections. Remote clusters choose the account names, so the number of
+// series is limited, and one metric counts the accounts that are left out.
 
 import type { TransitionCause } from "../../connection/gateway/mode-history.ts";
 import type { OutboundMode } from "../../connection/gateway/outbound-modes.ts";

@@ -1,5 +1,5 @@
-// Catalogue of all metrics with type, labels and help text. /metrics and
-// docs/reference/metrics.md are made from it.
+// Declares every metric with its type, labels and help text. /metrics and docs/reference/metrics.md are
+// generated from this catalogue.
 
 import type { Family, MetricsText } from "./text.ts";
 

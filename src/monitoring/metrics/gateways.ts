@@ -15,7 +15,7 @@ import { outageOfRemote, remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
-/** Maximum number of gateways with series; the others are counted as left out. */
+/** The maximum number of gateways that get series. `isthmus_metrics_left_out` counts the rest. */
 const GATEWAYS_MAX = 1_000;
 
 const DIRECTIONS: readonly Direction[] = ["outbound", "inbound"];
@@ -27,8 +27,8 @@ export interface GatewayLink {
   readonly connections: readonly RegionConnection[];
 }
 
-/** Configured gateways first, then connected ones, then those known only from closed connections; each group
- *  by name. */
+/** Returns the configured gateways, then the connected gateways, and then the gateways known only from closed
+ *  connections. Each group is sorted by name. */
 function gatewayLinks(core: AnyCore): GatewayLink[] {
   const remotes = core.regions.remotes;
   const open = Map.groupBy(core.regions.connections, ({ gateway }) => gateway);
@@ -49,12 +49,12 @@ function isConfigured(remote: RegionRemote): boolean {
   return !("explicit" in remote) || remote.explicit;
 }
 
-/** The first labels of each series of a gateway. */
+/** Returns the labels with which each of a gateway's series starts. */
 export function gatewayLabels(gateway: string): Labels {
   return labelsOf({ gateway, region: regionOf(gateway) });
 }
 
-/** Returns the gateways that have series. */
+/** Writes the gateways' series, and returns the gateways that got series. */
 export function* scrapeGateways(scrape: MetricsWriter, core: AnyCore): Sliced<GatewayLink[]> {
   const all = gatewayLinks(core);
   const links = all.slice(0, GATEWAYS_MAX);

@@ -1,5 +1,5 @@
-// Metrics of leaf node connections and routes. Connections of one peer to one account share a series, also
-// after a reconnect; entries of `remotes` have series whether they are connected or not.
+// The metrics for leaf node connections and routes. One peer's connections to one account share a series,
+// even across reconnects. An entry in `remotes` has series whether it is connected or not.
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -14,7 +14,8 @@ import type { MetricsWriter } from "./catalogue.ts";
 import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
-/** Maximum number of leaf nodes, and of entries of `remotes`, with series. */
+/** The maximum number of leaf nodes that get series. It also applies, separately, to remotes and to
+ *  routes. */
 export const LEAF_SERIES_MAX = 1_000;
 
 export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {

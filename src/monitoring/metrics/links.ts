@@ -1,6 +1,6 @@
-// A tunnel's own share of the super-cluster, by the link from one region to another. No other tunnel exports
-// the same bytes or losses, so sums over all tunnels are those of /superclusterz. A scrape asks no other
-// server.
+// The metrics for this tunnel's share of each link between two regions. No other tunnel exports the same
+// bytes or losses, so the sums over all tunnels equal the totals in /superclusterz. A scrape does not query
+// other servers.
 
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { LOSS_COUNTS } from "../api/losses.ts";
@@ -31,8 +31,8 @@ export function scrapeLinks(
   scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
   for (const { region, name } of superCluster.membership.bypassed)
     scrape.add("isthmus_tunnel_bypassed", labelsOf({ region, server: name }), 1);
-  // The ledger can fall back to its last saved bytes after a crash, which rate() would take for a reset. So
-  // the counters are those of this process.
+  // After a crash, the ledger falls back to its last saved values, which rate() would mistake for a counter
+  // reset. So the counters use only what this process has counted.
   for (const { link, wire, plain } of bytesOf(counted, region)) {
     scrape.add("isthmus_link_wire_bytes_total", link, wire);
     scrape.add("isthmus_link_plain_bytes_total", link, plain);
@@ -54,7 +54,8 @@ export function scrapeLinks(
     scrapeDeliveries(scrape, labelsOf({ from: region, to }), deliveries);
 }
 
-/** What this tunnel has sent, and what it has received from servers without a tunnel. */
+/** Returns the bytes that this tunnel has sent, and the bytes that it has received from servers without a
+ *  tunnel. */
 function bytesOf({ wire, plain, received }: LedgerTotals, own: string) {
   const sent = Object.entries(wire).map(([far, bytes]) => {
     return { link: labelsOf({ from: own, to: far }), far, wire: bytes, plain: countAt(plain, far) };

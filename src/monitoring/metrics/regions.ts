@@ -1,5 +1,5 @@
-// Metrics of whole regions: whether the others can be reached, which server of ours is active, and the
-// problems and losses that `isthmus status` shows.
+// The metrics for whole regions: whether the other regions are reachable, which of our servers is active, and
+// the problems and losses that `isthmus status` shows.
 
 import { regionOf } from "../../lib/region-name.ts";
 import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../router/sidecar/failover/status.ts";

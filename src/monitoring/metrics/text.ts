@@ -1,5 +1,5 @@
-// Writer for the text format of Prometheus, version 0.0.4. Families keep their order, each with HELP and
-// TYPE; label values are escaped, since peers choose some of them.
+// Writes the Prometheus text format, version 0.0.4. Metric families keep their order, and each has a HELP and
+// a TYPE line. Label values are escaped, because peers choose some of them.
 
 import { printable, printableLines } from "../../lib/printable.ts";
 import { AnswerText } from "../query/answer-text.ts";
@@ -25,7 +25,6 @@ export function labelsOf(values: Readonly<Record<string, string>>): Labels {
   return parts.join(",");
 }
 
-/** Appends more labels. */
 export function withLabels(labels: Labels, more: Readonly<Record<string, string>>): Labels {
   return labels === NO_LABELS ? labelsOf(more) : `${labels},${labelsOf(more)}`;
 }

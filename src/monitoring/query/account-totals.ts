@@ -1,4 +1,5 @@
-// The accounts on the links to other regions, each summed over the open and the closed connections.
+// Lists the accounts on the links to other regions, and adds up each account's counts over the open and
+// closed connections.
 
 import type { AnyCore } from "../../server/any-core.ts";
 import type {

@@ -1,4 +1,4 @@
-// The text of an answer, written and encoded in slices. Its size is limited.
+// Writes and encodes a response's text in time slices, and limits its size.
 
 import { printableLines } from "../../lib/printable.ts";
 import { QueryError } from "./query.ts";
@@ -6,8 +6,7 @@ import { Pace, type Sliced } from "./slices.ts";
 
 const MIB = 1_048_576;
 
-/** Maximum size of one answer in bytes: more than a list of 100,000 connections needs. Above it the request
- *  fails. */
+/** A request fails if its response is larger than this. A list of 100,000 connections fits. */
 const ANSWER_BYTES_MAX = 96 * MIB;
 
 /** Number of characters that are encoded in one step. */
@@ -22,7 +21,7 @@ export class AnswerText {
   #parts: string[] = [];
   #length = 0;
 
-  /** Throws QueryError if the answer becomes too large. */
+  /** Throws QueryError if the response becomes too large. */
   add(text: string): void {
     this.#parts.push(text);
     this.#length += text.length;
@@ -62,7 +61,7 @@ export function* jsonInSlices(value: unknown, indent: 0 | 2): Sliced<Uint8Array<
   return yield* text.bytes();
 }
 
-/** `line`: the line break and indentation at this depth; "" for compact JSON. */
+/** `line` is the line break and indentation at this depth, or "" for compact JSON. */
 function* write(to: AnswerText, value: unknown, indent: string, line: string, pace: Pace): Sliced<void> {
   if (pace.isOver()) yield;
   if (isSmall(value)) return to.add(smallText(value, indent, line));

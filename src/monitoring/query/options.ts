@@ -4,7 +4,7 @@
 import { Query, type Subs } from "./query.ts";
 import type { BodyMembers, BodyShape, BodyValues, GoType } from "./request-body.ts";
 
-/** The input of a request: a URL query or a JSON body. The other one is empty. */
+/** A request's options, from either a URL query or a JSON body. The unused field is empty. */
 export interface GivenOptions {
   readonly query: Query;
   readonly body: BodyValues;
@@ -47,7 +47,7 @@ export function texts(member: string): Option<readonly string[]> {
   return { members: { [member]: "[]string" }, read: ({ body }) => (body.get(member) ?? []) as string[] };
 }
 
-/** How subscriptions are listed: one parameter in a URL, two members in a body. */
+/** How subscriptions are listed. A URL has one parameter for this, and a JSON body has two members. */
 export const SUBS: Option<Subs> = {
   members: { subscriptions: "bool", subscriptions_detail: "bool" },
   read({ query, body }) {

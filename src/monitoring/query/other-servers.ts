@@ -10,7 +10,7 @@ import { fieldsOf, parsedObject } from "./request-body.ts";
 const COUNTED_MILLIS = 150_000;
 
 export class OtherServers {
-  /** The time of each server's last statistics by its id, oldest first. */
+  /** The time of each server's last statistics, keyed by server id, oldest first. */
   readonly #heardAt = new Map<string, Millis>();
 
   constructor(private readonly ownId: string) {}

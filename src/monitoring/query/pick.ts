@@ -9,7 +9,7 @@ import { forEachInSlices, type Sliced } from "./slices.ts";
 export type SortKey<T> = (item: T) => number | string;
 
 export interface Selection<T> {
-  /** Absent: all. */
+  /** Selects the items to list. If it is absent, all items are listed. */
   readonly wanted?: (item: T) => boolean;
   /** The first key that differs decides. Items with equal keys keep their order. */
   readonly order: readonly SortKey<T>[];

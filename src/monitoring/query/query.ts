@@ -2,7 +2,7 @@
 
 import { IsthmusError } from "../../lib/errors.ts";
 
-/** An invalid parameter; the answer is 400 with this text. */
+/** An invalid parameter. The response has status 400 and this error's message. */
 export class QueryError extends IsthmusError {
   readonly code = "query";
 }

@@ -1,5 +1,5 @@
-// State, last error and history of configured remotes, gateways and hubs, which nats-server does not report.
-// /gatewayz and /leafz include them.
+// The state, last error and history of the gateways and hubs that this server dials. /gatewayz and /leafz
+// include these fields, which nats-server does not have.
 
 import { type Clock, NEVER } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";

@@ -1,10 +1,10 @@
-// Parsers for JSON in the system account: request bodies with options of the endpoint and a filter for
-// servers, and responses of other servers. Input is untrusted; errors have the texts of Go's JSON decoder,
-// because tools show them. Source: nats-server 2.15, events.go, monitor.go.
+// Parses JSON in the system account: request bodies, which hold an endpoint's options and a server filter,
+// and other servers' responses. The input is untrusted. Errors use the texts of Go's JSON decoder, because
+// tools display them. Source: nats-server 2.15, events.go, monitor.go.
 
 import { IsthmusError } from "../../lib/errors.ts";
 
-/** The request cannot be answered; status and text become part of the answer. */
+/** A request has failed. The status and the text become part of the response. */
 export class RequestError extends IsthmusError {
   readonly code = "request";
 
@@ -30,7 +30,7 @@ export interface BodyShape {
 
 export type BodyValues = ReadonlyMap<string, unknown>;
 
-/** Options that select servers; a server that does not match sends no answer. */
+/** The options that select servers. A server that does not match sends no response. */
 const FILTER: BodyMembers = {
   server_name: "string",
   cluster: "string",
@@ -43,7 +43,7 @@ const FILTER: BodyMembers = {
 /** Maximum body size in bytes; JSON.parse limits the nesting. */
 const BODY_BYTES_MAX = 65_536;
 
-/** The known members of the body, with validated types. Throws RequestError. */
+/** Returns the body's known members, after checking their types. Throws RequestError. */
 export function readValues(payload: Uint8Array, { outer, inner, members }: BodyShape): BodyValues {
   const values = new Map<string, unknown>();
   if (payload.length === 0) return values;
@@ -132,7 +132,7 @@ export interface ServerProperties {
   readonly tags: readonly string[];
 }
 
-/** Whether the filter selects this server. */
+/** Whether the request's server filter matches this server. */
 export function isSelected(values: BodyValues, self: ServerProperties): boolean {
   const exact = values.get("exact_match") === true;
   const fits = (name: string, own: string): boolean => {

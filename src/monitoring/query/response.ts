@@ -1,4 +1,4 @@
-// Parts shared by all monitoring responses: the head, Go's `omitempty`, paging and limits.
+// What all monitoring responses share: the leading fields, Go's `omitempty`, paging and size limits.
 
 import { dateOf } from "../../lib/clock.ts";
 import { dateText } from "../../lib/go-time.ts";
@@ -11,10 +11,10 @@ import type { MonitorSource } from "./source.ts";
  */
 export type JsonObject = Record<string, unknown>;
 
-/** Maximum number of subscriptions or connections in one answer; clients fetch more with `offset`. */
+/** The maximum number of subscriptions or connections in one response. Clients fetch more with `offset`. */
 export const LIST_MAX = 100_000;
 
-/** Default number of connections or subscriptions in one answer. Source: nats-server. */
+/** The default number of connections or subscriptions in one response. Source: nats-server. */
 const LIST_LENGTH = 1_024;
 
 /**
@@ -44,7 +44,7 @@ export function page(offset: number, limit: number): { offset: number; limit: nu
   return { offset: Math.max(0, offset), limit: limit <= 0 ? LIST_LENGTH : Math.min(limit, LIST_MAX) };
 }
 
-/** Limits the lines and the visited interest entries of one answer. */
+/** Limits how many entries one response lists, and how many interest entries it visits to find them. */
 export class Budget {
   truncated = false;
   #lines = LIST_MAX;
@@ -65,5 +65,5 @@ export class Budget {
   }
 }
 
-/** Maximum number of interest entries that one answer visits: a bound for its processor time. */
+/** The maximum number of interest entries that one response visits, which bounds its CPU time. */
 const VISITS_MAX = 1_000_000;

@@ -1,12 +1,12 @@
-// Runs monitoring work in time slices, so that messages are forwarded in between. Simple fields and sums are
-// computed by plain functions. Only work that takes long with many connections or subjects yields: choosing
-// the entries of a list (pick.ts), making their rows, walking through subjects, and writing the text
-// (answer-text.ts).
+// Runs monitoring work in time slices, so that messages are forwarded in between. Plain functions compute
+// simple fields and sums. Only work that grows with the number of connections or subjects yields: selecting a
+// list's entries (pick.ts), building their rows, iterating over subjects, and writing the text
+// (response-text.ts).
 
 import type { Millis } from "../../lib/clock.ts";
 
-/** Yields where other work may run, and returns the result. State that is read after a `yield` may have
- *  changed: connections may be closed, subscriptions removed. */
+/** Work that yields wherever other work may run, and then returns its result. State can change during a
+ *  `yield`: connections may close, and subscriptions may be removed. */
 export type Sliced<T> = Generator<void, T>;
 
 /** Number of cheap items, such as connections or subjects, that are processed between two yields. */
@@ -26,7 +26,7 @@ export function* inOneStep<T>(work: () => T): Sliced<T> {
   return work();
 }
 
-/** Runs the next slice; null if the work is not finished. */
+/** Runs the work for about `millis`. Returns its result, or null if it has not finished. */
 export function runSlice<T>(
   sliced: Sliced<T>,
   millis: Millis,
@@ -44,7 +44,7 @@ export function runSlice<T>(
 export class Pace {
   #items = 0;
 
-  /** Counts one more; true if it is time for a yield. */
+  /** Counts one item, and returns true if it is time to yield. */
   isOver(): boolean {
     return ++this.#items % ITEMS_AT_ONCE === 0;
   }
@@ -59,7 +59,7 @@ export function* forEachInSlices<T>(items: Iterable<T>, look: (item: T) => void)
   }
 }
 
-/** Like `map`, with a pause after each row. An item may have closed before its row is made. */
+/** Like `map`, but yields after each row. A connection may therefore have closed before its row is built. */
 export function* rowsOf<T, Row>(items: readonly T[], rowOf: (item: T) => Row): Sliced<Row[]> {
   const rows: Row[] = [];
   for (const item of items) {

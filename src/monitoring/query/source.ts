@@ -1,4 +1,4 @@
-// Input of the monitoring responses: the core, the configuration in use, and the state of the process.
+// The interfaces through which monitoring reads the core, the configuration in use, and the process's state.
 
 import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
@@ -25,7 +25,7 @@ export interface ProcessFigures {
 export interface TlsFigures {
   readonly version: string;
   readonly cipherSuite: string;
-  /** The TLS handshake came before INFO. */
+  /** True if the TLS handshake came before the INFO. */
   readonly first?: boolean;
   /** The peer's certificate; absent if it sent none. */
   readonly peer?: PeerCertificate;
@@ -33,7 +33,7 @@ export interface TlsFigures {
 
 export interface PeerCertificate {
   readonly subject: string;
-  /** SHA-256 of the public key info and of the whole certificate, hex. */
+  /** The SHA-256 digests of the public key info and of the whole certificate, in hexadecimal. */
   readonly keyDigest: string;
   readonly digest: string;
 }
@@ -58,19 +58,19 @@ export interface MonitorSource<Of extends AnyCore = AnyCore> {
    */
   readonly lasting?: Lasting;
   readonly selfChecks?: SelfCheckResults;
-  /** Only a tunnel has one. */
+  /** Present only in a tunnel. */
   readonly superCluster?: SuperClusterMonitor | null;
   running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */
   notReady(): string | null;
-  /** null: the connection does not use TLS, or its transport is closed. */
+  /** Returns null if the connection does not use TLS, or if its transport is closed. */
   tls(session: Session): TlsFigures | null;
-  /** Connections rejected by the rate limit, by listener; absent: there is no limit. */
+  /** The number of connections that the rate limit rejected, by listener. Absent if there is no limit. */
   refusedConnections?(): Readonly<Record<string, number>>;
 }
 
-/** The source of what only a router has. */
+/** The source for the endpoints that only a router has. */
 export type RouterSource = MonitorSource<Core>;
 
 export function isOfRouter(source: MonitorSource): source is RouterSource {
@@ -84,6 +84,6 @@ export interface MonitorListener extends BoundAddress {
   readonly basePath: string;
   /** Requests by endpoint, without the base path. */
   readonly requests: ReadonlyMap<string, number>;
-  /** Requests rejected because too many were open; absent: 0. */
+  /** The number of requests that were rejected because too many were open. Absent means 0. */
   readonly refused?: number;
 }

@@ -1,6 +1,7 @@
-// Limits the share of the thread's time that monitoring takes from messages. One answer is made at a time, in
-// slices with pauses; a few others wait, and further ones are rejected. HTTP, the system account and the
-// admin socket have a share each, so that a flood of one kind of requests does not keep the others waiting.
+// Limits how much of the thread's time monitoring takes away from messages. One response is built at a time,
+// in slices with pauses between them. A few more requests can wait, and the rest are rejected. HTTP, the
+// system account and the admin socket each have their own budget, so that a flood of requests on one of them
+// does not delay the others.
 
 import type { Millis } from "../../lib/clock.ts";
 import { runSlice, type Sliced } from "./slices.ts";
@@ -12,16 +13,14 @@ import { runSlice, type Sliced } from "./slices.ts";
 const SHARE = 0.2;
 const BURST_MILLIS = 250;
 
-/**
- * Length of a slice, which is the longest that a message has to wait. A slice lasts SLICE_OF_AGE of the time
- * for which its response has been in progress, within these bounds. Slices must grow because each pause lasts
- * at least a millisecond: with only the shortest slices, a long response would take ten times its CPU time.
- */
+/** The length of a slice, which is the longest that monitoring delays a message. It is SLICE_OF_AGE times the
+ *  response's age, within these bounds. Slices must grow because each pause lasts at least a millisecond:
+ *  with only the shortest slices, a long response would take ten times its CPU time. */
 const SLICE_MILLIS_MIN: Millis = 0.1;
 const SLICE_MILLIS_MAX: Millis = 2;
 const SLICE_OF_AGE = 1 / 500;
 
-/** How far the allowance can fall below zero. It is limited so that one long answer does not block monitoring
+/** How far the allowance can fall below zero. Without this limit, one long response could block monitoring
  *  for a minute. */
 const DEBT_MILLIS_MAX = 1_000;
 
@@ -44,7 +43,7 @@ export class TimeBudget {
   /** Number of unfinished responses, and how many of them have not started yet. */
   #open = 0;
   #waiting = 0;
-  /** Settles when the last open work is finished. */
+  /** Resolves when the most recently queued work has finished. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly world: BudgetClock = SYSTEM_CLOCK) {
@@ -82,8 +81,8 @@ export class TimeBudget {
     return this.#finish(work(), this.world.now());
   }
 
-  /** Each pause is as long as the slice before it, so that monitoring takes at most half of the time.
-   *  `began`: when the work on this response began. */
+  /** Runs the remaining slices. Each pause is at least as long as the preceding slice, so that monitoring
+   *  takes at most half of the time. `began` is when the work on this response started. */
   async #finish<T>(sliced: Sliced<T>, began: Millis): Promise<T> {
     for (let from = began; ; ) {
       await this.world.sleep(Math.ceil(this.world.now() - from));

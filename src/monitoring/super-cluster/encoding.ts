@@ -1,19 +1,21 @@
-// A response on the wire: JSON in one zstd frame. A few bytes can unpack to megabytes that take long to
-// parse, so all responses of a region to one request share an allowance.
+// Encodes and decodes the responses that tunnels send to each other, which are JSON in one zstd frame. A few
+// bytes can expand to megabytes that are slow to parse, so all of a region's responses to one request share a
+// size limit.
 
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { REGION_URL_MAX } from "../../lib/limits.ts";
 import { listOf } from "../../protocol/report-fields.ts";
 import { nameOf } from "./ledgers.ts";
 
-/** The size of a response, after and before compression. */
+/** A response's maximum size, compressed and uncompressed. */
 export const ENCODED_BYTES_MAX = 256 * 1024;
 const DECODED_BYTES_MAX = 1024 * 1024;
 
-/** The allowance of another region, before compression. */
+/** The maximum uncompressed size of all responses from another region to one request. */
 export const REGION_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A nats-server without a tunnel. `routed`: the gateway addresses of the servers to which it has routes. */
+/** A nats-server without a tunnel. `routed` has the gateway addresses of the servers to which it has
+ *  routes. */
 export interface PlainServer {
   readonly name: string;
   readonly version: string;
@@ -21,7 +23,7 @@ export interface PlainServer {
   readonly routed: readonly string[];
 }
 
-/** `isSilent`: nothing came in time, as opposed to a refusal. */
+/** The result of querying one address. `isSilent` is true for a timeout, and false for a refusal. */
 export type PeerResult<Response> =
   | { readonly response: Response }
   | { readonly plain: PlainServer }
@@ -35,7 +37,8 @@ export function encodedResponse(response: object): Uint8Array {
 export class ResponseDecoder {
   constructor(private bytesLeft: number) {}
 
-  /** Never fails. A tunnel sends `error` if it cannot respond now, and a relay `plain` for a nats-server. */
+  /** Never throws. A tunnel sends `error` if it cannot respond now, and a relaying tunnel sends `plain` if it
+   *  found a nats-server at the address. */
   decode(outcome: PeerResult<Uint8Array>): PeerResult<unknown> {
     if (!("response" in outcome)) return outcome;
     const response = this.#parsed(outcome.response);

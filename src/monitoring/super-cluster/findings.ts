@@ -1,5 +1,5 @@
-// The problems and losses of the super-cluster: those that the tunnels have found by themselves, and those
-// that only a comparison of their responses shows.
+// Collects the super-cluster's problems and losses. The tunnels report most of them, but some appear only
+// when their responses are compared.
 
 import type { Millis } from "../../lib/clock.ts";
 import { readGroup } from "../../protocol/report.ts";
@@ -18,10 +18,10 @@ import type { Finding, Status } from "./responses.ts";
 import { isMissing, type Member } from "./roster.ts";
 import type { Members } from "./totals.ts";
 
-/** A server has connected its routes this long after its start. */
+/** The time that a server may need after its start to connect its routes. */
 const ROUTED_MILLIS: Millis = 5_000;
 
-/** `server`: who has found it; "" for this comparison. */
+/** A finding and the server that reported it. `server` is "" if it comes from comparing the responses. */
 interface Sighted {
   readonly server: string;
   readonly group: Finding;
@@ -49,7 +49,8 @@ export function findingsOfSuperCluster(
       ),
     ]);
   });
-  // The routes to a server stall when that server does, so they come after other problems of their severity.
+  // The routes to a server stall whenever that server stalls, so route problems are listed after the other
+  // problems of the same severity.
   const rankOf = ({ severity, kind }: (typeof entries)[number]): number =>
     2 * SEVERITIES.indexOf(severity) + Number(kind.startsWith("route "));
   entries.sort((one, other) => rankOf(one) - rankOf(other));
@@ -69,15 +70,16 @@ export function findingsOfSuperCluster(
   };
 }
 
-/** A first connection attempt is only a notice at its own tunnel, so that a start raises no alert. But here
- *  its link is shown as stopped, which must not stand beside "no problems". */
+/** Raises the notice about a first connection attempt to a warning. Its own tunnel treats it as a notice, so
+ *  that a start raises no alert. Here, however, the link is shown as stopped, which would contradict "no
+ *  problems". */
 function asShown(finding: Finding): Finding {
   return finding.code === NEVER_TRIED && finding.severity === "notice"
     ? { ...finding, severity: "warning" }
     : finding;
 }
 
-/** Makes one entry of what several servers of a region have found. */
+/** Merges equal findings from several of a region's servers into one entry. */
 function merged(region: string, isFar: boolean, found: readonly Sighted[]) {
   const groups = Map.groupBy(found, ({ group: { kind, code, about, count, hop } }) => {
     return `${keyOfGroup(kind, code, about, count > 0)}\n${hop}`;
@@ -93,7 +95,7 @@ function findingOf(found: Found, severity: Finding["severity"]): Finding {
   return { ...readGroup(found), severity };
 }
 
-/** One finding for the servers that are missing for the same reason. */
+/** Returns one finding for each group of servers that are missing for the same reason. */
 function missing(members: readonly Member<Status>[]): Finding[] {
   const failed = members.filter((member) => "failure" in member);
   const groups = Map.groupBy(failed, ({ failure }) => failure);
@@ -126,7 +128,7 @@ export function isSplit(members: readonly Member<Status>[]): boolean {
   return split(members).length > 0;
 }
 
-/** Finds servers of one cluster that run, but have no route to each other. */
+/** Finds running servers of one cluster that have no route to each other. */
 function split(all: readonly Member<Status>[]): Finding[] {
   const members = all.filter((member) => !("failure" in member));
   const pairs = members.flatMap((one) => {
@@ -141,8 +143,9 @@ function split(all: readonly Member<Status>[]): Finding[] {
   ];
 }
 
-/** A tunnel knows the routes of its nats-server from statistics, which must be younger than both servers. A
- *  server without a tunnel lists the addresses of its routes in each greeting. */
+/** Whether `one` is known to have no route to `other`. A tunnel learns its nats-server's routes from
+ *  statistics, which count only if they were taken after both servers had time to connect. A server without a
+ *  tunnel lists its routes' addresses in every INFO. */
 function lacksRoute(one: Member<Status>, other: Member<Status>): boolean {
   if ("failure" in one || "failure" in other || !isServer(other)) return false;
   if ("plain" in one) {
@@ -155,7 +158,7 @@ function lacksRoute(one: Member<Status>, other: Member<Status>): boolean {
   return ageMs > one.response.routedAgeMs + ROUTED_MILLIS && !one.response.routed.includes(other.name);
 }
 
-/** false for a tunnel on a host of its own, and for one whose nats-server is down. */
+/** Returns false for a tunnel on a dedicated host, and for a tunnel whose nats-server is down. */
 function isServer(member: Member<Status>): boolean {
   if (!("response" in member)) return true;
   const { serverVersion, deliveries } = member.response;

@@ -1,22 +1,22 @@
-// The counts that outlast a tunnel's process: its bytes of this month, and all its losses. Each tunnel writes
-// one ledger, and keeps copies of the others. Copies are merged by taking the larger of each count, so a sum
-// never goes down, whoever has restarted or does not answer.
+// A ledger holds the counts that survive a tunnel's restart: its bytes in this month, and all its losses.
+// Each tunnel writes its own ledger and keeps copies of the others. Copies are merged by taking the maximum
+// of each count, so a sum never decreases, even if a tunnel restarts or does not respond.
 
 import { countOf, listOf, NAME_LENGTH_MAX, textOf } from "../../protocol/report-fields.ts";
 import { LOSS_COUNTS, type LossCount } from "../api/losses.ts";
 
-/** For each region. Beyond it, the ledgers with the smallest counts are dropped. */
+/** The maximum number of ledgers per region. Beyond it, the ledgers with the smallest counts are dropped. */
 const REGION_LEDGERS_MAX = 128;
 const LEDGERS_MAX = 2_048;
-/** The other regions in one ledger. */
+/** The maximum number of other regions for which one ledger has counts. */
 const COUNTS_MAX = 64;
 
-/** The state file has room for this much, and is written soon after our own ledger has grown by
- *  SAVED_BYTES. */
+/** The ledgers take at most FILE_BYTES_MAX in the state file. The file is written soon after our own byte
+ *  count has grown by SAVED_BYTES. */
 const FILE_BYTES_MAX = 1024 * 1024;
 const SAVED_BYTES = 1_000_000;
 
-/** By the name of the other region. */
+/** Counts keyed by the other region's name. */
 export type RegionCounts = Readonly<Record<string, number>>;
 
 const BYTE_COUNTS = ["wire", "plain", "received"] as const;
@@ -25,7 +25,7 @@ const BYTE_COUNTS = ["wire", "plain", "received"] as const;
 type LossCounts = Readonly<Record<LossCount, RegionCounts>>;
 
 export interface Ledger extends LossCounts {
-  /** Random, and new only if a tunnel starts without its state file. */
+  /** A random id, which changes only if the tunnel starts without its state file. */
   readonly id: string;
   readonly region: string;
   readonly server: string;
@@ -34,7 +34,7 @@ export interface Ledger extends LossCounts {
   /** The bytes sent, after and before compression. */
   readonly wire: RegionCounts;
   readonly plain: RegionCounts;
-  /** The bytes from nats-servers without a tunnel, which no other ledger has. */
+  /** The bytes received from nats-servers without a tunnel, which no other ledger counts. */
   readonly received: RegionCounts;
 }
 
@@ -44,7 +44,7 @@ const NO_BYTES = { wire: {}, plain: {}, received: {} } as const;
 export const NOTHING_COUNTED: LedgerTotals = { ...NO_BYTES, ...lossCountsBy(() => ({})) };
 
 export class Ledgers {
-  /** By region and id, so that no region can change the ledger of another one. */
+  /** Keyed by region and id, so that one region cannot change another region's ledgers. */
   readonly #all = new Map<string, Ledger>();
   /** What this process had counted at the last update. */
   #counted: LedgerTotals = NOTHING_COUNTED;
@@ -58,7 +58,8 @@ export class Ledgers {
     return [...this.#all.values()];
   }
 
-  /** Grows with each loss, and with each SAVED_BYTES of our own ledger. */
+  /** Increases when the state file should be written: with each loss, and with every SAVED_BYTES in our own
+   *  ledger. */
   get version(): number {
     const { wire = {}, received = {} } = this.own ?? {};
     const losses = this.all.reduce((sum, ledger) => sum + sumOfLosses(ledger), 0);
@@ -73,7 +74,8 @@ export class Ledgers {
     return this.#all.get(keyOf({ region: this.region, id: this.ownId }));
   }
 
-  /** For the state file. Our own region comes first, since the file may have no room for all. */
+  /** The value for the state file. Our own region comes first, because the file may not have room for all
+   *  ledgers. */
   get saved(): object {
     const all = this.all.sort((a, b) => Number(b.region === this.region) - Number(a.region === this.region));
     let bytes = 0;
@@ -84,7 +86,7 @@ export class Ledgers {
     return { ownId: this.ownId, all: all.filter(fits) };
   }
 
-  /** Call it before the first update(), with a value of `saved`. */
+  /** Restores a value of `saved`. Call it before the first update(). */
   restore(saved: unknown, month: string): void {
     const { ownId, all } = Object(saved);
     this.ownId = nameOf(ownId) || this.ownId;
@@ -105,8 +107,8 @@ export class Ledgers {
     this.#counted = counted;
   }
 
-  /** Merges ledgers of a response or of the state file. One of a later month than `month` is kept as of that
-   *  month, since a wrong clock must not hide the counts that follow. */
+  /** Merges the ledgers from a response or from the state file. A ledger dated after `month` loses its bytes
+   *  and is moved to `month`, because a wrong clock must not hide the counts that follow. */
   learn(ledgers: readonly Ledger[], month: string): void {
     for (const given of ledgers) {
       const ledger = given.month > month ? { ...given, month, ...NO_BYTES } : given;
@@ -120,7 +122,7 @@ export class Ledgers {
     }
   }
 
-  /** Returns all ledgers as they would be after learning these. */
+  /** Returns all ledgers as they would be after learn(), without changing this object. */
   with(ledgers: readonly Ledger[], month: string): Ledger[] {
     const copy = new Ledgers(this.ownId, this.region);
     copy.learn([...this.all, ...ledgers], month);
@@ -141,7 +143,7 @@ function mostFirst(one: Ledger, other: Ledger): number {
   return byLosses || other.month.localeCompare(one.month) || sumOfCounts(other.wire) - sumOfCounts(one.wire);
 }
 
-/** The bytes of an earlier month are left out. */
+/** Takes the maximum of each count. If the months differ, only the later month's bytes are used. */
 function merged(known: Ledger, next: Ledger): Ledger {
   const month = [known.month, next.month].sort()[1]!;
   const [one, other] = [known, next].map((each) => (each.month === month ? each : NO_BYTES));
@@ -167,7 +169,8 @@ function combined(
   return Object.fromEntries(names.map((name) => [name, combine(countAt(one, name), countAt(other, name))]));
 }
 
-/** Peers choose the names, so a name may be that of a member of Object. */
+/** Returns a region's count, or 0. Peers choose the names, so inherited properties such as "constructor" must
+ *  not match. */
 export function countAt(counts: RegionCounts, name: string): number {
   return Object.hasOwn(counts, name) ? counts[name]! : 0;
 }
@@ -176,7 +179,7 @@ function sumOfCounts(counts: RegionCounts): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
-/** Reads a list of ledgers, within the bounds and with printable texts. It never fails. */
+/** Reads an untrusted list of ledgers, truncating it and making its texts printable. Never throws. */
 export function readLedgers(value: unknown, max = LEDGERS_MAX): Ledger[] {
   return listOf(value)
     .slice(0, max)

@@ -1,6 +1,6 @@
 // The regions and servers that this tunnel expects, because it has seen them. Gossip describes only the
-// present, so without this record a server that has died, or has lost its tunnel, would look as if it had
-// always been that way. An entry outlasts restarts and never expires; an operator must dismiss it.
+// present, so without this record nobody would notice that a server has died or has lost its tunnel. An entry
+// survives restarts and never expires; an operator must dismiss it.
 //
 // The record is only compared with what the roster finds. Its addresses are never dialed, because they may
 // belong to someone else by now.
@@ -21,23 +21,23 @@ const UNLISTED = "it was seen earlier, but no server of its region lists it now"
 type AnyMember = Member<ResponseHeader>;
 
 interface Entry extends KnownServer {
-  /** What the last request to its region has found. */
+  /** What the latest query of the server's region found. */
   readonly found: "tunnel" | "plain" | "nothing";
 }
 
 export class Membership {
-  /** The regions that only gossip has named. The configuration itself is the record of the others. */
+  /** The regions known only from gossip. Configured regions need no record. */
   readonly regions = new Set<string>();
-  /** Grows with each change of `saved`. */
+  /** Increases whenever `saved` changes. */
   version = 0;
   #servers: Entry[] = [];
 
-  /** The servers that have had a tunnel, and were last found running without one. */
+  /** The servers that used to have a tunnel, and were last seen running without one. */
   get bypassed(): KnownServer[] {
     return this.#servers.filter(isBypassed);
   }
 
-  /** The servers that were last found in bypass, or not at all. */
+  /** The servers that were missing or in bypass at the latest query. */
   get unresolved(): KnownServer[] {
     return this.#servers.filter((entry) => entry.found === "nothing" || isBypassed(entry));
   }
@@ -50,7 +50,8 @@ export class Membership {
     return { regions: [...this.regions], servers: this.#servers.map(({ found, ...server }) => server) };
   }
 
-  /** Takes a value of `saved`, and never fails. Each server counts as healthy until its region is asked. */
+  /** Restores a value of `saved`, and never throws. Each server counts as healthy until its region is
+   *  queried. */
   restore(saved: unknown): void {
     const { regions, servers } = Object(saved);
     for (const region of listOf(regions).slice(0, IMPLICIT_REMOTE_MAX)) this.regions.add(nameOf(region));
@@ -58,8 +59,8 @@ export class Membership {
     this.#servers = known.map((server) => ({ ...server, found: server.hadTunnel ? "tunnel" : "plain" }));
   }
 
-  /** Takes the regions that the tunnel leads to now, and its own. A region that was removed from the
-   *  configuration is forgotten with its servers. */
+  /** Records the regions to which the tunnel currently leads. `own` is its own region. A region that was
+   *  removed from the configuration is forgotten together with its servers. */
   updateRegions(own: string, current: ReadonlyMap<string, { readonly isConfigured: boolean }>): void {
     for (const [name, { isConfigured }] of current) {
       if (isConfigured) this.regions.delete(name);
@@ -73,7 +74,7 @@ export class Membership {
     );
   }
 
-  /** Takes the result of a request to all servers of a region. */
+  /** Records the result of querying all of a region's servers. */
   updateServers(region: string, members: readonly AnyMember[]): void {
     const before = this.#servers.filter((entry) => entry.region === region);
     const others = this.#servers.filter((entry) => entry.region !== region);
@@ -100,8 +101,9 @@ export class Membership {
     if (summaryOf(after) !== summaryOf(before)) this.version++;
   }
 
-  /** Forgets a server, or with the name "" a whole region. Whatever still runs is remembered again when it is
-   *  next seen, a server without a tunnel as one that never had any. Returns whether it was known. */
+  /** Forgets a server, or the whole region if `name` is "", and returns whether it was known. Anything that
+   *  still runs is recorded again when it is next seen. A server in bypass then counts as never having had a
+   *  tunnel. */
   dismiss(region: string, name: string): boolean {
     const { length } = this.#servers;
     const isKept = (entry: Entry) => entry.region !== region || (name !== "" && entry.name !== name);
@@ -111,11 +113,9 @@ export class Membership {
     return wasKnown;
   }
 
-  /**
-   * Returns the members of a region with those in bypass marked, and with a failure for each expected server
-   * that is not among them. `reported`: its servers that are unresolved at other tunnels. They count here
-   * so that all tunnels give the same answer, but they are never stored.
-   */
+  /** Compares a region's members with the record. The result marks the members in bypass, and adds a failure
+   *  for each expected server that is absent. `reported` has the region's servers that other tunnels consider
+   *  unresolved. They are included so that all tunnels give the same result, but they are never stored. */
   compare<T extends ResponseHeader>(
     region: string,
     members: readonly Member<T>[],
@@ -150,7 +150,7 @@ function isBypassed({ found, hadTunnel }: Entry): boolean {
   return found === "plain" && hadTunnel;
 }
 
-/** Keeps one entry of each name. */
+/** Removes duplicates by name. */
 function byName(servers: readonly KnownServer[]): KnownServer[] {
   return [...new Map(servers.map((server) => [server.name, server])).values()];
 }
@@ -163,7 +163,7 @@ function isAt(member: AnyMember, { addresses }: KnownServer): boolean {
   return addressesOf(member).some((address) => addresses.includes(address));
 }
 
-/** The address that we have dialed, and the one that the server advertises. */
+/** Returns the address that we dialed, and the address that the server advertises. */
 function addressesOf(member: AnyMember): string[] {
   const advertised =
     "response" in member ? member.response.address : "plain" in member && member.plain.address;

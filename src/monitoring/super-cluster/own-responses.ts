@@ -1,6 +1,6 @@
-// The responses of this tunnel. A reader of another region gets only what its gateway login could learn
-// anyway, through the system account or by subscribing: no text about files, rules or prices, and no subject
-// that our rules keep from it. SECURITY.md has the list.
+// Builds this tunnel's responses to the queries of other tunnels. A reader in another region gets only what
+// its gateway login could learn anyway, through the system account or by subscribing. It gets no text about
+// files, rules or prices, and no subject that our rules deny it. SECURITY.md has the full list.
 
 import { dateOf, dayText, type Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
@@ -47,11 +47,12 @@ export interface SuperClusterSource extends ProblemSource {
   readonly history: { readonly subjects: TrafficPeriods | null };
 }
 
-/** The region for which a response is made; null for a tunnel that has proven to be of our own region. */
+/** The region for which a response is built, or null for a tunnel that has proven that it is in our
+ *  region. */
 export type Reader = string | null;
 
-/** The texts of these problems, and of those with a `hop`, describe connections, which the system account
- *  shows too. */
+/** The problems whose texts other regions may see, in addition to problems with a `hop`. They describe
+ *  connections, which the system account shows too. */
 const OF_CONNECTIONS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "region missing",
@@ -71,7 +72,8 @@ export class OwnResponses {
   isRetiring = false;
   readonly #rules = new RulesDigest();
   readonly #digests = new WeakMap<readonly string[], string>();
-  /** The counts of this process, oldest first; the last but one is at least RATE_MILLIS old. */
+  /** Samples of this process's counts, oldest first. Of two samples, the first is at least RATE_MILLIS
+   *  old. */
   #samples: { readonly at: Millis; readonly counted: LedgerTotals }[];
 
   constructor(
@@ -193,7 +195,8 @@ export class OwnResponses {
     return [...problems, ...notices].slice(0, FINDINGS_MAX).map(findingOf);
   }
 
-  /** The rows beyond `limit`, and those that the reader may not see, are part of their link's remainder. */
+  /** Builds the response to "traffic". Rows beyond `limit`, and rows that the reader may not see, are added
+   *  to their link's remainder row. */
   *traffic(reader: Reader, { limit, ...query }: TrafficQuery & { limit: number }): Generator<void, Traffic> {
     const { core, history } = this.source;
     const { enabled, seconds, links, rows } = yield* trafficOf(core, history.subjects, query);
@@ -202,7 +205,8 @@ export class OwnResponses {
       if (reader === null || isVisibleTo(core, reader, row)) visible.push(row);
       yield;
     }
-    // What was not sent is often small, and is what an operator looks for.
+    // Denied and dropped rows get up to half of the limit. They are often small, but they are what an
+    // operator looks for.
     const unsent = visible.filter(({ verdict }) => verdict !== "sent").slice(0, limit / 2);
     const shown = new Set(new Set([...unsent, ...visible]).values().take(limit));
     const rest = Map.groupBy(new Set(rows).difference(shown), ({ region, direction, verdict }) =>

@@ -1,5 +1,6 @@
-// One gateway address of the super-cluster, and the socket on which this tunnel asks the tunnel at that
-// address. A nats-server there is never sent a line: its INFO says all that is needed.
+// One gateway address in the super-cluster, and the socket on which this tunnel queries the tunnel at that
+// address. If a nats-server listens there instead, its INFO has all that we need, so the socket is simply
+// closed.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
@@ -25,11 +26,12 @@ import { ENCODED_BYTES_MAX, type PeerResult } from "./encoding.ts";
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
 
-/** After a refused login or certificate, the address is not dialed for at most this long: each attempt is
- *  logged there. */
+/** After our login or certificate is refused, we wait up to this long before dialing again, because the peer
+ *  logs each attempt. */
 const REFUSED_MILLIS: Millis = 60_000;
 
-/** The failures that say nothing against the server. */
+/** The failures that are caused by this tunnel's configuration, and so do not mean that the server is
+ *  missing. */
 export const UNASKED = {
   password: "it runs a tunnel, but this one has no password for its address",
   name: "it answers, but this tunnel does not know the host name in its certificate",
@@ -38,23 +40,23 @@ export const UNASKED = {
 type Reply = PeerResult<Uint8Array>;
 
 export class SuperClusterPeer {
-  /** The name that the server at this address has last given; "" if it is not known. */
+  /** The name that the server at this address last gave; "" if it is unknown. */
   name = "";
-  /** The id of the tunnel that has last greeted; "" if a nats-server has, or nobody. */
+  /** The id of the tunnel that last sent an INFO here; "" if a nats-server did, or if the dial failed. */
   tunnelId = "";
-  /** When a server last answered at this address, to us or to a tunnel that has told us. */
+  /** When a server at this address last responded, either to us or to a tunnel that reported it to us. */
   aliveAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When a tunnel last answered on our own socket. */
+  /** When a tunnel last responded on our own socket. */
   respondedAt: Millis = Number.NEGATIVE_INFINITY;
   #dial: Dial | null = null;
   #session: GreetedSession | null = null;
   #usedAt: Millis = 0;
   #nextId = 1;
   readonly #open = new Map<number, { request: (tunnelId: string) => object; end(reply: Reply): void }>();
-  /** A reply that is given again without a dial, and its time. */
+  /** A cached reply, which is returned without dialing, and the time at which it was received. */
   #kept: { readonly reply: Reply; readonly at: Millis } | null = null;
 
-  /** `flush` must send what was written to sockets. */
+  /** `flush` must send the pending output of all sockets. */
   constructor(
     private readonly tunnel: Tunnel,
     readonly destination: Destination,
@@ -74,9 +76,9 @@ export class SuperClusterPeer {
     return this.tunnel.host.now();
   }
 
-  /** Resolves within `withinMillis`, and never rejects. `request` gets the id of the tunnel that is asked. A
-   *  nats-server, or a tunnel that has refused us, is dialed again only after `plainMillis`, because it logs
-   *  each connection. */
+  /** Sends a request. The promise resolves within `withinMillis`, and never rejects. `request` is called with
+   *  the queried tunnel's id. A nats-server, or a tunnel that refused us, logs each connection, so its reply
+   *  is cached for up to `plainMillis`. */
   ask(request: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
     const kept = this.#kept;
     if (
@@ -94,7 +96,7 @@ export class SuperClusterPeer {
     };
     const cancelTimer = after(this.tunnel.host.world.clock, withinMillis, () => {
       end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
-      // A socket that has lost its path would stay silent long after the peer is back.
+      // If the network path has failed, this socket would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
     });
     this.#open.set(id, { request, end });
@@ -105,12 +107,12 @@ export class SuperClusterPeer {
     return promise;
   }
 
-  /** A tunnel may have been started at this address. */
+  /** Discards a nats-server's cached reply, because a tunnel may have been started at this address. */
   forgetPlain(): void {
     if (this.isPlain) this.#kept = null;
   }
 
-  /** Call it every few seconds. */
+  /** Closes the socket if it is idle. Call it every few seconds. */
   check(): void {
     if (this.#open.size === 0 && this.#now - this.#usedAt >= IDLE_MILLIS) this.close();
   }
@@ -128,7 +130,8 @@ export class SuperClusterPeer {
     this.flush();
   }
 
-  /** A known tunnel gets the CONNECT at once, so that it does not dial its nats-server for the greeting. */
+  /** A known tunnel gets the CONNECT immediately, so that it does not dial its nats-server to obtain an
+   *  INFO. */
   #begin(): Dial {
     const firstLine = this.tunnelId === "" ? null : this.#connectLine;
     const greeted = (session: GreetedSession): void => this.#greeted(session, firstLine !== null);
@@ -136,11 +139,13 @@ export class SuperClusterPeer {
     return new Dial(this.destination, this.url, { greeted, failed }, firstLine);
   }
 
-  /** null if we have no password for this address: ours is a hash, or the region has another one. */
+  /** null if we have no password for this address, because ours is a hash or the region uses a different
+   *  one. */
   get #connectLine(): string | null {
     const { destination, url } = this;
     const { options, localRegion, cluster } = this.tunnel;
-    // Any region can announce an address of another one, so the login of a URL is lent only within our own.
+    // Any region can announce another region's address. So a login from one URL is reused for other addresses
+    // only within our own region.
     const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
     if (withLogin !== url && destination !== localRegion) return null;
     const [ownUser, ownPass] = loginFor(withLogin, options);
@@ -161,7 +166,8 @@ export class SuperClusterPeer {
     const connectLine = hasLoggedIn ? "" : this.#connectLine;
     this.#dial = this.#kept = null;
     this.tunnelId = peerTunnel?.id ?? "";
-    // A tunnel on a host of its own greets with the name of a nats-server behind it.
+    // A tunnel on a dedicated host sends an INFO with the name of one of its nats-servers, so use the
+    // tunnel's own name.
     const isOwnHost = peerTunnel !== null && this.tunnel.options.hop === null;
     if (peerTunnel === null || this.name === "")
       this.name = printableName(isOwnHost ? peerTunnel.name : serverName || serverId);
@@ -205,7 +211,7 @@ export class SuperClusterPeer {
   #closed(session: GreetedSession): void {
     if (session !== this.#session) return;
     this.#session = null;
-    // A socket that has worked may be closed because its tunnel was restarted or reloaded.
+    // If the socket worked before, the tunnel has probably been restarted or reloaded, so dial again.
     if (this.respondedAt >= session.startedAt) this.#redial();
     else this.#failed(closedEarly(session.closing!, session.lastError || session.closing!));
   }

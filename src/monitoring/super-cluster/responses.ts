@@ -1,6 +1,6 @@
-// What tunnels answer to each other, and how a response is read. A response is a peer's input: a field of the
-// wrong type counts as empty, lists are cut off, and texts are made printable. Specification:
-// docs/develop/protocol/super-cluster.md.
+// The responses that tunnels send to each other, and their parsers. A response is untrusted input: a field of
+// the wrong type counts as empty, lists are truncated, and texts are made printable.
+// Specification: docs/develop/protocol/super-cluster.md.
 
 import { type Incident, readIncidents } from "../../protocol/incident.ts";
 import { type ProblemGroup, readGroup } from "../../protocol/report.ts";
@@ -19,7 +19,7 @@ import { byVerdict } from "../api/traffic.ts";
 import type { ProblemSeverity } from "../status/problems/severity.ts";
 import { type Ledger, nameOf, type RegionCounts, readCounts, readLedgers } from "./ledgers.ts";
 
-/** Bounds of one response. */
+/** The limits on the lists and texts in one response. */
 export const LIST_MAX = 256;
 export const FINDINGS_MAX = 32;
 export const TRAFFIC_ROWS_MAX = 2_000;
@@ -29,15 +29,17 @@ const PATTERN_LENGTH_MAX = 1_024;
 export interface ResponseHeader {
   /** The tunnel's server id. */
   readonly id: string;
-  /** The name and address of its nats-server; of the tunnel itself if it has a host of its own. */
+  /** The name and address of the tunnel's nats-server, or of the tunnel itself if it runs on a dedicated
+   *  host. */
   readonly name: string;
   readonly address: string;
-  /** The servers to which its nats-server had routes, `routedAgeMs` ago. */
+  /** The servers to which the nats-server had routes `routedAgeMs` ago. */
   readonly routed: readonly string[];
   readonly routedAgeMs: number;
-  /** The servers of its region that it knows of, and the time since each has last answered. */
+  /** The servers that the tunnel knows in its region, each with the time since it last responded. */
   readonly roster: readonly RosterEntry[];
-  /** The tunnel is being removed on purpose, so its server is no longer expected to have one. */
+  /** True if the tunnel is being removed on purpose, so that its server is no longer expected to have a
+   *  tunnel. */
   readonly isRetiring: boolean;
 }
 
@@ -56,15 +58,16 @@ export interface KnownServer {
   readonly hadTunnel: boolean;
 }
 
-/** The response to "figures", which the tunnels of a region exchange by themselves. */
+/** The response to "figures", which tunnels request from each other in the background. */
 export interface Figures extends ResponseHeader {
-  /** Its own ledger, and its copies of those of its region and of the reader's. */
+  /** The tunnel's own ledger, and its copies of the ledgers from its region and from the reader's region. */
   readonly ledgers: readonly Ledger[];
-  /** One for each outbound connection. */
+  /** The bandwidth demand of each outbound connection. */
   readonly demands: readonly (Demand & { readonly to: string })[];
-  /** A digest of its rules; "" for a reader of another region. */
+  /** A digest of the tunnel's rules; "" for a reader in another region. */
   readonly rules: string;
-  /** A digest of the accounts of its nats-server; "" if it does not know them, and for such a reader. */
+  /** A digest of the nats-server's account names; "" if they are unknown, or for a reader in another
+   *  region. */
   readonly accounts: string;
 }
 
@@ -78,12 +81,13 @@ export interface Status extends Figures {
   /** Bytes per second on the wire: sent, and received from nats-servers without a tunnel. */
   readonly sentRates: RegionCounts;
   readonly receivedRates: RegionCounts;
-  /** The nats-servers that have dialed this tunnel, with their regions and the regions that they reach. */
+  /** The nats-servers that have dialed this tunnel, each with its own region and the region that it
+   *  reaches. */
   readonly dialers: readonly Dialer[];
   readonly findings: readonly Finding[];
   readonly incidents: readonly Incident[];
   readonly denied: readonly DeniedMessages[];
-  /** The servers of any region that it has last found missing or in bypass. */
+  /** The servers, in any region, that were missing or in bypass at the tunnel's latest query. */
   readonly unresolved: readonly KnownServer[];
 }
 

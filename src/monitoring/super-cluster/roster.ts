@@ -1,6 +1,6 @@
-// The servers of the super-cluster that this tunnel knows of, and how all of them are asked at once. Their
-// addresses come from the gateways' gossip and from the responses of their regions. So a server that has left
-// its cluster is still asked, and shown as missing.
+// Tracks the addresses of the super-cluster's servers, and queries a region's servers in parallel. The
+// addresses come from gateway gossip and from the responses of other tunnels in the same region. So a server
+// that has left its cluster is still queried, and is shown as missing.
 
 import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
 import { after, type Millis } from "../../lib/clock.ts";
@@ -11,49 +11,54 @@ import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } f
 import { SuperClusterPeer, UNASKED } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
-/** An address that gossip no longer names is not dialed after this time without a response. Its server is
+/** An address that is no longer in the gossip is dropped after this long without a response. Its server is
  *  still expected; see membership.ts. */
 const FORGET_MILLIS: Millis = 900_000;
 
-/** A peer has this time to answer, and the round trips of a new socket. */
+/** A peer must respond within RESPONSE_MILLIS plus the ROUND_TRIPS that a new socket needs, but at most
+ *  within RESPONSE_MILLIS_MAX. */
 const RESPONSE_MILLIS: Millis = 3_000;
 const RESPONSE_MILLIS_MAX: Millis = 7_000;
 const ROUND_TRIPS = 5;
 
-/** After this time and those round trips, the request also goes by way of another tunnel. */
+/** If there is no response after this time plus those round trips, the request is also relayed through
+ *  another tunnel. */
 const DETOUR_MILLIS: Millis = 750;
-/** That tunnel waits this long. */
+/** How long a relaying tunnel waits for the response, in addition to the round trips. */
 const RELAYED_MILLIS: Millis = 1_000;
 const RELAYS_MAX = 3;
 
-/** An address that servers share is dialed this many times for each server that has not answered. */
+/** To find the servers behind a shared address, each round dials it this many times per known server. */
 const SHARED_DIALS = 4;
 const SHARED_DIALS_MAX = 32;
-/** The pause after such dials have found nobody. */
+/** The pause after a round of those dials has found no further server. */
 const SEARCH_MILLIS: Millis = 60_000;
 
-/** A nats-server without a tunnel is dialed again after this time: for a person, and otherwise. */
+/** How long the result is cached for a nats-server without a tunnel, for a user's query and for a background
+ *  query. */
 const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
-/** One server, with what it has answered. `isRelayed`: the outcome is only the word of another tunnel. */
+/** One server and the result of querying it. `isRelayed` is true if the result came through another tunnel,
+ *  and so is unverified. */
 export type Member<T> = PeerResult<T> & {
   readonly region: string;
   readonly name: string;
   readonly address: string;
   readonly isRelayed?: boolean;
-  /** It runs without a tunnel, but has had one. */
+  /** True if the server used to have a tunnel and now runs without it. */
   readonly isBypassed?: boolean;
 };
 
 type Reply = PeerResult<unknown> & { readonly isRelayed?: boolean };
 
 export interface Inquiry<T extends ResponseHeader> {
-  /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
+  /** Builds the request. `tunnelId` identifies the tunnel that receives it directly, and is "" if it is
+   *  relayed. */
   request(destination: Destination, tunnelId: string): object;
   read(value: unknown): T;
-  /** The response of this tunnel. */
+  /** This tunnel's own response. */
   readonly own: T;
-  /** Nobody waits for the result. */
+  /** True for a background query, for which no user is waiting. */
   readonly isRoutine?: boolean;
 }
 
@@ -71,7 +76,7 @@ export class Roster {
     return [this.tunnel.localRegion, ...this.tunnel.regions.values()];
   }
 
-  /** The servers of our region that have answered. */
+  /** Our region's servers that have responded within FORGET_MILLIS. */
   get entries(): RosterEntry[] {
     const now = this.tunnel.host.now();
     return this.peersOf(this.tunnel.localRegion)
@@ -89,12 +94,12 @@ export class Roster {
     return peers;
   }
 
-  /** Closes idle sockets, and forgets servers. Call it every few seconds. */
+  /** Closes idle sockets, and drops outdated addresses. Call it every few seconds. */
   check(now: Millis): void {
     const destinations = new Set(this.destinations);
     for (const [destination, peers] of this.#peers) {
       const listed = new Set(destination.urls.map(urlKey));
-      // An address that servers share has a peer for each of them.
+      // A shared address has one peer for each server behind it.
       const isKept = ({ address, name, aliveAt }: SuperClusterPeer, at: number): boolean => {
         const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
         return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
@@ -112,7 +117,8 @@ export class Roster {
     for (const peers of this.#peers.values()) for (const peer of peers) peer.close();
   }
 
-  /** Asks all servers of a region, and returns them by name. It takes seconds if one does not answer. */
+  /** Queries all of a region's servers, and returns them sorted by name. This takes seconds if a server does
+   *  not respond. */
   async ask<T extends ResponseHeader>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
     const region = destination.name;
     const { own } = inquiry;
@@ -129,8 +135,8 @@ export class Roster {
     const askOne = async (peer: SuperClusterPeer): Promise<void> => {
       const member = this.#memberOf(peer, await this.#reply(peer, inquiry, decoder), inquiry);
       replies.set(peer, member);
-      // Our login goes to these addresses, so they are trusted like gossip: not from a relay, and not on a
-      // host of its own.
+      // We send our login to the roster's addresses, so they must be as trustworthy as gossip. Ignore them if
+      // the response was relayed, or if this tunnel runs on a dedicated host.
       if (!("response" in member) || member.isRelayed || this.tunnel.options.hop === null) return;
       this.#learn(destination, member.response.roster);
       await askAll();
@@ -144,8 +150,8 @@ export class Roster {
     return members().sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
   }
 
-  /** Behind a load balancer, the servers of a region have one address. It is dialed until all have
-   *  answered. */
+  /** Behind a load balancer, a region's servers share one address. This dials it repeatedly, until all
+   *  servers have responded or a round finds no further server. */
   async #search<T extends ResponseHeader>(
     destination: Destination,
     members: () => Member<T>[],
@@ -199,9 +205,9 @@ export class Roster {
     return { region, name: peer.name || peer.address, address: peer.address, ...result };
   }
 
-  /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
-   *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
-   *  request. */
+  /** Queries the peer directly and, if that fails or is slow, through another tunnel. The direct path may not
+   *  exist, because gateways need no connectivity between one region's servers, nor to every address that a
+   *  region announces. */
   async #reply(
     peer: SuperClusterPeer,
     { request, isRoutine }: Inquiry<ResponseHeader>,
@@ -212,7 +218,8 @@ export class Roster {
     const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
-    // Our own region is trusted, and sends more rows for the trial of a rule.
+    // Our own region is trusted, and sends more rows when new rules are tried out, so it has no shared size
+    // limit.
     const own =
       destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
     const direct = asking.then((outcome) => own.decode(outcome));
@@ -228,7 +235,7 @@ export class Roster {
     return "failure" in one ? (other ?? one) : one;
   }
 
-  /** Returns null unless a tunnel has got a reply from the peer. */
+  /** Queries the peer through other tunnels. Returns null if that yields no reply from the peer. */
   async #relayed(peer: SuperClusterPeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
     const { localRegion, regions } = this.tunnel;
     const places = peer.destination === localRegion ? [...regions.values()] : [peer.destination];
@@ -246,8 +253,8 @@ export class Roster {
     return null;
   }
 
-  /** Passes a request on, but only to an address that this tunnel would dial by itself. Returns the response
-   *  unread, or null without one. */
+  /** Relays another tunnel's request, but only to an address that this tunnel would dial anyway. Returns the
+   *  response without decoding it, or null if there is none. */
   async relay(
     region: string,
     address: string,
@@ -265,12 +272,12 @@ export class Roster {
     return "failure" in reply ? null : "plain" in reply ? encodedResponse(reply) : reply.response;
   }
 
-  /** The nats-servers of the region are dialed again at the next request. */
+  /** Discards the cached replies of the region's nats-servers, so that the next request dials them again. */
   forgetPlain(destination: Destination): void {
     for (const peer of this.peersOf(destination)) peer.forgetPlain();
   }
 
-  /** The server is no longer expected at its addresses, unless gossip names them. */
+  /** Stops expecting the server at its addresses, unless they are still in the gossip. */
   dismiss(region: string, name: string): void {
     for (const peer of [...this.#peers.values()].flat()) {
       if (peer.destination.name !== region || peer.name !== name) continue;
@@ -289,7 +296,7 @@ export class Roster {
   }
 }
 
-/** Whether the server has failed to answer, as opposed to our having no way to ask it. */
+/** Whether the server failed to respond. It is false if we have no way to query the server. */
 export function isMissing(member: Member<unknown>): boolean {
   return "failure" in member && member.address !== "" && !Object.values(UNASKED).includes(member.failure);
 }
@@ -298,13 +305,15 @@ function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean 
   return tunnelId === "" ? address === own.address : tunnelId === own.id;
 }
 
-/** Whether a server should answer there. A configured URL alone may be out of date. */
+/** Whether a server is expected at the peer's address. Beside a nats-server, a configured URL alone is not
+ *  enough, because it may be out of date. */
 function isExpectedAt({ destination, address, aliveAt }: SuperClusterPeer, now: Millis): boolean {
   const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
   return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
 }
 
-/** Lists each server once, however many addresses lead to it, and adds those that are only known by name. */
+/** Lists each server once, however many addresses lead to it, and adds the servers that are known only by
+ *  name. */
 function distinct<T extends ResponseHeader>(
   { name: region }: Destination,
   self: readonly Member<T>[],
@@ -324,7 +333,7 @@ function distinct<T extends ResponseHeader>(
     else if (!isAlias) unnamed.push(member);
   }
   const unseen = [...new Set(responses.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
-  // A silent address without a name is one of the servers that are known only by name.
+  // Each failed address without a name is assumed to be one of these servers, so skip that many.
   const named = unseen.slice(unnamed.length, REGION_URL_MAX).map((name) => {
     return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
   });

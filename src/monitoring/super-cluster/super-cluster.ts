@@ -1,7 +1,8 @@
-// All regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
-// their gateway addresses, with the gateway login. Between requests, the tunnels of one region exchange
-// figures, and another region is asked only after a change or while one of its servers is missing or in
-// bypass. Decision 63 has the reasons, and docs/develop/protocol/super-cluster.md the lines.
+// Lets any tunnel report on the whole super-cluster. It queries the other tunnels at their gateway addresses,
+// using the gateway login, and responds to their queries. In the background, a region's tunnels exchange
+// figures with each other. They query another region only after a change, or while one of its servers is
+// missing or in bypass.
+// Specification: docs/develop/protocol/super-cluster.md. Decision 63 gives the reasons.
 
 import { after, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { isSameSecret } from "../../lib/digest.ts";
@@ -34,33 +35,33 @@ import { type Member, Roster } from "./roster.ts";
 import { type Members, type PriceOf, totalsOfSuperCluster } from "./totals.ts";
 import { addedTraffic, type SuperClusterTrafficQuery, trafficOfSuperCluster } from "./traffic.ts";
 
-/** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
+/** A result is cached for this long, so that frequent requests cannot multiply the WAN traffic. */
 const CACHE_MILLIS: Millis = 2_000;
-/** The number of different requests in that time. */
+/** The maximum number of different requests that are in progress or cached. */
 const CACHED_MAX = 4;
 
 /** The tunnels of a region exchange figures at this interval, and at the shorter one after a change or while
  *  `max_rate` limits a connection. */
 const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
 
-/** The least time between two polls of a region: after its connections have changed, and while one of its
+/** The minimum time between two polls of a region: after its connections have changed, and while one of its
  *  servers is missing or in bypass. */
 const POLL_MILLIS = { changed: 5_000, unresolved: 60_000 } as const;
 
-/** The rows of traffic of all tunnels together, and the least for each. */
+/** The number of traffic rows requested from all tunnels together, and the minimum per tunnel. */
 const SUPER_CLUSTER_ROWS = 8_000;
 const TUNNEL_ROWS_MIN = 50;
 
-/** A server without a tunnel has connected its routes in this time, if it has just started. */
+/** The time that a newly started server without a tunnel gets to connect its routes. */
 const SETTLED_MILLIS: Millis = 1_500;
 
-/** The requests of another region that are being relayed. */
+/** The maximum number of requests that are relayed for one region at a time. */
 const RELAYS_MAX = 16;
 
 const TOKEN_CHARACTERS = 22;
 const TOKENS_MAX = 256;
 
-/** Runs work in slices. Returns null if too much work waits. */
+/** Runs work in time slices. Returns null if too much work is already waiting. */
 export type InSlices = <T>(work: () => Generator<void, T>) => T | Promise<T> | null;
 
 /** Too many requests are under way. */
@@ -70,19 +71,20 @@ export class SuperClusterMonitor {
   readonly membership = new Membership();
   readonly #roster: Roster;
   readonly #own: OwnResponses;
-  /** A shared password does not prove a region. So each tunnel gives a token to the tunnels that it dials in
-   *  its own region, and trusts a request that has it. `#tokens`: theirs, by tunnel id. */
+  /** A shared password does not prove which region a tunnel is in. So each tunnel gives its token to the
+   *  tunnels that it dials in its own region, and trusts requests that carry this token. `#tokens` holds the
+   *  other tunnels' tokens, keyed by tunnel id. */
   readonly #token: string;
   readonly #tokens = new Map<string, string>();
   readonly #relays = new Map<string, number>();
   readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
   #exchange = { at: Number.NEGATIVE_INFINITY, isRunning: false, isDue: false, state: "" };
-  /** For each region: when its last poll ended (NEVER during one), and the value of #connectedServers at
-   *  its start, or null if it must be repeated. */
+  /** Each region's latest poll. `at` is when it ended, or NEVER while it runs. `servers` is the result of
+   *  #connectedServers() at its start, or null if the poll must be repeated. */
   readonly #polls = new WeakMap<Destination, { readonly at: Millis; readonly servers: string | null }>();
   #dismissedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** `flush` must send what was written to sockets. */
+  /** `flush` must send the pending output of all sockets. */
   constructor(
     private readonly source: SuperClusterSource,
     private readonly inSlices: InSlices,
@@ -117,7 +119,7 @@ export class SuperClusterMonitor {
     return this.#own.count();
   }
 
-  /** Call it once a second; at rest, every five. */
+  /** Starts the background queries that are due. Call it every second, or every five seconds while idle. */
   check(): void {
     const { core } = this.source;
     const now = core.now();
@@ -162,9 +164,9 @@ export class SuperClusterMonitor {
       });
   }
 
-  /** The ids of the region's nats-servers that are connected to us, as one text. A server restarts to gain or
-   *  lose its tunnel, and then has a new id. Returns "" if the region has never shown a tunnel, because it
-   *  can have no bypass, and its servers would log each poll. */
+  /** Returns the joined ids of the region's nats-servers that are connected to us. A server must restart to
+   *  gain or lose its tunnel, which changes its id. Returns "" if no tunnel has ever been seen in the region:
+   *  such a region cannot have a bypass, and its servers would log each poll. */
   #connectedServers(region: string): string {
     const { tunnel } = this.source.core;
     const [outbound, inbound] = [
@@ -192,7 +194,7 @@ export class SuperClusterMonitor {
     return target && this.#dismissEverywhere(target.region, target.server);
   }
 
-  /** Tells all tunnels that this one is being removed on purpose. It may go on running meanwhile. */
+  /** Tells all tunnels that this tunnel is being removed on purpose. It may keep running until then. */
   retire(): Promise<Dismissal> {
     this.#own.isRetiring = true;
     return this.#dismissEverywhere(this.source.core.regions.own, this.#own.figures(null).name);
@@ -207,7 +209,7 @@ export class SuperClusterMonitor {
     return { region, ...(server === "" ? {} : { server }), unreached: unreached.map(({ name }) => name) };
   }
 
-  /** `server`: "" for the whole region. `origin`: who has asked for it, for the log. */
+  /** `server` is "" for the whole region. `origin` says who requested the dismissal, for the log. */
   #forget(region: string, server: string, origin: string): void {
     const { core } = this.source;
     this.#dismissedAt = core.now();
@@ -218,16 +220,17 @@ export class SuperClusterMonitor {
     core.world.log.info(`${what} was dismissed ${origin}`);
   }
 
-  // ---- asking ----
+  // ---- querying other tunnels ----
 
-  /** `price`: per GB, in place of `link.price_per_gb`. Throws SuperClusterBusyError. */
+  /** Builds /superclusterz. `price` is per GB, and overrides `link.price_per_gb`. Throws
+   *  SuperClusterBusyError. */
   async status(price?: number): Promise<Superclusterz> {
     const { core } = this.source;
     const members = await this.#shared("status", async () => {
       const askedAt = core.now();
       const own = this.#own.status(null);
       const regions = await this.#askAll({ topic: "status" }, readStatus, own, async (destination, all) => {
-        // The greetings of nats-servers differ in age, so a missing route must be seen again in new ones.
+        // The cached INFOs of nats-servers differ in age, so fresh INFOs must confirm a missing route.
         if (!all.some((member) => "plain" in member) || !isSplit(all)) return false;
         await new Promise<void>((resolve) => after(core.world.clock, SETTLED_MILLIS, resolve));
         this.#roster.forgetPlain(destination);
@@ -263,7 +266,8 @@ export class SuperClusterMonitor {
     return new Map(regions.values().map((region) => [region, compared(region)]));
   }
 
-  /** Each message once. Throws SuperClusterBusyError, or a RangeError for an unknown server. */
+  /** Builds /superclusterz/traffic, in which each message is counted once. Throws SuperClusterBusyError, or a
+   *  RangeError for an unknown server. */
   async traffic({ price, ...query }: SuperClusterTrafficQuery): Promise<Trafficz> {
     const { core } = this.source;
     const { period, account = "" } = query;
@@ -285,7 +289,8 @@ export class SuperClusterMonitor {
     return { ...head, ...trafficOfSuperCluster(members, query, asker, this.#priceOf(price)) };
   }
 
-  /** The last hour of all tunnels of our region, in both directions. Throws SuperClusterBusyError. */
+  /** Adds up the last hour's traffic of our region's tunnels, in both directions. Throws
+   *  SuperClusterBusyError. */
   async trafficOfRegion(): Promise<ReturnType<typeof addedTraffic>> {
     const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
     const own = await this.#sliced(() => this.#own.traffic(null, asked));
@@ -293,7 +298,7 @@ export class SuperClusterMonitor {
     return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.localRegion, inquiry));
   }
 
-  /** A region is asked a second time if `isDoubted` says so. */
+  /** Queries all regions. A region is queried a second time if `shouldRepeat` resolves to true. */
   async #askAll<T extends ResponseHeader>(
     topic: object,
     read: (value: unknown) => T,
@@ -339,14 +344,15 @@ export class SuperClusterMonitor {
     return result;
   }
 
-  /** The price of a link is that of its remote end, seen from here. */
+  /** A link's price is the price that this tunnel has configured for the receiving region, or for the sending
+   *  region if the link leads to ours. */
   #priceOf(price: number | undefined): PriceOf {
     const { regions } = this.source.core;
     return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;
   }
 
-  /** Keeps the servers and ledgers of a region. Of our own region, also the demands, and whose settings
-   *  differ. */
+  /** Records a region's servers and ledgers. For our own region, it also records the other tunnels' bandwidth
+   *  demands, and which tunnels have different rules or accounts. */
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
@@ -363,12 +369,12 @@ export class SuperClusterMonitor {
     if (!isHome) return;
     const own = this.#own.figures(null);
     const others = responses.filter(({ id }) => id !== own.id);
-    // A tunnel that is silent here may still send, so its share stays reserved.
+    // A tunnel that does not respond may still be sending, so its share of `max_rate` stays reserved.
     const silent = members.filter((member) => "failure" in member && member.isSilent);
     const demandsTo = (region: string): Demand[] => [
       ...members.flatMap((member) => {
         const all = "response" in member && member.response.id !== own.id ? member.response.demands : [];
-        // A relay could invent connections.
+        // A relaying tunnel could invent connections, so a relayed response counts as at most one.
         return all.filter(({ to }) => to === region).slice(0, member.isRelayed ? 1 : undefined);
       }),
       ...silent.map(() => ({ bytesPerSecond: 0, isWaiting: true })),
@@ -383,7 +389,7 @@ export class SuperClusterMonitor {
       .map(({ name }) => name);
   }
 
-  // ---- answering ----
+  // ---- responding to other tunnels ----
 
   async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<Uint8Array> {
     const { topic, via, period, account, limit, isOnce } = request;
@@ -408,8 +414,8 @@ export class SuperClusterMonitor {
     });
   }
 
-  /** Relays a request of another region to one of its servers, or to one of ours. The reason for a failure is
-   *  not told, since it would show our network. */
+  /** Relays another region's request to a server in that region or in ours. The response does not say why
+   *  relaying failed, because that would reveal details of our network. */
   async #relay(
     { region, address }: Record<string, unknown>,
     topic: object,
@@ -442,7 +448,7 @@ export class SuperClusterMonitor {
     if (isNew) this.#roster.forgetPlain(tunnel.localRegion);
     if (isNew || isNews === true) this.#exchange.isDue = true;
     const isProven = isSameSecret(nameOf(token), this.#token);
-    // Ids are no secret, so only a proven tunnel may replace its token.
+    // Ids are not secret, so only a tunnel that presents our token may replace the token stored for it.
     if (isNew || isProven) this.#tokens.set(id, nameOf(grant));
     if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
     if (!isProven) return region;
@@ -450,8 +456,8 @@ export class SuperClusterMonitor {
   }
 }
 
-/** The ledgers of our region that other regions have sent. They are shown, which keeps a total from going
- *  down when our region has lost its state files, but never stored. */
+/** Returns our region's ledgers from other regions' responses and from relayed responses. They are shown but
+ *  never stored. Showing them keeps the totals from decreasing if our region has lost its state files. */
 function unverified(members: Members, own: string): Ledger[] {
   const all = [...members.values()].flat().filter((member) => member.region !== own || member.isRelayed);
   return all

@@ -20,14 +20,14 @@ export type PriceOf = (from: string, to: string) => number;
 /** The servers of each region, our own region first. */
 export type Members = ReadonlyMap<string, readonly Member<Status>[]>;
 
-/** A part of the totals of one link. `server`: the sender, or "" for servers without a tunnel. */
+/** One contribution to a link's totals. `server` is the sender, or "" for servers without a tunnel. */
 interface Part extends SuperClusterTotals {
   readonly from: string;
   readonly to: string;
   readonly server: string;
 }
 
-/** Regions that only other regions name are listed up to this number. */
+/** The maximum number of listed regions that we know only from other tunnels' responses. */
 const REGIONS_MAX = 64;
 
 const UNKNOWN = { state: "unknown" } as const;
@@ -66,7 +66,7 @@ export function totalsOfSuperCluster(
   const linkOf = (from: string, to: string): SuperClusterLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
-    // Of a region that we cannot ask, we know only who has a gateway to it.
+    // If we cannot query a region, we know only which regions have a gateway to it.
     const isHidden = !members.has(from) && deliveriesFrom(to).some((delivery) => delivery.to === from);
     const isAbsent = !isHidden && (deliveries.has(from) || !members.has(from) || !members.has(to));
     if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
@@ -90,8 +90,8 @@ export function totalsOfSuperCluster(
   };
 }
 
-/** Whether the clients of one server may be cut off, whatever the other tunnels of its region measure. That
- *  is not so if the tunnels have hosts of their own, because each of those serves all nats-servers. */
+/** Whether a missing server's clients may be cut off, even if the region's other tunnels deliver in time.
+ *  This does not apply to tunnels on dedicated hosts, because each of them serves all nats-servers. */
 function mayBeCutOff(all: readonly Member<Status>[] = []): boolean {
   const isBesideServers = all.some((member) => "response" in member && member.response.serverVersion !== "");
   return isBesideServers && all.some(isMissing);
@@ -142,7 +142,7 @@ function sumOf(parts: readonly Part[]): SuperClusterTotals {
   return sums;
 }
 
-/** The delivery with the worst state, and of those the one with the longest delay. */
+/** Returns the delivery with the worst state. The longest delay breaks a tie. */
 function worstOf(
   deliveries: readonly Delivery[],
 ): Omit<SuperClusterLink, "from" | "to" | "totals" | "uncounted"> {

@@ -1,5 +1,5 @@
-// Adds up the traffic that the tunnels have counted. A message is counted by the tunnel of its sender, or
-// else by that of its receiver.
+// Adds up the traffic that the tunnels have counted. A message is counted by the sending server's tunnel or,
+// if that server has none, by the receiving server's tunnel.
 
 import type { ResponseHead } from "../api/shapes/parts.ts";
 import type { LinkTraffic, TrafficRow, Trafficz } from "../api/shapes/trafficz.ts";
@@ -9,15 +9,15 @@ import type { Traffic } from "./responses.ts";
 import type { Member } from "./roster.ts";
 import type { PriceOf } from "./totals.ts";
 
-/** `region` selects the links at either end of which it is. `direction` is as seen from that region, or else
- *  from ours. */
+/** `region` selects the links that start or end in that region. `direction` is relative to that region, or to
+ *  our own region if none is given. */
 export interface SuperClusterTrafficQuery extends TrafficQuery {
-  /** Only what the tunnel of this server has counted. */
+  /** Selects only the traffic that this server's tunnel has counted. */
   readonly server?: string;
   readonly price?: number | undefined;
 }
 
-/** Returns the sum of the responses, with the servers that have given none. */
+/** Returns the sum of the responses, and lists the servers that contributed no counts. */
 export function addedTraffic(members: readonly Member<Traffic>[]) {
   const responses = members.flatMap((member) =>
     "response" in member && member.response.enabled ? member.response : [],
@@ -75,7 +75,7 @@ export function trafficOfSuperCluster(
   };
 }
 
-/** `counter`: the region of the tunnel that has counted it. */
+/** Rewrites a link or row as outbound from its sending region. `counter` is the counting tunnel's region. */
 function fromSource<T extends LinkTraffic | TrafficRow>(counted: T, counter: string): T {
   const [from, region] =
     counted.direction === "outbound" ? [counter, counted.region] : [counted.region, counter];

@@ -1,5 +1,5 @@
-// Commands to the server through the system account: kick, lame duck mode and reload. Source: nats-server
-// 2.15, events.go, server.go.
+// The commands that the server accepts in the system account: kick, lame duck mode and reload. Source:
+// nats-server 2.15, events.go, server.go.
 
 import type { Session } from "../../connection/session/session.ts";
 import { clientInfoLine } from "../../router/client/info.ts";

@@ -1,5 +1,6 @@
-// Events about connections in the system account: connects, disconnects, failed logins and counts per
-// account. Published only if there is interest. Source: nats-server 2.15, events.go.
+// Publishes events about connections in the system account: connects, disconnects, failed logins, and each
+// account's connection count. An event is published only if there is interest. Source: nats-server 2.15,
+// events.go.
 
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { Session } from "../../connection/session/session.ts";
@@ -46,7 +47,7 @@ interface Disconnect {
 
 export class ConnectionEvents {
   readonly #core: Core;
-  /** Accounts whose connection counts are published, and the time of the next one. */
+  /** The accounts whose connection counts are published, each with the time of its next publication. */
   readonly #nextCountAt = new Map<string, Millis>();
   /** The count that was published last, by account. */
   readonly #published = new Map<string, AccountStat>();
@@ -83,11 +84,10 @@ export class ConnectionEvents {
     if (session.account !== 0) this.#countChanged(account);
   }
 
-  /**
-   * From now on each count is 0, so that other servers have room for all clients that move. A count that fell
-   * with each client would race with that client's next login. nats-server forgets the counts of a server in
-   * lame duck mode too, until it gets the next one. Source: remoteServerShutdown.
-   */
+  /** Publishes all connection counts as 0 from now on, so that the account limits leave room for our clients
+   *  on other servers. If a count fell with each disconnect instead, it would race with that client's next
+   *  login. nats-server also forgets the counts of a server in lame duck mode, until the next count arrives.
+   *  Source: nats-server, remoteServerShutdown. */
   lameDuck(): void {
     this.#isLame = true;
     for (const account of this.#published.keys()) this.#countChanged(account);
@@ -150,7 +150,7 @@ export class ConnectionEvents {
     }
   }
 
-  /** Answers with the connection count of the account; no answer if it has none. */
+  /** Responds with the account's connection count. Sends nothing if the account has no connections. */
   *answerCount(account: string, reply: Uint8Array): Sliced<void> {
     const count = (yield* this.#counts()).get(account);
     if (reply.length === 0 || count === undefined || count.total_conns === 0 || this.#isLame) return;
@@ -203,12 +203,12 @@ export class ConnectionEvents {
     this.#core.system.publish(subject, JSON.stringify(event));
   }
 
-  /** Connections before login count as part of the global account. */
+  /** A connection that has not logged in counts as part of the global account. */
   #accountOf({ account }: ClientOrLeaf): string {
     return account === 0 ? GLOBAL_ACCOUNT : this.#core.accounts.text(account);
   }
 
-  /** `end`: null while the connection is open. */
+  /** `end` is null while the connection is open. */
   #client(session: ClientOrLeaf, end: Disconnect | null): JsonObject {
     const core = this.#core;
     const account = this.#accountOf(session);

@@ -1,5 +1,5 @@
-// Requests about one user or account: the user's own identity, and the number of subscribers of a subject.
-// Source: nats-server 2.15, events.go.
+// Handles two requests in the system account: for a user's own identity, and for the number of a subject's
+// subscribers. Source: nats-server 2.15, events.go.
 
 import { expiryOf } from "../../access/accounts/login.ts";
 import type { Permission } from "../../access/permissions/permission.ts";
@@ -23,8 +23,8 @@ export function requestedAccount(subject: string): string {
   return subject.split(".")[3] ?? "";
 }
 
-/** Identity and permissions of the client that asks. Throws RequestError if the request does not identify
- *  it. */
+/** Returns the requesting client's identity and permissions. Throws RequestError if the request does not
+ *  identify a client. */
 export function userInfo(core: Core, { headers }: InternalMessage): JsonObject {
   const { id } = parsedObject(bytesOf(requestInfo(headers) ?? ""));
   const session = typeof id === "number" ? core.sessions.get(id) : undefined;
@@ -60,8 +60,8 @@ function listsOf(filter: { toPermission(): Permission }): JsonObject {
   return omitEmpty({ allow, deny });
 }
 
-/** Number of subscriptions of clients and leaf nodes in an account that match a subject or are covered by a
- *  pattern; null: send no answer. */
+/** Counts the client and leaf node subscriptions in an account that match a literal subject, or that a
+ *  wildcard subject covers. Returns null if no response should be sent. */
 export function* countSubscribers(core: Core, payload: Uint8Array): Sliced<number | null> {
   const { acc, subject, queue } = parsedObject(payload);
   if (typeof acc !== "string" || typeof subject !== "string") return null;

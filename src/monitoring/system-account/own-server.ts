@@ -1,4 +1,5 @@
-// The description of this server in its responses in the system account. Source: nats-server 2.15, events.go.
+// Describes this server in its responses and events in the system account. Source: nats-server 2.15,
+// events.go.
 
 import { timeText } from "../../lib/go-time.ts";
 import { base62 } from "../../lib/random.ts";
@@ -22,8 +23,8 @@ export class OwnServer {
     return { name, host, cluster, tags: this.source.running().configuration.labels.tags };
   }
 
-  /** `ver` is the NATS version announced to peers: tools highlight a server whose version differs from the
-   *  others. */
+  /** Returns the `server` field of a response or an event. `ver` is the NATS version that we announce to
+   *  peers, because tools highlight a server whose version differs from the others. */
   head(): JsonObject {
     const { core } = this.source;
     const { serverName: name, host, cluster, version } = core.options.client;

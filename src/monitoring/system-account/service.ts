@@ -1,5 +1,5 @@
-// The server's part in the system account, like a nats-server's: answers requests, publishes events and
-// tracks other servers. Source: nats-server 2.15, events.go.
+// Takes part in the system account as a nats-server does: it responds to requests, publishes events, and
+// tracks the other servers. Source: nats-server 2.15, events.go.
 
 import { Kind } from "../../connection/session/kind.ts";
 import { keptText, textOf } from "../../lib/bytes.ts";
@@ -30,7 +30,7 @@ export interface SystemOptions {
   defer(work: () => Sliced<void>): boolean;
 }
 
-/** A reload returns a promise, because the server may yield first. */
+/** A reload returns a promise, because the server may first hand its role to the standby. */
 type RunCommand = (payload: Uint8Array) => void | Promise<void>;
 
 /** The service in the system account. It starts to subscribe and publish in its constructor. */
@@ -131,8 +131,8 @@ export class SystemService {
         if (count !== null && message.reply.length > 0) system.publish(message.reply, JSON.stringify(count));
       }),
     );
-    // This request is not deferred. If the client is in the system account, other servers answer it too, and
-    // the client takes the first answer.
+    // This request is not deferred. If the client is in the system account, other servers respond too, and
+    // the client takes the first response.
     system.subscribeHere("$SYS.REQ.USER.*.INFO", (message) => {
       try {
         if (message.reply.length > 0) this.#respond(message, { data: userInfo(core, message) });
@@ -143,7 +143,7 @@ export class SystemService {
   }
 
   #answerStatsz(message: InternalMessage): void {
-    // Without a reply subject, the answer is published to all.
+    // Without a reply subject, the statistics are published on their usual subject.
     if (message.reply.length === 0) return this.#statsz.publish(true);
     const { system } = this.options.source.core;
     const answer = (): void => {

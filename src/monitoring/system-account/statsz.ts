@@ -38,7 +38,7 @@ export class Statsz {
     this.#dueAt = wiring.source.core.now() + FIRST_INTERVAL_MILLIS;
   }
 
-  /** The current response. */
+  /** Returns the current statistics as JSON. */
   text(): string {
     const { source } = this.wiring;
     const figures = statsz(source, this.wiring.listener(), this.others.count + 1);
@@ -69,7 +69,7 @@ export class Statsz {
   }
 }
 
-/** `activeServers`: number of known servers, including this one. */
+/** `activeServers` is the number of known servers, including this server. */
 function statsz(source: RouterSource, listener: MonitorListener, activeServers: number): JsonObject {
   const shown = varz(source, listener);
   const { start, mem, cores, cpu, connections, total_connections, subscriptions, gomaxprocs } = shown;

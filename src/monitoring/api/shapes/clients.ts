@@ -52,7 +52,7 @@ export interface SublistStats {
   readonly avg_fanout: number;
 }
 
-/** Has the names of all accounts, or with `acc` the details of one. */
+/** Lists the names of all accounts or, with the option `acc`, the details of one account. */
 export interface Accountz extends ResponseHead {
   readonly system_account: string;
   readonly accounts?: readonly string[];

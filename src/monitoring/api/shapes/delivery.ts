@@ -1,6 +1,8 @@
-// How the messages of one nats-server reach another region, as its tunnel judges it.
+// The shape of a delivery: whether one nats-server's messages reach another region in time, as measured by
+// that server's tunnel.
 
-/** The parts of a message's path, in order. routes: those between the servers of one cluster. */
+/** The hops on a message's path, in order. "routes" are the connections between the servers of one
+ *  cluster. */
 export const HOPS = [
   "local server",
   "local tunnel",
@@ -11,7 +13,8 @@ export const HOPS = [
 ] as const;
 export type Hop = (typeof HOPS)[number];
 
-/** The best first. late: messages arrive, but requests time out. stopped: none arrives. */
+/** Ordered from best to worst. "late" means that messages arrive but requests time out, and "stopped" that no
+ *  message arrives. */
 export const DELIVERY_STATES = ["in time", "late", "stopped"] as const;
 export type DeliveryState = (typeof DELIVERY_STATES)[number];
 
@@ -23,11 +26,12 @@ export interface Delivery {
   readonly state: DeliveryState;
   /** The hop at fault; absent if the state is "in time", or if the hop is not known. */
   readonly hop?: Hop;
-  /** From this nats-server to the remote one, for the messages that wait longest. Absent if it is not
-   *  known. */
+  /** The time from this nats-server to the remote one, for the messages that wait longest. Absent if
+   *  unknown. */
   readonly delay_ms?: number;
   /** The round trip between the two nats-servers, without the wait in the tunnel's queue. */
   readonly rtt_ms?: number;
-  /** The time since the remote server was last known to read; absent if it never was. */
+  /** The time since the remote server was last known to read from the connection. Absent if it has never been
+   *  seen reading. */
   readonly last_arrival_ms?: number;
 }

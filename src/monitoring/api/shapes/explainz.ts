@@ -13,11 +13,11 @@ export interface Explainz extends ResponseHead, ExplainedSubject {
   /** If this server is a standby: the name of the active server. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;
-  /** The problems of this account, and of the remote that reads its imports. */
+  /** The problems of this account, and of the remote through which the cluster's imports are read. */
   readonly problems?: readonly Problem[];
-  /** Imports of the cluster that keep the subject from crossing in this account. */
+  /** The cluster's imports that prevent the subject from crossing regions in this account. */
   readonly blocked_by?: readonly BlockingImport[];
-  /** Number of copies, and their bytes before compression and TLS. */
+  /** The number of copies that are sent, and their total size before compression and TLS. */
   readonly receivers: number;
   readonly bytes: number;
 }
@@ -86,11 +86,11 @@ export interface ExplainedReceiver {
   readonly by?: string | readonly string[];
   readonly bytes?: number;
   readonly slow?: boolean;
-  /** For a server in a queue group: its number of members. */
+  /** For a server in a queue group, the number of members on that server. */
   readonly weight?: number;
   /** Why a leaf node with interest does not get the message. */
   readonly refused?: string;
-  /** In an account that imports the message: that account, and the subject there. */
+  /** For a receiver in an importing account, that account and the message's subject in it. */
   readonly account?: string;
   readonly subject?: string;
 }

@@ -33,12 +33,13 @@ export interface Gatewayz extends ResponseHead {
 export interface TunneledConnection {
   readonly region: string;
   readonly direction: "outbound" | "inbound";
-  /** The names of the nats-servers that have dialed and accepted it. */
+  /** The names of the nats-servers that dialed and accepted the connection. */
   readonly from: string;
   readonly to: string;
   /** Only for outbound connections: the name of the other region's tunnel; absent if that region has none. */
   readonly via?: string;
-  /** paused: its resumable link waits for the next socket. closing: its last messages are being sent. */
+  /** "paused" means that the resumable link is waiting for a new socket, and "closing" that the last messages
+   *  are being sent. */
   readonly state: "connected" | "paused" | "closing";
   readonly connection: GatewayConnection;
 }
@@ -69,7 +70,7 @@ export interface GatewayConnection extends ConnectionInfo, TcpFields {
   readonly unwanted?: number;
 }
 
-/** The accounts of a connection; present only with the parameter `accs` or `acc_name`. */
+/** A connection's accounts. They are present only with the parameter `accs` or `acc_name`. */
 export interface GatewayAccounts {
   readonly accounts?: readonly GatewayAccountInfo[];
   /** The number of all matching accounts; present only if `accounts` is paged. */
@@ -105,7 +106,7 @@ export interface ModeFields {
   readonly mode_history?: readonly { readonly at: string; readonly mode: string }[];
 }
 
-/** Changes to the mode Interest-Only. */
+/** The account's switches to interest-only mode. */
 export interface TransitionFields {
   readonly transitions: number;
   readonly last_transition?: string;
@@ -129,7 +130,7 @@ export interface Sent {
 }
 
 export interface OtherRegion {
-  /** up: one of its gateways is connected in both directions. */
+  /** "up" means that at least one of the region's gateways is connected in both directions. */
   readonly state: "up" | "one way" | "down";
   readonly configured: boolean;
   /** The names of the region's gateways, which are the keys in `outbound_gateways` and `inbound_gateways`. */

@@ -1,4 +1,4 @@
-// The shapes of /historyz and /eventz: the traffic of the last hour, and what has happened.
+// The shapes of /historyz and /eventz, which show the last hour's traffic and the server's recent events.
 
 import type { ResponseHead } from "./parts.ts";
 
@@ -15,7 +15,7 @@ export interface Historyz extends ResponseHead {
  */
 export const SERIES_COLUMNS = ["out_msgs", "in_msgs", "out_bytes", "in_bytes", "rtt_ms", "pending"] as const;
 
-/** One value for each time in `at`; null: there was no connection. */
+/** Each column has one value for each time in `at`. The value is null if there was no connection. */
 export type Series = Readonly<Record<(typeof SERIES_COLUMNS)[number], readonly (number | null)[]>>;
 
 export interface Eventz extends ResponseHead {
@@ -26,7 +26,7 @@ export interface Eventz extends ResponseHead {
 export interface ServerEvent {
   readonly at: string;
   readonly kind: EventKind;
-  /** The region that it concerns; "" for a server without gateways. */
+  /** The region that the event concerns; "" for a server without gateways. */
   readonly region: string;
   readonly text: string;
   /** "" if there is nothing to add. */

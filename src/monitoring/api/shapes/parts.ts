@@ -1,5 +1,5 @@
-// Parts that several monitoring responses share. In all responses, a time is RFC 3339 text in UTC, and a
-// duration as text has Go's format, such as "1.5ms". Source of nats-server's fields: monitoring.md.
+// The fields that several monitoring responses share. In all responses, a time is RFC 3339 text in UTC, and a
+// duration given as text has Go's format, such as "1.5ms". Source of nats-server's fields: monitoring.md.
 
 export interface ResponseHead {
   readonly server_id: string;
@@ -14,7 +14,7 @@ export interface TrafficFields {
   readonly out_bytes: number;
 }
 
-/** What connections of every kind have. */
+/** The fields that connections of every kind have. */
 export interface ConnectionFields extends TrafficFields, TlsFields {
   readonly ip: string;
   readonly port: number;
@@ -44,7 +44,7 @@ export interface TlsFields {
   readonly tls_first?: boolean;
 }
 
-/** Bytes in the output buffer, and the age of the oldest. */
+/** The bytes in the output buffer, and the age of the oldest byte. */
 export interface PendingFields {
   readonly pending_bytes: number;
   readonly pending_age_ms: number;
@@ -52,7 +52,7 @@ export interface PendingFields {
 
 /** The TCP connection to a gateway or leaf node. */
 export interface TcpFields {
-  /** Such as "bbr" or "cubic". Absent on other systems than Linux, and for a WebSocket that was dialed. */
+  /** Such as "bbr" or "cubic". Absent on systems other than Linux, and for a dialed WebSocket. */
   readonly congestion_control?: string;
 }
 
@@ -77,7 +77,7 @@ export interface SubscriptionDetail {
 export interface SubjectFields {
   readonly subscriptions_list?: readonly string[];
   readonly subscriptions_list_detail?: readonly SubscriptionDetail[];
-  /** The list ends early, because the answer reached its limit. */
+  /** True if the list is incomplete because the response reached its size limit. */
   readonly subscriptions_truncated?: boolean;
   /** Number of subjects that match the filter; only with paging. */
   readonly subscriptions_total?: number;
@@ -118,7 +118,7 @@ export interface TrafficClassFields {
   readonly traffic_class_drops?: readonly TrafficClassDrop[];
 }
 
-/** Messages of an account that did not get through a slow link. */
+/** An account's messages that were dropped while they waited for a slow link, or were never confirmed. */
 export interface TrafficClassDrop {
   readonly traffic_class: string;
   readonly account: string;

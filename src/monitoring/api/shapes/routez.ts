@@ -22,7 +22,7 @@ export interface RouteConnection extends ConnectionFields, WireFields, SubjectFi
   readonly dropped?: number;
 }
 
-/** A server that this one dials, configured or learned. */
+/** A configured or discovered server that this server dials. */
 export interface RouteRemoteInfo {
   readonly url: string;
   readonly configured: boolean;

@@ -1,40 +1,35 @@
-// The shape of `traffic` in the response to `POST /-/plan`: what new rules would do to the counted traffic.
+// The shape of `traffic` in the response to `POST /-/plan`. It shows how new rules would have treated the
+// recently counted traffic.
 
 import type { CountingServer, TrafficRow } from "./trafficz.ts";
 
 export interface RuleTrial extends CountingServer {
-  /** false: `count_traffic` is off, so nothing was tried. */
+  /** False if `count_traffic` is off, in which case there was no traffic to try the rules on. */
   readonly enabled: boolean;
-  /** The time that the counts cover, and the number of all messages in it. */
+  /** The period that the counts cover, and the total number of messages in that period. */
   readonly seconds: number;
   readonly messages: number;
-  /**
-   * `tightens`: the new rules deny a subject that the present rules pass. `loosens`: the reverse. Both
-   * consider all subjects, not only the counted ones.
-   */
+  /** `tightens` is true if the new rules deny a subject that the current rules allow, and `loosens` is the
+   *  reverse. Both consider all subjects, not only the counted ones. */
   readonly tightens: boolean;
   readonly loosens: boolean;
-  /**
-   * In both lists, the rows without `unsure` come first. Within each part, the rows with the most messages
-   * come first.
-   */
+  /** Both lists start with the rows without `unsure`, and are then sorted by messages in descending order. */
   readonly stopped: readonly TriedRow[];
   readonly allowed: readonly TriedRow[];
 }
 
-/**
- * Why a change may affect only some messages of a row, or none.
- * pattern: it affects only a part of the pattern. remainder: the row's accounts and subjects are unknown.
- * inbox: responses pass an allow list by their tag, and other messages to inboxes do not.
- * named: the present rules pass the row's own subject, so its messages were denied for a subject that their
- * reply or headers name.
- */
+/** Why a change may affect only some of a row's messages, or none.
+ *  - "pattern": the change affects only part of the row's pattern.
+ *  - "remainder": the row's accounts and subjects are unknown.
+ *  - "inbox": responses pass an allow list because of their tag, but other messages to inboxes do not.
+ *  - "named": the current rules allow the row's subject, so its messages were denied because of a subject in
+ *    their reply or headers. */
 export type Doubt = "pattern" | "remainder" | "inbox" | "named";
 
 export interface TriedRow extends Omit<TrafficRow, "verdict" | "share" | "cost" | "example"> {
-  /** The key of the new rule that would stop it, or of the present rule that denies it. */
+  /** The configuration key of the new rule that would deny the row, or of the current rule that denies it. */
   readonly rule: string;
-  /** Absent: the change affects all messages of the row. */
+  /** Absent if the change affects all of the row's messages. */
   readonly unsure?: Doubt;
   /** Present only if the change affects a part of the pattern: one counted subject within that part. */
   readonly example?: string;

@@ -23,7 +23,7 @@ export interface Varz extends ResponseHead, TrafficFields {
   readonly remotes: number;
   readonly leafnodes: number;
   readonly subscriptions: number;
-  /** The part of `in_msgs` that took the fast path; nats-server has no such field. */
+  /** How many of `in_msgs` took the fast path. nats-server has no such field. */
   readonly in_fast_path_msgs: number;
   readonly in_client_msgs: number;
   readonly in_client_bytes: number;
@@ -51,19 +51,19 @@ export interface Healthz {
 /** An entry of `problems` in /healthz?details=1. docs/operate/problems.md lists the kinds. */
 export interface Problem {
   readonly kind: string;
-  /** This kind never puts messages at risk. */
+  /** True if this kind of problem never puts messages at risk. */
   readonly notice?: true;
-  /** Absent: it is not the problem of one account. */
+  /** Absent if the problem does not concern a single account. */
   readonly account?: string;
   /** What the problem is about: a region, a server, a file or a subject. */
   readonly about?: string;
-  /** Only in a tunnel: the part of the messages' path that is at fault. */
+  /** Only for a tunnel: the hop on the messages' path that is at fault. */
   readonly hop?: Hop;
   /** `reason` and `remedy` are sentences without a full stop. */
   readonly reason: string;
   readonly remedy: string;
-  /** `code` identifies the cause: a reason of docs/operate/troubleshooting.md for a connection, or the key of
-   *  a limit. `since` is when the problem began, if that is known. */
+  /** `code` identifies the cause: for a connection it is a reason from docs/operate/troubleshooting.md, and
+   *  for a limit it is the configuration key. `since` is when the problem began, if that is known. */
   readonly code?: string;
   readonly since?: string;
 }

@@ -1,5 +1,5 @@
-// /statusz: every region and every problem, as one server knows them. `isthmus status`, the dashboard
-// and the metrics show this one list.
+// The shape of /statusz, which lists every region and every problem that one server knows of. `isthmus
+// status`, the dashboard and the metrics all show this list.
 
 import type { Delivery } from "./delivery.ts";
 import type { Problem } from "./servers.ts";
@@ -10,17 +10,13 @@ export interface Statusz {
   readonly version: string;
   /** Our own region first, then the others by name. */
   readonly regions: readonly RegionStatus[];
-  /**
-   * The problems, which put messages at risk. Our own region's come first, then those of the other regions.
-   * Within each part, critical problems come first.
-   */
+  /** The problems, which put messages at risk. Our own region's come before those of the other regions, and
+   *  critical problems come first in each group. */
   readonly problems: readonly RegionProblem[];
   /** The notices, which put no message at risk, ordered like `problems`; absent if there are none. */
   readonly notices?: readonly RegionProblem[];
-  /**
-   * The incidents of the last hour. Our own region's come first, then those of the other regions. Within each
-   * part, the latest come first. Absent if there are none.
-   */
+  /** The incidents of the last hour; absent if there are none. Our own region's come before those of the
+   *  other regions, and the latest come first in each group. */
   readonly losses?: readonly RegionLoss[];
   /** Only for a tunnel: the messages that its rules have denied since the start; absent if there are none. */
   readonly denied?: readonly DeniedMessages[];
@@ -41,7 +37,7 @@ export interface DeniedMessages {
 
 /** An incident in which messages were lost, or may have been. */
 export interface RegionLoss {
-  /** The region whose servers have recorded it. */
+  /** The region whose servers recorded the incident. */
   readonly region: string;
   /**
    * The other end of the affected link: a region's name, "leaf nodes", "its hubs" or "its clients". "" if the
@@ -70,14 +66,16 @@ export interface RegionLoss {
 export interface RegionStatus {
   /** "" for a server without gateways. */
   readonly name: string;
-  /** The state of the gateway connections to the region. idle: none of them passes through this tunnel. */
+  /** The state of the gateway connections to the region. "idle" means that none passes through this
+   *  tunnel. */
   readonly link: "own" | "up" | "idle" | "one way" | "down";
   readonly rtt?: string;
-  /** Only for a tunnel: the connections that pass through it. */
+  /** Only for a tunnel: the number of connections with the region that pass through the tunnel. */
   readonly connections?: { readonly outbound: number; readonly inbound: number };
-  /** Only for a tunnel: one for each outbound connection to the region, or one for the lack of any. */
+  /** Only for a tunnel: one entry for each outbound connection to the region, or a single entry if there is
+   *  no connection. */
   readonly deliveries?: readonly Delivery[];
-  /** Absent: the region has sent no report, so nothing is known but the link. */
+  /** Absent if the region has sent no report, so that only the link's state is known. */
   readonly report?: RegionReport;
   /** Why there is no report, such as "nats-servers send no report": a sentence without a full stop. */
   readonly unknown?: string;
@@ -99,12 +97,12 @@ export interface RegionReport {
   readonly accounts_up: number;
 }
 
-/** One problem or notice. If many accounts have the same one, they share one entry. */
+/** One problem or notice. Accounts with the same problem share one entry. */
 export interface RegionProblem extends Omit<Problem, "account" | "notice"> {
   readonly region: string;
   /** True if the problem stops messages from crossing. A standby's problems are never critical. */
   readonly critical?: boolean;
-  /** The servers that have found it: tunnels by their server names, others by their gateway names. */
+  /** The servers that found the problem. Tunnels are listed by server name, and routers by gateway name. */
   readonly servers: readonly string[];
   /**
    * True if the reason text comes from another region's report. The remedy is always this server's own text.

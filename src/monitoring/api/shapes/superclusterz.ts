@@ -1,12 +1,12 @@
-// /superclusterz: all regions and servers of a super-cluster, as a tunnel has just asked them. A figure that
-// is not known is absent, never 0.
+// The shape of /superclusterz, which a tunnel builds by querying all servers of the super-cluster. An unknown
+// figure is absent, never 0.
 
 import type { Delivery, DeliveryState, Hop } from "./delivery.ts";
 import type { Statusz } from "./statusz.ts";
 
 export interface Superclusterz extends Pick<Statusz, "problems" | "notices" | "losses" | "denied"> {
   readonly now: string;
-  /** The tunnel that has asked, and its region. */
+  /** The tunnel that queried the others, and its region. */
   readonly server_name: string;
   readonly region: string;
   readonly version: string;
@@ -21,47 +21,48 @@ export interface Superclusterz extends Pick<Statusz, "problems" | "notices" | "l
 
 export interface SuperClusterRegion {
   readonly name: string;
-  /** By name. Empty if this region has no gateway to it. */
+  /** Sorted by name. Empty if the querying tunnel's region has no gateway to this region. */
   readonly servers: readonly SuperClusterServer[];
-  /** What it has sent to other regions. */
+  /** What the region has sent to other regions. */
   readonly totals: SuperClusterTotals;
 }
 
-/** A nats-server with or without its tunnel, or a tunnel on a host of its own. */
+/** A nats-server with or without a tunnel, or a tunnel on a dedicated host. */
 export interface SuperClusterServer {
-  /** Its address, if the name is not known. */
+  /** The server's name, or its address if the name is unknown. */
   readonly name: string;
   /** host:port; absent if only the name is known. */
   readonly address?: string;
-  /** bypass: it runs without a tunnel, but has had one. not asked: we lack its address, login or host
-   *  name. */
+  /** "bypass" means that the server used to have a tunnel and now runs without it. "not asked" means that we
+   *  lack its address, its login or the host name in its certificate. */
   readonly state: "tunnel" | "no tunnel" | "bypass" | "missing" | "not asked";
   /** Why it is missing or was not asked: a sentence without a full stop. */
   readonly why?: string;
   /** The versions of the nats-server, and of Isthmus. */
   readonly server_version?: string;
   readonly version?: string;
-  /** Only for a tunnel on a host of its own: the nats-servers that use it. */
+  /** Only for a tunnel on a dedicated host: the nats-servers that use it. */
   readonly dialers?: readonly string[];
-  /** Only for a tunnel that has answered: one for each connection to another region, or for its lack. */
+  /** Only for a tunnel that responded: one entry for each outbound connection, and one for each region to
+   *  which it has no connection. */
   readonly deliveries?: readonly Delivery[];
-  /** What its tunnel has sent. For a missing server, the last known figures. */
+  /** What the server's tunnel has sent. For a missing server, these are the last known figures. */
   readonly totals: SuperClusterTotals;
 }
 
 export interface SuperClusterLink {
   readonly from: string;
   readonly to: string;
-  /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has
-   *  answered, or a server of `from` is missing while the others deliver in time. */
+  /** The state of the link's worst delivery, to which the next fields also refer. It is "unknown" if no
+   *  tunnel in `from` responded, or if a server in `from` is missing while the others deliver in time. */
   readonly state: DeliveryState | "unknown";
   readonly hop?: Hop;
   readonly delay_ms?: number;
   readonly rtt_ms?: number;
   readonly last_arrival_ms?: number;
   readonly totals: SuperClusterTotals;
-  /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or
-   *  their connection passes no tunnel. */
+  /** The servers in `from` whose traffic, or recent traffic, is not included in `totals`, because they do not
+   *  respond or their connection passes through no tunnel. */
   readonly uncounted: readonly string[];
 }
 
@@ -74,15 +75,17 @@ export interface Dismissal {
   readonly unreached: readonly string[];
 }
 
-/** The bytes are absent if no tunnel has counted any part of them. */
+/** The byte counts are absent if no tunnel has counted any of the traffic. */
 export interface SuperClusterTotals {
-  /** After compression, with TLS and without the headers of TCP; and what compression has saved. */
+  /** The bytes sent, after compression and including TLS but not TCP headers, and the bytes that compression
+   *  has saved. */
   readonly wire_bytes?: number;
   readonly saved_bytes?: number;
-  /** Both at the price that the asking tunnel has for each link; absent without one. */
+  /** The cost of those two byte counts, at the querying tunnel's price for each link. Absent without a
+   *  price. */
   readonly cost?: number;
   readonly saved_cost?: number;
-  /** On the wire, in the last seconds. */
+  /** The rate on the wire during the last few seconds. */
   readonly bytes_per_second?: number;
   /** The messages that certainly did not arrive. This count and the next two cover the time since the
    *  tunnels were first started, and never go down. */

@@ -1,13 +1,13 @@
-// The shape of /trafficz: which subjects have crossed between this server and the other regions.
+// The shape of /trafficz, which shows the subjects that crossed between this server and the other regions.
 
 import type { ResponseHead } from "./parts.ts";
 
 export const PERIODS = ["minute", "hour", "day"] as const;
 export const DIRECTIONS = ["outbound", "inbound"] as const;
-/** What has happened to a message. sent: it has crossed. denied: a rule has stopped it. dropped: it was lost
- *  while it waited for a link. */
+/** What happened to a message: it was "sent" across, "denied" by a rule, or "dropped" while it waited for a
+ *  link. */
 export const VERDICTS = ["sent", "denied", "dropped"] as const;
-/** Numbers are sorted from the largest, and texts alphabetically. */
+/** Numbers are sorted in descending order, and texts alphabetically. */
 export const TRAFFIC_SORTS = ["bytes", "messages", "cost", "region", "account", "pattern"] as const;
 
 export type TrafficPeriod = (typeof PERIODS)[number];
@@ -23,14 +23,15 @@ export interface CountingServer {
   readonly server_name: string;
   /** Only for a standby: the gateway name of the server that forwards messages. */
   readonly active?: string;
-  /** Only for a sum of tunnels: their number, the servers that give no answer, and those without a tunnel. */
+  /** Only when the counts of several tunnels are added up: the number of tunnels, the servers that did not
+   *  respond, and the servers without a tunnel. */
   readonly tunnels?: number;
   readonly missing?: readonly string[];
   readonly without_tunnel?: readonly string[];
 }
 
 export interface Trafficz extends ResponseHead, CountingServer {
-  /** false: `count_traffic` is off, and the lists are empty. */
+  /** False if `count_traffic` is off, in which case the lists are empty. */
   readonly enabled: boolean;
   readonly period: TrafficPeriod;
   /** The time that the counts cover: about the period, or the time since the server's start. */
@@ -52,8 +53,8 @@ export interface TrafficVolume {
 }
 
 export interface LinkTraffic extends Readonly<Record<Verdict, TrafficVolume>> {
-  /** Only for the super-cluster: the sending region. `region` is then the receiving one, and the direction
-   *  outbound. */
+  /** Only in /superclusterz/traffic: the sending region. `region` is then the receiving region, and
+   *  `direction` is always "outbound". */
   readonly from?: string;
   readonly region: string;
   readonly direction: TrafficDirection;
