@@ -64,7 +64,7 @@ export type AdminResponse =
   | { readonly stream: ReadableStream<Uint8Array> };
 
 type Route = (
-  acts: AdminActions,
+  actions: AdminActions,
   query: URLSearchParams,
   body: string,
 ) => AdminResponse | Promise<AdminResponse>;
@@ -78,70 +78,72 @@ const refused = (status: number, error: string): AdminResponse => ({ status, bod
 
 /** The handlers, keyed by path and then by HTTP method. */
 export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> = {
-  "/-/reload": { POST: async (acts) => outcome(await acts.reload()) },
-  "/-/plan": { POST: async (acts, _query, body) => planned(await acts.plan(body === "" ? undefined : body)) },
-  "/-/reopen": { POST: (acts) => reopened(acts.reopen()) },
+  "/-/reload": { POST: async (actions) => outcomeResponse(await actions.reload()) },
+  "/-/plan": {
+    POST: async (actions, _query, body) => planResponse(await actions.plan(body === "" ? undefined : body)),
+  },
+  "/-/reopen": { POST: (actions) => reopenResponse(actions.reopen()) },
   "/-/lame-duck": {
-    POST: (acts) => {
-      acts.lameDuck();
+    POST: (actions) => {
+      actions.lameDuck();
       return done({ lame_duck: true }, 202);
     },
   },
   "/-/stop": {
-    POST: (acts) => {
-      acts.stop();
+    POST: (actions) => {
+      actions.stop();
       return done({ stopping: true }, 202);
     },
   },
-  "/-/log": { GET: (acts) => done({ lines: acts.log() }) },
+  "/-/log": { GET: (actions) => done({ lines: actions.log() }) },
   "/-/log-level": {
-    GET: (acts) => done({ level: acts.logLevel() }),
-    PUT: (acts, query, body) => setLevel(acts, query.get("level") ?? body.trim()),
+    GET: (actions) => done({ level: actions.logLevel() }),
+    PUT: (actions, query, body) => setLevel(actions, query.get("level") ?? body.trim()),
   },
-  "/-/config": { GET: (acts) => done(acts.config()) },
-  "/-/state": { GET: (acts) => ({ sliced: acts.state() }) },
-  "/-/tap": { GET: (acts, query) => tapped(acts, new Query(query)) },
-  "/-/kick": { POST: (acts, query) => kicked(acts, query.get("cid") ?? "") },
-  "/-/yield": { POST: (acts, query) => yielded(acts, query) },
-  "/-/dismiss": { POST: (acts, query) => dismissed(acts, query.get("name") ?? "") },
-  "/-/retire": { POST: (acts) => acts.superCluster()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
+  "/-/config": { GET: (actions) => done(actions.config()) },
+  "/-/state": { GET: (actions) => ({ sliced: actions.state() }) },
+  "/-/tap": { GET: (actions, query) => handleTap(actions, new Query(query)) },
+  "/-/kick": { POST: (actions, query) => handleKick(actions, query.get("cid") ?? "") },
+  "/-/yield": { POST: (actions, query) => handleYield(actions, query) },
+  "/-/dismiss": { POST: (actions, query) => handleDismiss(actions, query.get("name") ?? "") },
+  "/-/retire": { POST: (actions) => actions.superCluster()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
 };
 
 /** The status is 422 for an invalid configuration, and 409 for a valid one that cannot be applied while the
  *  server runs. */
-function outcome(of: Outcome): AdminResponse {
+function outcomeResponse(of: Outcome): AdminResponse {
   if ("changes" in of) return done(of);
   return "diagnostics" in of ? done(of, 422) : done({ error: of.why }, 409);
 }
 
-function planned(of: Outcome): AdminResponse {
-  if (!("changes" in of)) return outcome(of);
+function planResponse(of: Outcome): AdminResponse {
+  if (!("changes" in of)) return outcomeResponse(of);
   return done({ ...of, needs_restart: of.changes.some(({ effect }) => effect === "restart") });
 }
 
-function reopened(of: ReturnType<AdminActions["reopen"]>): AdminResponse {
+function reopenResponse(of: ReturnType<AdminActions["reopen"]>): AdminResponse {
   return "why" in of ? refused(500, of.why) : done(of);
 }
 
-function setLevel(acts: AdminActions, written: string): AdminResponse {
+function setLevel(actions: AdminActions, written: string): AdminResponse {
   const level = LEVELS.find((known) => known === written);
   if (level === undefined) return refused(400, `level must be one of ${LEVELS.join(", ")}`);
-  const before = acts.logLevel();
-  acts.setLogLevel(level);
+  const before = actions.logLevel();
+  actions.setLogLevel(level);
   return done({ level, before });
 }
 
 /** The default and the maximum for each of a tap's limits. */
 const TAP = {
-  limit: { usual: 1_000, most: 1_000_000 },
-  rate: { usual: 100, most: 10_000 },
-  seconds: { usual: 60, most: 3_600 },
+  limit: { fallback: 1_000, max: 1_000_000 },
+  rate: { fallback: 100, max: 10_000 },
+  seconds: { fallback: 60, max: 3_600 },
 } as const;
 
-function tapped(acts: AdminActions, query: Query): AdminResponse {
+function handleTap(actions: AdminActions, query: Query): AdminResponse {
   const number = (name: keyof typeof TAP): number => {
-    const asked = query.uint(name);
-    return asked === 0 ? TAP[name].usual : Math.min(asked, TAP[name].most);
+    const requested = query.uint(name);
+    return requested === 0 ? TAP[name].fallback : Math.min(requested, TAP[name].max);
   };
   const [link, subject] = [query.text("link"), query.text("subject")];
   if (link === "")
@@ -149,7 +151,7 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
   const bytes = bytesOf(subject);
   if (subject !== "" && !isValidSubject(bytes, 0, bytes.length))
     return refused(400, `invalid subject: ${subject}`);
-  const stream = acts.tap({
+  const stream = actions.tap({
     link,
     account: query.text("account") === "" ? null : query.text("account"),
     subject: subject === "" ? null : subject,
@@ -161,14 +163,14 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
   return "why" in stream ? refused(404, stream.why) : { stream };
 }
 
-async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
+async function handleYield(actions: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const refusal = await acts.yieldRole();
-  return refusal === null ? done({ active: acts.activeServer() }) : refused(409, refusal);
+  const refusal = await actions.yieldRole();
+  return refusal === null ? done({ active: actions.activeServer() }) : refused(409, refusal);
 }
 
-async function dismissed(acts: AdminActions, name: string): Promise<AdminResponse> {
-  const superCluster = acts.superCluster();
+async function handleDismiss(actions: AdminActions, name: string): Promise<AdminResponse> {
+  const superCluster = actions.superCluster();
   if (superCluster === null) return refused(409, NO_TUNNEL);
   try {
     const dismissal = await superCluster.dismiss(name);
@@ -181,9 +183,9 @@ async function dismissed(acts: AdminActions, name: string): Promise<AdminRespons
   return refused(404, `no missing region, missing server or server in bypass is named "${name}"; ${hint}`);
 }
 
-function kicked(acts: AdminActions, cid: string): AdminResponse {
+function handleKick(actions: AdminActions, cid: string): AdminResponse {
   if (!/^[1-9]\d{0,15}$/.test(cid))
     return refused(400, "cid must be the number of a connection, see /connz, /gatewayz and /leafz");
-  const name = acts.kick(Number(cid));
+  const name = actions.kick(Number(cid));
   return name === null ? refused(404, `connection ${cid} not found`) : done({ cid: Number(cid), name });
 }

@@ -4,8 +4,8 @@
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
 import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
-import { jsonInSlices } from "./query/answer-text.ts";
 import { QueryError } from "./query/query.ts";
+import { jsonInSlices } from "./query/response-text.ts";
 import type { Sliced } from "./query/slices.ts";
 import { TimeBudget } from "./query/time-budget.ts";
 import { response } from "./response.ts";
@@ -24,9 +24,9 @@ export class AdminServer {
   #server: Bun.Server<undefined> | null = null;
 
   constructor(
-    private readonly acts: AdminActions,
+    private readonly actions: AdminActions,
     /** Handles requests for all paths that are not admin routes. */
-    private readonly others: (request: Request, share: TimeBudget) => Response | Promise<Response>,
+    private readonly fallback: (request: Request, budget: TimeBudget) => Response | Promise<Response>,
   ) {}
 
   /** Starts listening, or throws an Error that names the path and the cause. `received` is called before each
@@ -56,7 +56,7 @@ export class AdminServer {
 
   async #answer(request: Request): Promise<Response> {
     const url = requestUrl(request);
-    if (!Object.hasOwn(ADMIN_ROUTES, url.pathname)) return this.others(request, this.#budget);
+    if (!Object.hasOwn(ADMIN_ROUTES, url.pathname)) return this.fallback(request, this.#budget);
     const routes = ADMIN_ROUTES[url.pathname]!;
     const route = routes[request.method];
     const allowed = Object.keys(routes).join(", ");
@@ -64,13 +64,13 @@ export class AdminServer {
       return json(405, { error: `${url.pathname} requires ${allowed}` }, { Allow: allowed });
     const body = request.method === "GET" ? "" : await request.text();
     try {
-      const answered = await route(this.acts, url.searchParams, body);
-      if ("stream" in answered) return streamed(answered.stream);
-      if ("sliced" in answered) {
-        const answer = this.#budget.run(() => shown(answered.sliced));
+      const result = await route(this.actions, url.searchParams, body);
+      if ("stream" in result) return streamResponse(result.stream);
+      if ("sliced" in result) {
+        const answer = this.#budget.run(() => jsonResponse(result.sliced));
         return answer ?? json(503, { error: "too many requests" });
       }
-      return json(answered.status, answered.body);
+      return json(result.status, result.body);
     } catch (error) {
       if (error instanceof QueryError) return json(400, { error: error.message });
       throw error;
@@ -78,11 +78,11 @@ export class AdminServer {
   }
 }
 
-function* shown(body: Sliced<object>): Sliced<Response> {
+function* jsonResponse(body: Sliced<object>): Sliced<Response> {
   return response(200, yield* jsonInSlices(yield* body, 0), "application/json");
 }
 
-function streamed(stream: ReadableStream<Uint8Array>): Response {
+function streamResponse(stream: ReadableStream<Uint8Array>): Response {
   return response(200, stream, "application/x-ndjson");
 }
 

@@ -34,10 +34,10 @@ import {
 import { varz } from "./endpoints/varz.ts";
 import { metrics } from "./metrics/metrics.ts";
 import { METRICS_TYPE } from "./metrics/text.ts";
-import { jsonInSlices } from "./query/answer-text.ts";
 import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./query/options.ts";
 import { type BodyShape, RequestError } from "./query/request-body.ts";
 import { head } from "./query/response.ts";
+import { jsonInSlices } from "./query/response-text.ts";
 import type { Sliced } from "./query/slices.ts";
 import type { MonitorListener, MonitorSource } from "./query/source.ts";
 import { isOfRouter, type RouterSource } from "./query/source.ts";
@@ -53,7 +53,7 @@ interface RequestNames {
   /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
   readonly isProbe?: boolean;
   /** True for an endpoint that only a tunnel has. It queries other tunnels, so its result is a promise. */
-  readonly isOfSuperCluster?: boolean;
+  readonly queriesSuperCluster?: boolean;
   /** The subject suffix after `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
   readonly server?: string;
   /** The subject suffix after `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
@@ -78,7 +78,7 @@ export interface MonitorRequest extends RequestNames {
  * An HTTP response with its own body, content type and status. Other responses are indented JSON with status
  * 200.
  */
-export class HttpAnswer {
+export class HttpResponse {
   constructor(
     readonly body: string | Uint8Array<ArrayBuffer>,
     readonly type: string,
@@ -94,75 +94,81 @@ const NO_CONNECTIONS = { num_connections: 0, total: 0, connections: [] };
 const NO_LEAFS = { leafnodes: 0, leafs: [], remotes: [] };
 
 export const REQUESTS: readonly MonitorRequest[] = [
-  row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
-  row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
-  ofSuperCluster("/superclusterz", SUPERCLUSTERZ_OPTIONS, superclusterz),
-  ofSuperCluster("/superclusterz/traffic", SUPER_CLUSTER_TRAFFIC_OPTIONS, superClusterTraffic),
-  row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
-    varz(source, listener),
+  endpoint({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
+  endpoint({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
+  superClusterEndpoint("/superclusterz", SUPERCLUSTERZ_OPTIONS, superclusterz),
+  superClusterEndpoint("/superclusterz/traffic", SUPER_CLUSTER_TRAFFIC_OPTIONS, superClusterTraffic),
+  endpoint(
+    { path: "/varz", title: "General", server: "VARZ" },
+    declared({}, "Varz"),
+    (source, _, { listener }) => varz(source, listener),
   ),
-  row({ path: "/gatewayz", title: "Gateways", server: "GATEWAYZ" }, GATEWAYZ_OPTIONS, gatewayz),
-  row(
+  endpoint({ path: "/gatewayz", title: "Gateways", server: "GATEWAYZ" }, GATEWAYZ_OPTIONS, gatewayz),
+  endpoint(
     { path: "/connz", title: "Connections", server: "CONNZ" },
     CONNZ_OPTIONS,
-    ofRouter(connz, NO_CONNECTIONS),
+    routerOnly(connz, NO_CONNECTIONS),
   ),
-  row(
+  endpoint(
     { path: "/subsz", title: "Subscriptions", server: "SUBSZ" },
     SUBSZ_OPTIONS,
-    ofRouter(subsz, sublistStats(0)),
+    routerOnly(subsz, sublistStats(0)),
   ),
-  row(
+  endpoint(
     { path: "/accountz", title: "Accounts", server: "ACCOUNTZ" },
     ACCOUNTZ_OPTIONS,
-    ofRouter(accountz, { accounts: [] }),
+    routerOnly(accountz, { accounts: [] }),
   ),
-  row({ path: "/accstatz", title: "Account statistics" }, ACCSTATZ_OPTIONS, accstatz),
-  row({ server: "ACCSTATZ", account: "PING.STATZ" }, ACCSTATZ_OPTIONS, accstatzUnlessEmpty),
-  row(
+  endpoint({ path: "/accstatz", title: "Account statistics" }, ACCSTATZ_OPTIONS, accstatz),
+  endpoint({ server: "ACCSTATZ", account: "PING.STATZ" }, ACCSTATZ_OPTIONS, accstatzUnlessEmpty),
+  endpoint(
     { path: "/routez", title: "Routes", server: "ROUTEZ" },
     ROUTEZ_OPTIONS,
-    ofRouter(routez, { num_routes: 0, routes: [] }),
+    routerOnly(routez, { num_routes: 0, routes: [] }),
   ),
-  row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, ofRouter(leafz, NO_LEAFS)),
-  row({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
+  endpoint(
+    { path: "/leafz", title: "Leaf nodes", server: "LEAFZ" },
+    LEAFZ_OPTIONS,
+    routerOnly(leafz, NO_LEAFS),
+  ),
+  endpoint({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
   // The JSON is not indented, because that would put each number on its own line.
-  row({ path: "/historyz", title: "Recent traffic" }, HISTORYZ_OPTIONS, function* (source, options) {
-    return new HttpAnswer(yield* jsonInSlices(historyz(source, options), 0), JSON_TYPE);
+  endpoint({ path: "/historyz", title: "Recent traffic" }, HISTORYZ_OPTIONS, function* (source, options) {
+    return new HttpResponse(yield* jsonInSlices(historyz(source, options), 0), JSON_TYPE);
   }),
-  row({ path: "/trafficz", title: "Traffic by subject" }, TRAFFICZ_OPTIONS, trafficz),
-  row({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
+  endpoint({ path: "/trafficz", title: "Traffic by subject" }, TRAFFICZ_OPTIONS, trafficz),
+  endpoint({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
 
   // The following endpoints belong to JetStream or the Go runtime, so their responses are empty.
-  row({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),
-  row({ path: "/raftz", title: "Raft" }, NO_OPTIONS, () => new HttpAnswer(NO_RAFT, TEXT, 404)),
-  row({ server: "RAFTZ" }, NO_OPTIONS, () => ({})),
-  row({ path: "/ipqueuesz", title: "Queues", server: "IPQUEUESZ" }, IPQUEUESZ_OPTIONS, () => ({})),
+  endpoint({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),
+  endpoint({ path: "/raftz", title: "Raft" }, NO_OPTIONS, () => new HttpResponse(NO_RAFT, TEXT, 404)),
+  endpoint({ server: "RAFTZ" }, NO_OPTIONS, () => ({})),
+  endpoint({ path: "/ipqueuesz", title: "Queues", server: "IPQUEUESZ" }, IPQUEUESZ_OPTIONS, () => ({})),
   // The body is text, but nats-server sends this content type.
-  row({ path: "/stacksz", title: "Stacks" }, NO_OPTIONS, () => new HttpAnswer(STACKS, JSON_TYPE)),
-  row({ path: "/debug/vars", title: "Variables", server: "EXPVARZ" }, NO_OPTIONS, debugVars),
-  row({ server: "PROFILEZ" }, PROFILEZ_OPTIONS, (_source, { name }) => profilez(name)),
+  endpoint({ path: "/stacksz", title: "Stacks" }, NO_OPTIONS, () => new HttpResponse(STACKS, JSON_TYPE)),
+  endpoint({ path: "/debug/vars", title: "Variables", server: "EXPVARZ" }, NO_OPTIONS, debugVars),
+  endpoint({ server: "PROFILEZ" }, PROFILEZ_OPTIONS, (_source, { name }) => profilez(name)),
 
   probe({ path: "/healthz", title: "Health" }, HEALTHZ_OPTIONS, healthz),
   probe({ path: "/livez", title: "Alive" }, NO_OPTIONS, livez),
   probe({ path: "/readyz", title: "Ready" }, READYZ_OPTIONS, readyz),
-  row({ server: "HEALTHZ" }, HEALTHZ_OPTIONS, (source, options) => {
+  endpoint({ server: "HEALTHZ" }, HEALTHZ_OPTIONS, (source, options) => {
     const { status, body } = healthz(source, options);
     return { ...body, status_code: status };
   }),
-  row({ path: "/metrics", title: "Metrics" }, NO_OPTIONS, function* (source, _, { listener }) {
-    return new HttpAnswer(yield* metrics(source, listener), METRICS_TYPE);
+  endpoint({ path: "/metrics", title: "Metrics" }, NO_OPTIONS, function* (source, _, { listener }) {
+    return new HttpResponse(yield* metrics(source, listener), METRICS_TYPE);
   }),
 
-  ofAccount("CONNZ", CONNZ_OPTIONS, connz),
-  ofAccount("LEAFZ", LEAFZ_OPTIONS, leafz),
-  ofAccount("SUBSZ", SUBSZ_OPTIONS, (source, options) => subsz(source, { ...options, subs: true })),
-  ofAccount("INFO", NO_OPTIONS, ({ core }, { account }) => accountDetail(core, account)),
+  accountEndpoint("CONNZ", CONNZ_OPTIONS, connz),
+  accountEndpoint("LEAFZ", LEAFZ_OPTIONS, leafz),
+  accountEndpoint("SUBSZ", SUBSZ_OPTIONS, (source, options) => subsz(source, { ...options, subs: true })),
+  accountEndpoint("INFO", NO_OPTIONS, ({ core }, { account }) => accountDetail(core, account)),
   // `PING.STATZ` also matches this subject, but is answered by its own entry in this table.
-  ofAccount("STATZ", ACCSTATZ_OPTIONS, (source, { account, unused }) =>
+  accountEndpoint("STATZ", ACCSTATZ_OPTIONS, (source, { account, unused }) =>
     account === "PING" ? null : accstatzUnlessEmpty(source, { unused, accounts: [account] }),
   ),
-  ofAccount("JSZ", JSZ_OPTIONS, () => {
+  accountEndpoint("JSZ", JSZ_OPTIONS, () => {
     throw new RequestError(500, "jetstream not enabled");
   }),
 ];
@@ -180,7 +186,11 @@ type Show<T, Source = MonitorSource> = (
   context: RequestContext,
 ) => Sliced<object | null> | object | null;
 
-function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<NoInfer<T>>): MonitorRequest {
+function endpoint<T>(
+  names: RequestNames,
+  options: Option<T> & BodyShape,
+  show: Show<NoInfer<T>>,
+): MonitorRequest {
   return {
     ...names,
     body: options,
@@ -193,17 +203,19 @@ function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<
 
 /** Wraps an endpoint that only a router has. A tunnel responds with the fields of `empty`, so that tools need
  *  not know which kind of server they query. */
-function ofRouter<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
+function routerOnly<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
   return (source, options, context) =>
     isOfRouter(source) ? show(source, options, context) : { ...head(source), ...empty };
 }
 
-function ofSuperCluster<T>(
+function superClusterEndpoint<T>(
   path: string,
   options: Option<T> & BodyShape,
   ask: (superCluster: SuperClusterMonitor, options: T) => Promise<object>,
 ): MonitorRequest {
-  return row({ path, isOfSuperCluster: true }, options, ({ superCluster }, read) => ask(superCluster!, read));
+  return endpoint({ path, queriesSuperCluster: true }, options, ({ superCluster }, read) =>
+    ask(superCluster!, read),
+  );
 }
 
 function probe<T>(
@@ -211,20 +223,20 @@ function probe<T>(
   options: Option<T> & BodyShape,
   check: (source: MonitorSource, options: T) => Health,
 ): MonitorRequest {
-  return row({ ...names, isProbe: true }, options, (source, read) => {
+  return endpoint({ ...names, isProbe: true }, options, (source, read) => {
     const { status, body } = check(source, read);
-    return new HttpAnswer(printable(JSON.stringify(body)), JSON_TYPE, status);
+    return new HttpResponse(printable(JSON.stringify(body)), JSON_TYPE, status);
   });
 }
 
 /** Declares a request about one account. The account in the subject overrides any account in the body,
  *  because a user may only ask about its own account. */
-function ofAccount<T>(
+function accountEndpoint<T>(
   name: string,
   options: Option<T> & BodyShape,
   show: Show<NoInfer<T> & { readonly account: string }, RouterSource>,
 ): MonitorRequest {
-  return row({ account: `*.${name}` }, options, (source, read, context) =>
+  return endpoint({ account: `*.${name}` }, options, (source, read, context) =>
     isOfRouter(source) ? show(source, { ...read, account: context.account }, context) : null,
   );
 }
@@ -242,7 +254,7 @@ function* accstatzUnlessEmpty(
 }
 
 /** The base path is validated with the configuration; it is escaped here as a second defence. */
-function indexPage(basePath: string): HttpAnswer {
+function indexPage(basePath: string): HttpResponse {
   const titled = [{ path: DASHBOARD_PATH, title: "Dashboard" }, ...REQUESTS].filter(({ title }) => title);
   const links = titled.map(
     ({ path, title }) => `<li><a href="${Bun.escapeHTML(basePath + path)}">${title}</a></li>`,
@@ -253,5 +265,5 @@ function indexPage(basePath: string): HttpAnswer {
 ${links.join("\n")}
 </ul></body></html>
 `;
-  return new HttpAnswer(page, HTML);
+  return new HttpResponse(page, HTML);
 }

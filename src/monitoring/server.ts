@@ -5,13 +5,13 @@ import type { BoundAddress } from "../config/schema/address.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import { HttpListener, type SecureContext } from "./http-listener.ts";
-import { jsonInSlices } from "./query/answer-text.ts";
 import { inUrl } from "./query/options.ts";
 import { QueryError } from "./query/query.ts";
+import { jsonInSlices } from "./query/response-text.ts";
 import { runAtOnce, type Sliced } from "./query/slices.ts";
 import type { MonitorListener, MonitorSource } from "./query/source.ts";
 import { type BudgetClock, TimeBudget } from "./query/time-budget.ts";
-import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
+import { HttpResponse, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
 import { SuperClusterBusyError } from "./super-cluster/super-cluster.ts";
 import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
@@ -129,7 +129,7 @@ export class MonitorServer {
   answer(
     request: Request,
     basePath = this.#options.basePath,
-    share = this.#budget,
+    budget = this.#budget,
   ): Response | Promise<Response> {
     const { method, url } = request;
     if (method !== "GET" && method !== "HEAD")
@@ -139,14 +139,14 @@ export class MonitorServer {
     const path = withoutBase(parsed.pathname, basePath);
     if (path !== null && Dashboard.owns(path)) return this.#answerDashboard(path, request.headers);
     const endpoint = path === null ? undefined : requestAt(path);
-    if (endpoint?.path === undefined || (endpoint.isOfSuperCluster && !this.source.superCluster))
+    if (endpoint?.path === undefined || (endpoint.queriesSuperCluster && !this.source.superCluster))
       return errorResponse(404, "404 page not found\n");
     this.#count(endpoint.path);
-    if (endpoint.isOfSuperCluster) return this.#answerForSuperCluster(endpoint, parsed.search, share);
+    if (endpoint.queriesSuperCluster) return this.#answerForSuperCluster(endpoint, parsed.search, budget);
     const work = () => this.#respond(endpoint, parsed.search);
     if (endpoint.isProbe) return runAtOnce(work());
-    const isCrowded = share === this.#budget && this.#hasTooManyOpen;
-    return (isCrowded ? null : share.run(work)) ?? this.#refuse();
+    const isOverloaded = budget === this.#budget && this.#hasTooManyOpen;
+    return (isOverloaded ? null : budget.run(work)) ?? this.#refuse();
   }
 
   /** Static files do not count against monitoring's time budget. */
@@ -165,13 +165,13 @@ export class MonitorServer {
   async #answerForSuperCluster(
     endpoint: MonitorRequest,
     query: string,
-    share: TimeBudget,
+    budget: TimeBudget,
   ): Promise<Response> {
-    if (share === this.#budget && this.#hasTooManyOpen) return this.#refuse();
+    if (budget === this.#budget && this.#hasTooManyOpen) return this.#refuse();
     try {
       const context = { listener: this.listener, account: "" };
       const answer = await runAtOnce(endpoint.answer(this.source, inUrl(query), context));
-      const text = await share.run(() => jsonInSlices(answer, 2));
+      const text = await budget.run(() => jsonInSlices(answer, 2));
       return text === null ? this.#refuse() : this.#reply(200, text, JSON_TYPE);
     } catch (error) {
       return error instanceof SuperClusterBusyError ? this.#refuse() : this.#failed(endpoint, error);
@@ -182,7 +182,7 @@ export class MonitorServer {
     try {
       const context = { listener: this.listener, account: "" };
       const answer = yield* endpoint.answer(this.source, inUrl(query), context);
-      if (answer instanceof HttpAnswer) return this.#reply(answer.status, answer.body, answer.type);
+      if (answer instanceof HttpResponse) return this.#reply(answer.status, answer.body, answer.type);
       return this.#reply(200, yield* jsonInSlices(answer, 2), JSON_TYPE);
     } catch (error) {
       return this.#failed(endpoint, error);

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/query/options.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
-import { HttpAnswer, JSON_TYPE, requestAt } from "../../src/monitoring/requests.ts";
+import { HttpResponse, JSON_TYPE, requestAt } from "../../src/monitoring/requests.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 const DAY = 86_400_000;
@@ -31,7 +31,7 @@ function shown(instance: MonitoredInstance): string[] {
     const answer = runAtOnce(
       endpoint.answer(instance.source, inUrl(query), { listener: LISTENER, account: "" }),
     );
-    const isText = answer instanceof HttpAnswer;
+    const isText = answer instanceof HttpResponse;
     const text = isText ? Buffer.from(answer.body).toString() : JSON.stringify(answer);
     // Incidents outlast the process, so they keep their dates, and age when the clock is set ahead.
     if (isText && answer.type !== JSON_TYPE)

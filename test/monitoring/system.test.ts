@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../../src/lib/random.ts";
-import { OtherServers } from "../../src/monitoring/query/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import { OtherServers } from "../../src/monitoring/system-account/other-servers.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
 import type { ClientSession } from "../../src/router/client/session.ts";
 import type { Peer } from "../support/peer.ts";

@@ -21,14 +21,14 @@ export interface ExplanationLine {
 /** A heading that names the message, with its receivers below it. */
 export function explanationOf(found: Explainz): ExplanationLine {
   const { account, subject, standby_of: active, reply, receivers, bytes } = found;
-  const fate = reply?.mapped ? "gets a routed reply prefix on gateways" : "gets no routed reply prefix";
+  const prefixText = reply?.mapped ? "gets a routed reply prefix on gateways" : "gets no routed reply prefix";
   const total = `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire`;
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
       ...(found.problems ?? []).map(problemLine),
       ...remark(active && `this server is a standby: ask ${active}, which forwards the messages`),
-      ...remark(reply && `reply ${reply.subject} ${fate}: ${reply.why}`),
+      ...remark(reply && `reply ${reply.subject} ${prefixText}: ${reply.why}`),
       ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
       ...(found.blocked_by ?? []).map(importLine),
       ...receiverLines(found),

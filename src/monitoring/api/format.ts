@@ -70,9 +70,9 @@ export function duration(millis: number | null): string {
     Math.floor(seconds / 3_600),
     Math.floor(seconds / 86_400),
   ];
-  if (minutes < 60) return two(minutes, "min", seconds % 60, "s");
-  if (hours < 24) return two(hours, "h", minutes % 60, "min");
-  return two(days, "d", hours % 24, "h");
+  if (minutes < 60) return twoUnits(minutes, "min", seconds % 60, "s");
+  if (hours < 24) return twoUnits(hours, "h", minutes % 60, "min");
+  return twoUnits(days, "d", hours % 24, "h");
 }
 
 /**
@@ -129,7 +129,7 @@ function digits(value: number): string {
   return String(Number(value.toFixed(places)));
 }
 
-function two(large: number, largeUnit: string, small: number, smallUnit: string): string {
+function twoUnits(large: number, largeUnit: string, small: number, smallUnit: string): string {
   return small === 0 ? `${large} ${largeUnit}` : `${large} ${largeUnit} ${small} ${smallUnit}`;
 }
 

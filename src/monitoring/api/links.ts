@@ -72,7 +72,7 @@ export const LINK_STATES: Readonly<Record<LinkHealth, string>> = {
 };
 
 /** The state of a remote that is connected, but whose connection is not listed in the response. */
-const UNSEEN = { state: "up", why: "", since: null, nextAttempt: null } as const;
+const UP_WITHOUT_DETAILS = { state: "up", why: "", since: null, nextAttempt: null } as const;
 
 /** The server's reason for a remote that has not connected yet. */
 export const NEVER_TRIED = "Not Connected Yet";
@@ -131,7 +131,7 @@ function gatewayLink(
 ): LinkSummary {
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
   const peer = out ?? inbounds[0];
-  const came = inbounds.map(({ connection }) => connection);
+  const inboundConnections = inbounds.map(({ connection }) => connection);
   const sent = {
     today: outbound?.usage.days[now.slice(0, "2026-12-31".length)] ?? NOTHING_SENT,
     month: outbound?.usage.months[now.slice(0, "2026-12".length)] ?? NOTHING_SENT,
@@ -144,15 +144,16 @@ function gatewayLink(
     account: "",
     sent,
     ...gatewayState(outbound, out !== undefined, inbounds),
-    rttMillis: millisOf((out?.connection ?? came[0])?.rtt),
+    rttMillis: millisOf((out?.connection ?? inboundConnections[0])?.rtt),
     out:
       out === undefined ? NO_COUNTS : { messages: out.connection.out_msgs, bytes: out.connection.out_bytes },
     in: {
-      messages: came.reduce((sum, { in_msgs }) => sum + in_msgs, 0),
-      bytes: came.reduce((sum, { in_bytes }) => sum + in_bytes, 0),
+      messages: inboundConnections.reduce((sum, { in_msgs }) => sum + in_msgs, 0),
+      bytes: inboundConnections.reduce((sum, { in_bytes }) => sum + in_bytes, 0),
     },
     pendingBytes:
-      (out?.connection.pending_bytes ?? 0) + came.reduce((sum, one) => sum + one.pending_bytes, 0),
+      (out?.connection.pending_bytes ?? 0) +
+      inboundConnections.reduce((sum, one) => sum + one.pending_bytes, 0),
     suppressed: outbound?.connection.suppressed ?? 0,
     reconnects: outbound?.reconnects ?? 0,
     ...(outbound === undefined ? {} : { trafficClasses: outbound }),
@@ -161,7 +162,7 @@ function gatewayLink(
       "On the wire this month": outbound && sentText(sent.month),
       Server: peer?.server_name,
       "NATS protocol": peer?.version,
-      Connections: `${out === undefined ? 0 : 1} out, ${came.length} in`,
+      Connections: `${out === undefined ? 0 : 1} out, ${inboundConnections.length} in`,
       Learned: outbound?.configured === true ? "from the configuration" : "by gossip",
       TLS: peer === undefined ? undefined : (peer.connection.tls_version ?? "none"),
       URLs: outbound?.urls.join(" "),
@@ -185,7 +186,7 @@ function tunnelLink(
   return {
     ...link,
     ...(outbound.state === "connected"
-      ? { ...UNSEEN, since: timeOf(oldest?.connection.start) }
+      ? { ...UP_WITHOUT_DETAILS, since: timeOf(oldest?.connection.start) }
       : dialState(outbound)),
     out: { messages, bytes },
     tunneled,
@@ -262,7 +263,7 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
     name: remote.remote_cluster ?? remote.name,
     cluster: remote.remote_cluster ?? remote.name,
     account: remote.account,
-    ...(remote.state === "connected" ? UNSEEN : dialState(remote)),
+    ...(remote.state === "connected" ? UP_WITHOUT_DETAILS : dialState(remote)),
     rttMillis: null,
     out: NO_COUNTS,
     in: NO_COUNTS,

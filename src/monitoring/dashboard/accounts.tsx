@@ -6,7 +6,7 @@ import { bytes, count, modeMeaning, NONE, sentText, span, timeOf } from "../api/
 import type { GatewayAccountInfo, Gatewayz } from "../api/shapes/gatewayz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { useAsked, usePage, useResting } from "./hooks.ts";
+import { useDebounced, usePage, usePolled } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
@@ -33,13 +33,13 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
   const [sort, setSort] = useState("messages");
   const page = usePage(LIMIT, side, filter, sort);
   const { offset } = page;
-  const resting = useResting(filter);
-  const asked = useAsked<Gatewayz>(
-    urlOf("gatewayz", { gw_name: gateway, accs: true, limit: LIMIT, offset, filter: resting, sort }),
+  const debounced = useDebounced(filter);
+  const polled = usePolled<Gatewayz>(
+    urlOf("gatewayz", { gw_name: gateway, accs: true, limit: LIMIT, offset, filter: debounced, sort }),
   );
-  const { answer } = asked;
+  const { response } = polled;
   const sides =
-    side === "out" ? [answer?.outbound_gateways?.[gateway]] : (answer?.inbound_gateways[gateway] ?? []);
+    side === "out" ? [response?.outbound_gateways?.[gateway]] : (response?.inbound_gateways[gateway] ?? []);
   const rows = sides.flatMap((one) => one?.accounts ?? []);
   const total = Math.max(0, ...sides.map((one) => one?.accounts_total ?? 0));
   return (
@@ -58,7 +58,7 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
         <Field label="Filter" value={filter} hint="part of the name" onValue={setFilter} />
         <Pager {...page} total={total} what="accounts" />
       </div>
-      {asked.error !== "" && <p class="trouble">{asked.error}</p>}
+      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
       <Table
         label={`Accounts of ${gateway}`}
         columns={columnsOf(side, now).filter(({ title }) => !isTunnel || !OF_INTEREST.includes(title))}
@@ -66,7 +66,7 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
         keyOf={({ name }) => name}
         sort={sort}
         onSort={setSort}
-        empty={answer === null ? "Loading …" : "No accounts on this link in this direction."}
+        empty={response === null ? "Loading …" : "No accounts on this link in this direction."}
       />
     </section>
   );

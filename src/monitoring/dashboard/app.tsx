@@ -55,7 +55,7 @@ export function App(): JSX.Element {
       <Header />
       <Tabs tabs={tabs} shown={tab} />
       <main>
-        <Trouble />
+        <ErrorBanner />
         <div class="findings">
           <Problems />
           <Losses />
@@ -80,8 +80,8 @@ function Content({ tab: { page: Page }, path }: { tab: Tab; path: readonly strin
 }
 
 function Header(): JSX.Element {
-  const { picture } = useLive();
-  const varz = picture?.varz;
+  const { snapshot } = useLive();
+  const varz = snapshot?.varz;
   const region = varz?.gateway?.name ?? varz?.cluster?.name ?? "";
   const name = region || varz?.server_name;
   useEffect(() => {
@@ -178,7 +178,7 @@ function Tabs({ tabs, shown }: { tabs: readonly Tab[]; shown: Tab }): JSX.Elemen
   );
 }
 
-function Trouble(): JSX.Element {
+function ErrorBanner(): JSX.Element {
   const { error, findings } = useLive();
   return (
     <div role="alert">

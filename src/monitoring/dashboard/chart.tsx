@@ -52,7 +52,7 @@ export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Elemen
     // The other options change only together with the title.
   }, [title]);
   useEffect(() => plot.current?.setData(data));
-  const told = lines.map(({ title: name, values }) => `${name} ${text(values.at(-1) ?? null)}`).join(", ");
+  const summary = lines.map(({ title: name, values }) => `${name} ${text(values.at(-1) ?? null)}`).join(", ");
   return (
     <figure class="chart">
       <figcaption>
@@ -63,7 +63,7 @@ export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Elemen
           </span>
         ))}
       </figcaption>
-      <div ref={place} role="img" aria-label={`${title}: ${told}`} />
+      <div ref={place} role="img" aria-label={`${title}: ${summary}`} />
     </figure>
   );
 }

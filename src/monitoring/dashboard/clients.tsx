@@ -6,7 +6,7 @@ import { bytes, count, duration, millisOf, timeOf } from "../api/format.ts";
 import type { Client, Connz } from "../api/shapes/clients.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { useAsked, usePage, useResting } from "./hooks.ts";
+import { useDebounced, usePage, usePolled } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
@@ -23,11 +23,11 @@ export function ClientsPage(): JSX.Element {
   const page = usePage(LIMIT, state, sort, account, user, subject);
   const { offset } = page;
   const named = { acc: account, user, filter_subject: account === "" ? "" : subject };
-  const asked = useAsked<Connz>(
-    useResting(urlOf("connz", { kind: "Client", state, sort, auth: true, limit: LIMIT, offset, ...named })),
+  const polled = usePolled<Connz>(
+    useDebounced(urlOf("connz", { kind: "Client", state, sort, auth: true, limit: LIMIT, offset, ...named })),
   );
-  const { answer } = asked;
-  const rows = answer?.connections ?? [];
+  const { response } = polled;
+  const rows = response?.connections ?? [];
   return (
     <section class="panel" aria-label="Clients">
       <div class="bar">
@@ -49,9 +49,9 @@ export function ClientsPage(): JSX.Element {
         {account !== "" && (
           <Field label="Subscribed to" value={subject} hint="orders.eu" onValue={setSubject} />
         )}
-        <Pager {...page} total={answer?.total ?? 0} what="clients" />
+        <Pager {...page} total={response?.total ?? 0} what="clients" />
       </div>
-      {asked.error !== "" && <p class="trouble">{asked.error}</p>}
+      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
       <Table
         label="Clients"
         columns={columnsOf(state)}
@@ -59,7 +59,7 @@ export function ClientsPage(): JSX.Element {
         keyOf={({ cid }) => cid}
         sort={sort}
         onSort={setSort}
-        empty={answer === null ? "Loading …" : "No matching clients."}
+        empty={response === null ? "Loading …" : "No matching clients."}
       />
     </section>
   );

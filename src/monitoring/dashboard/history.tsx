@@ -5,14 +5,14 @@ import { bytes, bytesPerSecond, duration, perSecond } from "../api/format.ts";
 import type { Historyz, Series } from "../api/shapes/history.ts";
 import { urlOf } from "./api.ts";
 import { Chart, type Line } from "./chart.tsx";
-import { useAsked } from "./hooks.ts";
+import { usePolled } from "./hooks.ts";
 
 /** `name` is a series' key in /historyz. If the series adds up many peers, `sum` is a text to append to the
  *  titles. */
 export function HistoryCharts({ name, sum }: { name: string; sum?: string }): JSX.Element | null {
-  const { answer } = useAsked<Historyz>(urlOf("historyz", { series: name }));
-  if (answer === null) return null;
-  const { at, series } = answer;
+  const { response } = usePolled<Historyz>(urlOf("historyz", { series: name }));
+  if (response === null) return null;
+  const { at, series } = response;
   const line = (title: string, column: keyof Series): Line => {
     return { title, of: title === "in" ? "in" : "out", values: series[name]?.[column] ?? at.map(() => null) };
   };

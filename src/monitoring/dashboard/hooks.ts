@@ -3,7 +3,7 @@
 import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { Trafficz } from "../api/shapes/trafficz.ts";
-import { ask, type Params, urlOf } from "./api.ts";
+import { fetchJson, type Params, urlOf } from "./api.ts";
 import { type Live, POLL_MILLIS, SUPER_CLUSTER_POLL_MILLIS } from "./live.ts";
 
 export const LiveContext = createContext<Live | null>(null);
@@ -16,35 +16,35 @@ export function useLive(): Live {
   return live;
 }
 
-export interface Asked<T> {
+export interface Polled<T> {
   /** The latest response for the current URL; null before the first. */
-  readonly answer: T | null;
+  readonly response: T | null;
   readonly error: string;
 }
 
 /** Polls an endpoint at a fixed rate while the page is visible. A `url` of null suspends the polling. */
-export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): Asked<T> {
+export function usePolled<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): Polled<T> {
   const live = useContext(LiveContext)!;
-  const [state, setState] = useState<Asked<T> & { url: string | null }>({ url, answer: null, error: "" });
+  const [state, setState] = useState<Polled<T> & { url: string | null }>({ url, response: null, error: "" });
   useEffect(() => {
     if (url === null) return;
-    let isOver = false;
-    let isAsking = false;
+    let isCancelled = false;
+    let isFetching = false;
     const read = async (): Promise<void> => {
-      if (document.hidden || isAsking) return;
-      isAsking = true;
+      if (document.hidden || isFetching) return;
+      isFetching = true;
       try {
-        const answer = await ask<T>(url);
-        if (!isOver) setState({ url, answer, error: "" });
+        const response = await fetchJson<T>(url);
+        if (!isCancelled) setState({ url, response, error: "" });
       } catch (error) {
-        if (!isOver)
+        if (!isCancelled)
           setState((old) => ({
             url,
-            answer: old.url === url ? old.answer : null,
+            response: old.url === url ? old.response : null,
             error: (error as Error).message,
           }));
       } finally {
-        isAsking = false;
+        isFetching = false;
       }
     };
     void read();
@@ -52,19 +52,19 @@ export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): 
       if (!live.isPaused) void read();
     }, everyMillis);
     return () => {
-      isOver = true;
+      isCancelled = true;
       clearInterval(timer);
     };
   }, [url, everyMillis, live]);
-  return state.url === url ? state : { answer: null, error: "" };
+  return state.url === url ? state : { response: null, error: "" };
 }
 
 /** Polls the traffic by subject. A tunnel shows the whole super-cluster's traffic, and a router its own. */
-export function useTraffic(params: Params): Asked<Trafficz> {
-  const { picture, isTunnel, price } = useLive();
+export function useTraffic(params: Params): Polled<Trafficz> {
+  const { snapshot, isTunnel, price } = useLive();
   const url =
-    picture === null ? null : urlOf(isTunnel ? "superclusterz/traffic" : "trafficz", { ...params, price });
-  return useAsked(url, isTunnel ? 2 * SUPER_CLUSTER_POLL_MILLIS : undefined);
+    snapshot === null ? null : urlOf(isTunnel ? "superclusterz/traffic" : "trafficz", { ...params, price });
+  return usePolled(url, isTunnel ? 2 * SUPER_CLUSTER_POLL_MILLIS : undefined);
 }
 
 /**
@@ -105,13 +105,13 @@ function decoded(part: string): string {
 
 /** Returns the value once it has been unchanged for `millis`, so that typing does not send a request per
  *  key. */
-export function useResting<T>(value: T, millis = 250): T {
-  const [resting, setResting] = useState(value);
+export function useDebounced<T>(value: T, millis = 250): T {
+  const [debounced, setDebounced] = useState(value);
   useEffect(() => {
-    const timer = setTimeout(() => setResting(value), millis);
+    const timer = setTimeout(() => setDebounced(value), millis);
     return () => clearTimeout(timer);
   }, [value, millis]);
-  return resting;
+  return debounced;
 }
 
 /**

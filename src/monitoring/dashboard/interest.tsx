@@ -10,7 +10,7 @@ import type { GatewayAccountInfo, Gatewayz } from "../api/shapes/gatewayz.ts";
 import type { Leafz } from "../api/shapes/leafz.ts";
 import type { SubscriptionDetail } from "../api/shapes/parts.ts";
 import { urlOf } from "./api.ts";
-import { useAsked, useFirst, useLive, usePage, useResting } from "./hooks.ts";
+import { useDebounced, useFirst, useLive, usePage, usePolled } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
@@ -27,15 +27,15 @@ const COLUMNS: readonly Column<Subject>[] = [
 interface Wanted {
   readonly subjects: readonly Subject[];
   readonly total: number;
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
   /** The account's interest mode on a gateway; "" for leaf nodes, which always send all their interest. */
   readonly mode: string;
 }
 
 export function InterestPage(): JSX.Element {
-  const { picture } = useLive();
+  const { snapshot } = useLive();
   // Routes are left out, because /routez cannot page its subjects.
-  const links = (picture?.links ?? []).filter(
+  const links = (snapshot?.links ?? []).filter(
     ({ kind, state }) => kind !== "route" && (state === "up" || state === "oneway"),
   );
   const [chosen, setChosen] = useState("");
@@ -61,7 +61,7 @@ export function InterestPage(): JSX.Element {
 
 /** The page for a tunnel, which stores no interest: only the explain form. */
 export function ExplainPage(): JSX.Element {
-  const links = useLive().picture?.links ?? [];
+  const links = useLive().snapshot?.links ?? [];
   const gateway = useFirst((busiestOf(links) ?? links[0])?.name ?? null);
   const [entered, setAccount] = useState<string | null>(null);
   const suggested = useBusiestAccount(gateway);
@@ -75,12 +75,12 @@ export function ExplainPage(): JSX.Element {
 
 /** Returns the account with the most messages to this gateway; null until it is known. */
 function useBusiestAccount(gateway: string | null): string | null {
-  const { picture } = useLive();
+  const { snapshot } = useLive();
   const busiest = { gw_name: gateway ?? "", accs: true, limit: 2, sort: "messages" };
-  const { answer } = useAsked<Gatewayz>(gateway === null ? null : urlOf("gatewayz", busiest), 30_000);
-  const isKnown = gateway !== null && answer !== null && picture !== null;
+  const { response } = usePolled<Gatewayz>(gateway === null ? null : urlOf("gatewayz", busiest), 30_000);
+  const isKnown = gateway !== null && response !== null && snapshot !== null;
   return useFirst(
-    isKnown ? busiestAccount(answer, gateway, picture.varz.system_account) : null,
+    isKnown ? busiestAccount(response, gateway, snapshot.varz.system_account) : null,
     gateway ?? "",
   );
 }
@@ -98,15 +98,15 @@ function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): J
   const [subject, setSubject] = useState("");
   const page = usePage(LIMIT, link.key, account, subject);
   const { offset } = page;
-  const part = { subs_limit: LIMIT, subs_offset: offset, subs_filter: subject.trim() };
+  const paging = { subs_limit: LIMIT, subs_offset: offset, subs_filter: subject.trim() };
   const isGateway = link.kind === "gateway";
-  const question = !isGateway
-    ? urlOf("leafz", { id: link.id, subs: true, limit: 1, ...part })
+  const url = !isGateway
+    ? urlOf("leafz", { id: link.id, subs: true, limit: 1, ...paging })
     : account === null
       ? null
-      : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...part });
-  const asked = useAsked<Gatewayz | Leafz>(useResting(question));
-  const wanted = asked.answer === null ? null : wantedOf(asked.answer, link.name);
+      : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...paging });
+  const polled = usePolled<Gatewayz | Leafz>(useDebounced(url));
+  const wanted = polled.response === null ? null : wantedOf(polled.response, link.name);
   return (
     <>
       <div class="bar">
@@ -120,8 +120,8 @@ function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): J
         <Field label="Subject" value={subject} hint="orders.eu.1" onValue={setSubject} />
         <Pager {...page} total={wanted?.total ?? 0} what="subjects" />
       </div>
-      {asked.error !== "" && <p class="trouble">{asked.error}</p>}
-      {wanted?.isCut === true && (
+      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
+      {wanted?.isTruncated === true && (
         <p class="quiet">Too many subscriptions to search them all: enter a more specific subject.</p>
       )}
       {wanted !== null && wanted.mode !== "" && (
@@ -147,12 +147,12 @@ function AccountField(props: {
   onAccount(name: string): void;
 }): JSX.Element {
   const { gateway, account, onAccount } = props;
-  const filter = useResting(account);
-  const { answer } = useAsked<Gatewayz>(
+  const filter = useDebounced(account);
+  const { response } = usePolled<Gatewayz>(
     urlOf("gatewayz", { gw_name: gateway, accs: true, limit: 20, filter, sort: "name" }),
     30_000,
   );
-  const names = answer?.outbound_gateways?.[gateway]?.accounts?.map(({ name }) => name) ?? [];
+  const names = response?.outbound_gateways?.[gateway]?.accounts?.map(({ name }) => name) ?? [];
   return (
     <>
       <Field
@@ -173,13 +173,13 @@ function AccountField(props: {
   );
 }
 
-function wantedOf(answer: Gatewayz | Leafz, gateway: string): Wanted {
-  if ("leafs" in answer) {
-    const leaf = answer.leafs[0];
+function wantedOf(response: Gatewayz | Leafz, gateway: string): Wanted {
+  if ("leafs" in response) {
+    const leaf = response.leafs[0];
     const subjects = (leaf?.subscriptions_list ?? []).map((subject) => ({ subject }));
     return pageOf(subjects, leaf, "");
   }
-  const account: GatewayAccountInfo | undefined = answer.outbound_gateways?.[gateway]?.accounts?.[0];
+  const account: GatewayAccountInfo | undefined = response.outbound_gateways?.[gateway]?.accounts?.[0];
   return pageOf(account?.subscriptions_list_detail ?? [], account, account?.mode ?? "");
 }
 
@@ -189,18 +189,18 @@ function pageOf(
   mode: string,
 ): Wanted {
   const total = of?.subscriptions_total ?? subjects.length;
-  return { subjects, total, isCut: of?.subscriptions_truncated ?? false, mode };
+  return { subjects, total, isTruncated: of?.subscriptions_truncated ?? false, mode };
 }
 
 /** A form that uses /explainz to show who would receive a message. `children` are additional form fields. */
 function ExplainPanel(props: { account: string; children?: ComponentChildren }): JSX.Element {
   const { account, children } = props;
   const [subject, setSubject] = useState("");
-  const [asked, setAsked] = useState<string | null>(null);
-  const { answer, error } = useAsked<Explainz>(asked);
+  const [url, setUrl] = useState<string | null>(null);
+  const { response, error } = usePolled<Explainz>(url);
   const submit = (event: Event): void => {
     event.preventDefault();
-    setAsked(subject.trim() === "" ? null : urlOf("explainz", { acc: account, subject: subject.trim() }));
+    setUrl(subject.trim() === "" ? null : urlOf("explainz", { acc: account, subject: subject.trim() }));
   };
   return (
     <section class="panel" aria-label="Explain">
@@ -216,7 +216,7 @@ function ExplainPanel(props: { account: string; children?: ComponentChildren }):
         <button type="submit">Explain</button>
       </form>
       {error !== "" && <p class="trouble">{error}</p>}
-      {answer !== null && <Lines lines={[explanationOf(answer)]} />}
+      {response !== null && <Lines lines={[explanationOf(response)]} />}
     </section>
   );
 }

@@ -7,7 +7,7 @@ import { compressionText, type LinkSummary, remoteLink } from "../api/links.ts";
 import type { Leaf, Leafz } from "../api/shapes/leafz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { hrefOf, useAsked, usePage, useResting } from "./hooks.ts";
+import { hrefOf, useDebounced, usePage, usePolled } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { type Column, Field, figure, Pager, Table } from "./table.tsx";
 
@@ -60,10 +60,10 @@ export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] })
   const [sort, setSort] = useState("name");
   const page = usePage(LIMIT, filter, sort);
   const { offset } = page;
-  const resting = useResting(filter);
-  const asked = useAsked<Leafz>(urlOf("leafz", { limit: LIMIT, offset, sort, filter: resting }));
-  const { answer } = asked;
-  const remotes = (answer?.remotes ?? []).map((remote) => remoteLink(remote, undefined));
+  const debounced = useDebounced(filter);
+  const polled = usePolled<Leafz>(urlOf("leafz", { limit: LIMIT, offset, sort, filter: debounced }));
+  const { response } = polled;
+  const remotes = (response?.remotes ?? []).map((remote) => remoteLink(remote, undefined));
   return (
     <>
       {remotes.length > 0 && (
@@ -76,17 +76,17 @@ export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] })
         <div class="bar">
           <h2>Leaf nodes</h2>
           <Field label="Filter" value={filter} hint="part of name, cluster or account" onValue={setFilter} />
-          <Pager {...page} total={answer?.total ?? 0} what="leaf nodes" />
+          <Pager {...page} total={response?.total ?? 0} what="leaf nodes" />
         </div>
-        {asked.error !== "" && <p class="trouble">{asked.error}</p>}
+        {polled.error !== "" && <p class="trouble">{polled.error}</p>}
         <Table
           label="Leaf nodes"
           columns={COLUMNS}
-          rows={answer?.leafs ?? []}
+          rows={response?.leafs ?? []}
           keyOf={({ id }) => id}
           sort={sort}
           onSort={setSort}
-          empty={answer === null ? "Loading …" : "No matching leaf nodes."}
+          empty={response === null ? "Loading …" : "No matching leaf nodes."}
         />
       </section>
     </>

@@ -21,10 +21,10 @@ export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }):
     live.follow(leaf === undefined ? null : Number(leaf));
     return () => live.follow(null);
   }, [live, leaf]);
-  const { picture } = live;
-  const busiest = useFirst(busiestOf(picture?.links ?? [])?.key ?? null);
-  if (picture === null) return <p class="empty">Loading …</p>;
-  const { links, now } = picture;
+  const { snapshot } = live;
+  const busiest = useFirst(busiestOf(snapshot?.links ?? [])?.key ?? null);
+  if (snapshot === null) return <p class="empty">Loading …</p>;
+  const { links, now } = snapshot;
   const link = links.find(({ key }) => key === (wanted || busiest)) ?? (wanted === "" ? links[0] : undefined);
   return (
     <>

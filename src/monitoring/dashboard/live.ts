@@ -9,7 +9,7 @@ import type { Routez } from "../api/shapes/routez.ts";
 import type { Varz } from "../api/shapes/servers.ts";
 import type { Statusz } from "../api/shapes/statusz.ts";
 import type { Superclusterz } from "../api/shapes/superclusterz.ts";
-import { ask, type Params, urlOf } from "./api.ts";
+import { fetchJson, type Params, urlOf } from "./api.ts";
 
 export const POLL_MILLIS = 2_000;
 
@@ -27,7 +27,7 @@ const LEAFS_MAX = 50;
 /** Maximum number of leaf node remotes requested. */
 const DIALLED_MAX = 100;
 
-export interface Picture {
+export interface LiveSnapshot {
   readonly varz: Varz;
   readonly status: Statusz;
   /** The last minutes of all series. */
@@ -40,12 +40,12 @@ export interface Picture {
 }
 
 export class Live {
-  picture: Picture | null = null;
+  snapshot: LiveSnapshot | null = null;
   /** null until the first response, and always null for a router. */
   superCluster: Superclusterz | null = null;
   /** The price per GB that the user has entered; "" selects the configured price. */
   price = "";
-  #pictureError = "";
+  #snapshotError = "";
   #superClusterError = "";
   #superClusterAskedAt = Number.NEGATIVE_INFINITY;
   #isAskingSuperCluster = false;
@@ -57,17 +57,17 @@ export class Live {
   #isReading = false;
 
   get isTunnel(): boolean {
-    return this.picture?.varz.gateway.tunnel !== undefined;
+    return this.snapshot?.varz.gateway.tunnel !== undefined;
   }
 
   /** Why there is no current data; "" if there is. */
   get error(): string {
-    return this.#pictureError || this.#superClusterError;
+    return this.#snapshotError || this.#superClusterError;
   }
 
   /** The problems and losses to show. A tunnel shows the super-cluster's, once they have been received. */
   get findings(): Superclusterz | Statusz | null {
-    return this.superCluster ?? this.picture?.status ?? null;
+    return this.superCluster ?? this.snapshot?.status ?? null;
   }
 
   /** Polls immediately and then at a fixed rate, except while the page is hidden. */
@@ -116,13 +116,13 @@ export class Live {
   async #read(): Promise<void> {
     try {
       const leaf = this.#leaf;
-      const leafs = (params: Params): Promise<Leafz> => ask(urlOf("leafz", params));
+      const leafs = (params: Params): Promise<Leafz> => fetchJson(urlOf("leafz", params));
       const [varz, status, history, gatewayz, routez, leafz, dialled, one] = await Promise.all([
-        ask<Varz>(urlOf("varz")),
-        ask<Statusz>(urlOf("statusz")),
-        ask<Historyz>(urlOf("historyz")),
-        ask<Gatewayz>(urlOf("gatewayz")),
-        ask<Routez>(urlOf("routez")),
+        fetchJson<Varz>(urlOf("varz")),
+        fetchJson<Statusz>(urlOf("statusz")),
+        fetchJson<Historyz>(urlOf("historyz")),
+        fetchJson<Gatewayz>(urlOf("gatewayz")),
+        fetchJson<Routez>(urlOf("routez")),
         leafs({ limit: LEAFS_MAX, sort: "bytes_from", solicited: "0" }),
         leafs({ limit: DIALLED_MAX, solicited: "1" }),
         leaf === null ? null : leafs({ id: leaf, limit: 1 }),
@@ -132,11 +132,11 @@ export class Live {
       const shown = { ...leafz, leafs: unique };
       const links = [...linksOf(gatewayz, shown), ...routeLinks(routez)];
       const now = timeOf(varz.now) ?? Date.now();
-      this.picture = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
-      this.#pictureError = "";
+      this.snapshot = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
+      this.#snapshotError = "";
       this.#readAt = performance.now();
     } catch (error) {
-      if (performance.now() - this.#readAt > FRESH_MILLIS) this.#pictureError = (error as Error).message;
+      if (performance.now() - this.#readAt > FRESH_MILLIS) this.#snapshotError = (error as Error).message;
     }
   }
 
@@ -147,7 +147,7 @@ export class Live {
     this.#isAskingSuperCluster = true;
     this.#superClusterAskedAt = performance.now();
     try {
-      this.superCluster = await ask<Superclusterz>(urlOf("superclusterz", { price: this.price }));
+      this.superCluster = await fetchJson<Superclusterz>(urlOf("superclusterz", { price: this.price }));
       this.#superClusterError = "";
     } catch (error) {
       this.#superClusterError = (error as Error).message;

@@ -12,7 +12,7 @@ import { Figure } from "./figure.tsx";
 import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
-import type { Picture } from "./live.ts";
+import type { LiveSnapshot } from "./live.ts";
 import { type CardPlace, type MapPlaces, placesOf } from "./map-places.ts";
 import { type Rate, rateOf, ratesOf } from "./rates.ts";
 import { Centre, RegionServers } from "./region.tsx";
@@ -23,19 +23,19 @@ import { Name, StateBadge } from "./state.tsx";
 const CARDS_MAX = 60;
 
 export function MapPage(): JSX.Element {
-  const { picture } = useLive();
-  if (picture === null) return <p class="empty">Loading …</p>;
-  const { links, region, status, history } = picture;
+  const { snapshot } = useLive();
+  if (snapshot === null) return <p class="empty">Loading …</p>;
+  const { links, region, status, history } = snapshot;
   const peers = cardsOf(links, status, region);
   const all = cardsOnMap(peers);
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
-  const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
+  const hiddenLeafs = snapshot.leafz.leafnodes - shownLeafs;
   const places = placesOf(all, region?.servers.length);
   const cards = places?.cards ?? worstFirst(all).slice(0, CARDS_MAX).map(unplaced);
   return (
     <>
       <h2 class="visually-hidden">Map of regions</h2>
-      <Figures picture={picture} />
+      <Figures snapshot={snapshot} />
       <div class="overview">
         <div
           class={places === null ? "map is-grid" : "map"}
@@ -44,7 +44,7 @@ export function MapPage(): JSX.Element {
           }
         >
           {places !== null && <Lines places={places} history={history} />}
-          <Centre picture={picture} />
+          <Centre snapshot={snapshot} />
           <ul class="cards">
             {cards.map((place) => (
               <CardView key={place.card.key} place={place} />
@@ -89,14 +89,14 @@ function unplaced(card: Card): CardPlace {
   return { card, x: 0, y: 0 };
 }
 
-function Figures({ picture }: { picture: Picture }): JSX.Element {
-  const { varz, links, status, history, leafz } = picture;
+function Figures({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
+  const { varz, links, status, history, leafz } = snapshot;
   const total = (rate: Rate): number | null => history.series["total"]?.[rate].at(-1) ?? null;
   const [own, ...regions] = status.regions;
   const { accounts = 0, accounts_up = 0 } = own?.report ?? {};
   const peers =
     accounts > 0 ? `${accounts_up} of ${many(accounts, "account")}` : many(leafz.leafnodes, "leaf node");
-  const suppressed = regionLinks(links, picture.region).reduce((sum, link) => sum + link.suppressed, 0);
+  const suppressed = regionLinks(links, snapshot.region).reduce((sum, link) => sum + link.suppressed, 0);
   const pending = links.reduce((sum, link) => sum + link.pendingBytes, 0);
   return (
     <dl class="figures">
@@ -176,8 +176,8 @@ function weightOf(perSecond: number | null): number {
 }
 
 function CardView({ place: { card, x, y } }: { place: CardPlace }): JSX.Element {
-  const picture = useLive().picture!;
-  const { history, now } = picture;
+  const snapshot = useLive().snapshot!;
+  const { history, now } = snapshot;
   const { links, kind, state, why } = card;
   const isThere =
     state === "degraded" || links.some((link) => link.state === "up" || link.state === "oneway");
@@ -185,7 +185,7 @@ function CardView({ place: { card, x, y } }: { place: CardPlace }): JSX.Element 
     <li class={`card is-${state} is-${kind}`} style={{ left: `${x}%`, top: `${y}px` }}>
       <a href={pageOf(card)}>
         <span class="card-head">
-          <span class="kind">{kindText(card, picture)}</span>
+          <span class="kind">{kindText(card, snapshot)}</span>
           <StateBadge state={state} />
         </span>
         <span class="card-name">
@@ -219,7 +219,7 @@ function pageOf({ kind, name, links }: Card): string {
   return links.length === 1 || kind === "route" ? hrefOf("links", links[0]!.key) : hrefOf("leafs", name);
 }
 
-function kindText({ kind, links: { length } }: Card, { varz }: Picture): string {
+function kindText({ kind, links: { length } }: Card, { varz }: LiveSnapshot): string {
   if (kind === "gateway") return "Region";
   if (kind === "hub" && varz.gateway?.name !== undefined) return "Our cluster";
   return length > 1 ? `${LINK_KINDS[kind]} × ${length}` : LINK_KINDS[kind];

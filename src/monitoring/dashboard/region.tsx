@@ -6,10 +6,10 @@ import { LINK_STATES, type LinkHealth, type LinkSummary } from "../api/links.ts"
 import { roleText } from "../api/regions.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 import type { RegionReport } from "../api/shapes/statusz.ts";
-import type { Picture } from "./live.ts";
+import type { LiveSnapshot } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
 
-export function Centre({ picture: { varz, region, links, now } }: { picture: Picture }): JSX.Element {
+export function Centre({ snapshot: { varz, region, links, now } }: { snapshot: LiveSnapshot }): JSX.Element {
   return (
     <div class="centre">
       <span class="kind">{region === undefined ? "This server" : "This region"}</span>

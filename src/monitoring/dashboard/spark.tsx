@@ -26,14 +26,14 @@ export function Spark({ lines }: { lines: readonly Line[] }): JSX.Element {
 
 function pathOf(values: readonly (number | null)[], top: number): string {
   let path = "";
-  let isDown = false;
+  let isPenDown = false;
   values.forEach((value, i) => {
     if (value !== null) {
       const x = WIDTH - (values.length - 1 - i) * (WIDTH / (SPARK_SAMPLES - 1));
       const y = HEIGHT - 2 - (value / top) * (HEIGHT - 4);
-      path += `${isDown ? "L" : "M"}${x.toFixed(1)} ${y.toFixed(1)}`;
+      path += `${isPenDown ? "L" : "M"}${x.toFixed(1)} ${y.toFixed(1)}`;
     }
-    isDown = value !== null;
+    isPenDown = value !== null;
   });
   return path;
 }

@@ -41,9 +41,9 @@ function worstOf(problems: readonly RegionProblem[]): ShownState {
 }
 
 export function Problems(): JSX.Element | null {
-  const { picture, findings: status, isTunnel } = useLive();
-  if (picture === null || status === null) return null;
-  const { now } = picture;
+  const { snapshot, findings: status, isTunnel } = useLive();
+  if (snapshot === null || status === null) return null;
+  const { now } = snapshot;
   return (
     <>
       {status.problems.length > 0 && (
@@ -62,7 +62,7 @@ export function Problems(): JSX.Element | null {
           ))}
         </ul>
       )}
-      {!isTunnel && <Unknown status={picture.status} />}
+      {!isTunnel && <Unknown status={snapshot.status} />}
     </>
   );
 }

@@ -11,7 +11,7 @@ import type {
   Superclusterz,
 } from "../api/shapes/superclusterz.ts";
 import { Figure } from "./figure.tsx";
-import { hrefOf, useLive, useResting } from "./hooks.ts";
+import { hrefOf, useDebounced, useLive } from "./hooks.ts";
 import { Badge, Name } from "./state.tsx";
 import { MAP_REGIONS_MAX, SuperClusterMap } from "./super-cluster-map.tsx";
 import { Matrix } from "./super-cluster-matrix.tsx";
@@ -54,7 +54,7 @@ export function SuperClusterPage({ path }: { path: readonly string[] }): JSX.Ele
 function Price(): JSX.Element {
   const live = useLive();
   const [text, setText] = useState(live.price);
-  const price = useResting(text.trim(), 500);
+  const price = useDebounced(text.trim(), 500);
   const isValid = /^(?:\d{1,6}(?:\.\d{1,9})?)?$/.test(price);
   useEffect(() => {
     if (isValid) live.setPrice(price);

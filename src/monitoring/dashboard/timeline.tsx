@@ -6,7 +6,7 @@ import { timeOf } from "../api/format.ts";
 import type { EventKind, Eventz, ServerEvent } from "../api/shapes/history.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { useAsked, usePage } from "./hooks.ts";
+import { usePage, usePolled } from "./hooks.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
 import { Reason } from "./status.tsx";
 import { Choice, Field, Pager } from "./table.tsx";
@@ -36,9 +36,9 @@ export function TimelinePage(): JSX.Element {
   const [shown, setShown] = useState("");
   const [filter, setFilter] = useState("");
   const page = usePage(LIMIT, shown, filter);
-  const { answer, error } = useAsked<Eventz>(urlOf("eventz"));
-  const now = timeOf(answer?.now) ?? 0;
-  const chosen = (answer?.events ?? []).filter(({ kind, region, text, cause }) => {
+  const { response, error } = usePolled<Eventz>(urlOf("eventz"));
+  const now = timeOf(response?.now) ?? 0;
+  const chosen = (response?.events ?? []).filter(({ kind, region, text, cause }) => {
     const [title, , group] = KINDS[kind];
     const all = `${title} ${region} ${text} ${cause}`.toLowerCase();
     return (shown === "" ? kind !== "mode" : shown === group) && all.includes(filter.toLowerCase());
@@ -52,7 +52,7 @@ export function TimelinePage(): JSX.Element {
         <Pager {...page} total={chosen.length} what="events" />
       </div>
       {error !== "" && <p class="trouble">{error}</p>}
-      {chosen.length === 0 && <p class="empty">{answer === null ? "Loading …" : "No matching events."}</p>}
+      {chosen.length === 0 && <p class="empty">{response === null ? "Loading …" : "No matching events."}</p>}
       <ol class="timeline">
         {chosen.slice(page.offset, page.offset + LIMIT).map((event, i) => (
           <EventRow key={i} event={event} now={now} />

@@ -26,7 +26,7 @@ import {
   uncountedText,
 } from "../api/traffic.ts";
 import type { Params } from "./api.ts";
-import { hrefOf, useLive, usePage, useResting, useTraffic } from "./hooks.ts";
+import { hrefOf, useDebounced, useLive, usePage, useTraffic } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
@@ -35,22 +35,22 @@ const PANELS = ["dropped", "denied", "sent"] as const;
 
 /** `path` has the selected region and, on a tunnel, the selected server. */
 export function TrafficPage({ path: [region = "", server = ""] }: { path: readonly string[] }): JSX.Element {
-  const { picture, superCluster, isTunnel } = useLive();
+  const { snapshot, superCluster, isTunnel } = useLive();
   const [period, setPeriod] = useState("minute");
   const [direction, setDirection] = useState("");
   const [account, setAccount] = useState("");
   const [verdict, setVerdict] = useState("");
   const [sort, setSort] = useState("bytes");
-  const selection = { period, region, server, direction, account: useResting(account.trim()) };
-  const { answer, error } = useTraffic({ ...selection, limit: 1 });
-  const regions = picture === null || isTunnel ? [] : regionLinks(picture.links, picture.region);
+  const selection = { period, region, server, direction, account: useDebounced(account.trim()) };
+  const { response, error } = useTraffic({ ...selection, limit: 1 });
+  const regions = snapshot === null || isTunnel ? [] : regionLinks(snapshot.links, snapshot.region);
   const names = new Set([...(superCluster?.regions ?? regions).map(({ name }) => name), region]);
   const tunnels = superCluster?.regions.flatMap(({ servers }) =>
     servers.filter(({ state }) => state === "tunnel"),
   );
   const servers = new Set([...(tunnels ?? []).map(({ name }) => name), server]);
   const panels = PANELS.filter((each) =>
-    verdict === "" ? each === "sent" || (answer?.totals[each].rows ?? 0) > 0 : each === verdict,
+    verdict === "" ? each === "sent" || (response?.totals[each].rows ?? 0) > 0 : each === verdict,
   );
   const open = (...path: readonly string[]): void => {
     location.hash = hrefOf("traffic", ...path.slice(0, path[1] === "" ? 1 : 2));
@@ -84,8 +84,8 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
         <Field label="Account" value={account} hint="its whole name" onValue={setAccount} />
       </div>
       {error !== "" && <p class="trouble">{error}</p>}
-      <Totals found={answer} link={regions.find(({ name }) => name === region)} />
-      {answer?.enabled === true &&
+      <Totals found={response} link={regions.find(({ name }) => name === region)} />
+      {response?.enabled === true &&
         panels.map((each) => (
           <TrafficRows
             key={each}
@@ -167,9 +167,9 @@ interface TrafficRowsProps {
 function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRowsProps): JSX.Element {
   const { verdict, sort } = selection;
   const page = usePage(isBrief ? BRIEF_LIMIT : LIMIT, selection, isBrief);
-  const { answer, error } = useTraffic({ ...selection, limit: page.offset + page.limit });
-  const total = answer?.totals[verdict];
-  const hasCost = answer?.links.some(({ cost }) => cost !== undefined) === true;
+  const { response, error } = useTraffic({ ...selection, limit: page.offset + page.limit });
+  const total = response?.totals[verdict];
+  const hasCost = response?.links.some(({ cost }) => cost !== undefined) === true;
   return (
     <section class={`panel subjects is-${verdict}`} aria-label={TITLES[verdict]}>
       <div class="bar">
@@ -189,11 +189,11 @@ function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRowsProps
       <Table
         label={`${TITLES[verdict]}: subjects`}
         columns={columnsOf(onAccount).filter(({ sort }) => hasCost || sort !== "cost")}
-        rows={answer?.rows.slice(page.offset) ?? []}
+        rows={response?.rows.slice(page.offset) ?? []}
         keyOf={subjectKeyOf}
         sort={sort}
         onSort={onSort}
-        empty={answer === null ? error || "Loading …" : "No such messages in this time."}
+        empty={response === null ? error || "Loading …" : "No such messages in this time."}
       />
     </section>
   );

@@ -29,7 +29,7 @@ import {
 } from "../query/options.ts";
 import { pick } from "../query/pick.ts";
 import { QueryError, type Subs } from "../query/query.ts";
-import { Budget, head, omitEmpty, page } from "../query/response.ts";
+import { head, ListLimits, omitEmpty, page } from "../query/response.ts";
 import { forEachInSlices, Pace, rowsOf, type Sliced } from "../query/slices.ts";
 import type { RouterSource } from "../query/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
@@ -125,15 +125,15 @@ export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Conn
 /** Returns the subjects of each open connection in `entries`, by connection id. */
 function* subjectsOf(core: Core, entries: readonly Listed[], subs: Subs): Sliced<Map<number, SubjectFields>> {
   if (subs === "detail") yield* core.forwarder.flushDeliveries();
-  const budget = new Budget();
+  const limits = new ListLimits();
   const leafs = entries.map(({ session }) => session).filter((session) => session instanceof LeafSession);
-  const ofLeafs = yield* peerSubjects(core, leafs, EVERY_SUBJECT, budget);
+  const ofLeafs = yield* peerSubjects(core, leafs, EVERY_SUBJECT, limits);
   const lists = new Map<number, SubjectFields>();
   for (const { session } of entries) {
     const { id } = session;
     if (session instanceof LeafSession) lists.set(id, ofLeafs.get(id)!.fields(session.rows.count, subs));
     if (session instanceof ClientSession)
-      lists.set(id, yield* subscriptionLists(core, session, subs, budget));
+      lists.set(id, yield* subscriptionLists(core, session, subs, limits));
     yield;
   }
   return lists;

@@ -58,7 +58,7 @@ export function explainGateways(
   set: TargetSet,
   source: Source,
   patterns: Patterns,
-  asked: ExplainedMessage,
+  message: ExplainedMessage,
   cost: Cost,
 ): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
@@ -83,7 +83,7 @@ export function explainGateways(
       return explainedRegion(remote.name, reason, { ...fields, rule: reason === "refused" ? refusedBy : "" });
     }
     const queues = target.queues === null ? "" : textOf(target.queues);
-    const bytes = cost.gateway(core.accounts.text(account), textOf(subject), queues, asked);
+    const bytes = cost.gateway(core.accounts.text(account), textOf(subject), queues, message);
     const isLost = session.disconnectedAt !== NEVER;
     const reason = !target.plain ? "queue" : by.length > 0 ? "interest" : "optimistic";
     return explainedRegion(remote.name, isLost ? "waits" : reason, {
@@ -307,25 +307,29 @@ export class Cost {
   bytes = 0;
 
   /** `MSG subject sid [reply] size`. */
-  client(subject: string, sid: string, asked: ExplainedMessage): number {
-    return this.#line(["MSG", subject, sid], asked.reply.length, asked);
+  client(subject: string, sid: string, message: ExplainedMessage): number {
+    return this.#line(["MSG", subject, sid], message.reply.length, message);
   }
 
   /** `LMSG subject [reply] size`. */
-  leaf(subject: string, asked: ExplainedMessage): number {
-    return this.#line(["LMSG", subject], asked.reply.length, asked);
+  leaf(subject: string, message: ExplainedMessage): number {
+    return this.#line(["LMSG", subject], message.reply.length, message);
   }
 
   /** `RMSG account subject [reply] size`. */
-  route(account: string, subject: string, asked: ExplainedMessage): number {
-    return this.#line(["RMSG", account, subject], asked.reply.length, asked);
+  route(account: string, subject: string, message: ExplainedMessage): number {
+    return this.#line(["RMSG", account, subject], message.reply.length, message);
   }
 
   /** `RMSG account subject [reply | + reply queues | | queues] size`. */
-  gateway(account: string, subject: string, queues: string, asked: ExplainedMessage): number {
-    const { reply, isMapped } = asked;
+  gateway(account: string, subject: string, queues: string, message: ExplainedMessage): number {
+    const { reply, isMapped } = message;
     const replyBytes = reply.length > 0 && isMapped ? reply.length + ROUTING_PREFIX_BYTES : reply.length;
-    return this.#line(["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])], replyBytes, asked);
+    return this.#line(
+      ["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])],
+      replyBytes,
+      message,
+    );
   }
 
   /** Adds `count` receivers that are not listed, at an average size of `bytesEach`. */

@@ -18,7 +18,7 @@ import { omitEmpty } from "../query/response.ts";
 import { Cost, explainedRegion, isDenied } from "./explainz-remotes.ts";
 import { costFields } from "./usage.ts";
 
-interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> {
+interface TunnelMessage extends Pick<Explainz, "account" | "subject" | "from" | "size"> {
   /** "" if the message has no reply subject. */
   readonly reply: string;
 }
@@ -26,18 +26,18 @@ interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> 
 /** Throws QueryError for an unknown account, and for a kind of sender that a tunnel does not have. */
 export function explainTunnel(
   core: TunnelCore,
-  asked: Asked,
+  message: TunnelMessage,
 ): ExplainedSubject & Pick<Explainz, "receivers" | "bytes"> {
-  if (asked.from === "leaf" || asked.from === "route")
+  if (message.from === "leaf" || message.from === "route")
     throw new QueryError(
       "a tunnel gets messages from its cluster (client), or from another region (gateway)",
     );
-  const unknown = whyUnknown(core, asked.account);
-  if (unknown !== null) throw new QueryError(`Account ${asked.account} ${unknown}`);
+  const unknown = whyUnknown(core, message.account);
+  if (unknown !== null) throw new QueryError(`Account ${message.account} ${unknown}`);
   const regions = [...core.tunnel.regions.values()];
-  if (asked.from === "gateway") {
+  if (message.from === "gateway") {
     const denied = regions.flatMap(({ name }) => {
-      const rule = denyingRule(core, name, "in", asked);
+      const rule = denyingRule(core, name, "in", message);
       return rule === "" ? [] : [{ name, rule }];
     });
     const passed = regions
@@ -46,7 +46,7 @@ export function explainTunnel(
     return { ...omitEmpty({ denied, passed_from: passed }), receivers: 0, bytes: 0 };
   }
   const cost = new Cost();
-  const gateways = regions.map((region) => explainRegion(core, region, asked, cost));
+  const gateways = regions.map((region) => explainRegion(core, region, message, cost));
   return { gateways, receivers: cost.receivers, bytes: cost.bytes };
 }
 
@@ -64,15 +64,20 @@ function whyUnknown({ tunnel, accounts }: TunnelCore, account: string): string |
   return "is unknown: no nats-server has named it to this tunnel";
 }
 
-function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost: Cost): ExplainedRegion {
+function explainRegion(
+  core: TunnelCore,
+  region: Destination,
+  message: TunnelMessage,
+  cost: Cost,
+): ExplainedRegion {
   const { name } = region;
-  const { account, subject, reply, size } = asked;
+  const { account, subject, reply, size } = message;
   const sockets = socketsTo(region);
   const id = core.accounts.idOf(account);
   const connections = [...core.tunnel.connections].filter(({ dialed }) => sockets.includes(dialed));
   const states = id === 0 ? [] : connections.flatMap(({ relay }) => relay.accounts.all.get(id) ?? []);
   const mode = [...new Set(states.map((state) => shownMode(state.mode)))].join(", ");
-  const rule = denyingRule(core, name, "out", asked);
+  const rule = denyingRule(core, name, "out", message);
   const outage = outageAt(region);
   if (rule !== "") return explainedRegion(name, "refused", { mode, rule });
   if (outage !== null && sockets.length === 0) return explainedRegion(name, "down", { code: outage.reason });
@@ -83,7 +88,7 @@ function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost
   if (states.length > 0 && states.every((state) => state.mode === "NoInterest"))
     return explainedRegion(name, "no-account", { mode });
   const bytes = cost.gateway(account, subject, "", { reply: bytesOf(reply), size, isMapped: false });
-  const fields = { sends: true, mode, traffic_class: trafficClassOf(core, name, asked), bytes };
+  const fields = { sends: true, mode, traffic_class: trafficClassOf(core, name, message), bytes };
   return explainedRegion(name, outage === null ? "passes" : "waits", {
     ...fields,
     ...costFields(core, name, account, bytes),
@@ -98,7 +103,7 @@ function denyingRule(
   core: TunnelCore,
   region: string,
   way: "in" | "out",
-  { account, subject }: Asked,
+  { account, subject }: TunnelMessage,
 ): string {
   const { options } = core.tunnel;
   if (account === options.systemAccount) return "";
@@ -107,7 +112,7 @@ function denyingRule(
   return rules.names[rules.denyingRule(bytes, 0, bytes.length)] ?? "";
 }
 
-function trafficClassOf(core: TunnelCore, region: string, { account, subject }: Asked): string {
+function trafficClassOf(core: TunnelCore, region: string, { account, subject }: TunnelMessage): string {
   const bytes = bytesOf(subject);
   const from = behindPrefixes(bytes, 0, bytes.length);
   if (account === core.tunnel.options.systemAccount || isRaftSubject(bytes, from, bytes.length))

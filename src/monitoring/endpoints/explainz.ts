@@ -102,21 +102,21 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const { account: name, subject, reply, leaf, size } = options;
   const from = leaf === "" ? options.from : "leaf";
   if (core.isTunnel) {
-    const asked = { account: name, subject, from, size };
+    const message = { account: name, subject, from, size };
     const problems = problemsOfAccount(core, name);
     return {
       ...head(source),
-      ...asked,
+      ...message,
       ...omitEmpty({ problems }),
-      ...explainTunnel(core, { ...asked, reply }),
+      ...explainTunnel(core, { ...message, reply }),
     };
   }
   const account = core.accounts.idOf(name);
   if (!core.hasAccount(account)) throw new QueryError(`Account ${name} does not exist`);
-  const asked = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };
-  const tagged = taggingRegions(core, account, asked.reply, FROM[from]);
+  const message = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };
+  const tagged = taggingRegions(core, account, message.reply, FROM[from]);
   const sender = from === "leaf" ? senderOf(core, account, leaf) : null;
-  const explainer = new Explainer(core, asked, sender);
+  const explainer = new Explainer(core, message, sender);
   const explained = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
   // In a sidecar, `from=client` means a client of the cluster. The cluster's stream imports do not affect
   // messages from our own leaf nodes.
@@ -136,7 +136,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
       problems: problemsOfAccount(core, name),
       blocked_by: blockedBy,
     }),
-    ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped, tagged) }),
+    ...(reply === "" ? {} : { reply: replyFields(reply, message.isMapped, tagged) }),
     ...found,
     receivers: isBlocked ? 0 : explainer.cost.receivers,
     bytes: isBlocked ? 0 : explainer.cost.bytes,
@@ -167,7 +167,7 @@ class Explainer {
 
   constructor(
     private readonly core: Core,
-    private readonly asked: ExplainedMessage,
+    private readonly message: ExplainedMessage,
     private readonly sender: LeafSession | null,
   ) {
     this.#resolver = new Resolver(core);
@@ -216,7 +216,7 @@ class Explainer {
     }
     const routes = set.routes.filter((target) => isWanted(target, except?.originKey ?? ""));
     return omitEmpty({
-      denied: source === Source.Gateway ? deniedRegions(core, account, subject, this.asked.reply) : [],
+      denied: source === Source.Gateway ? deniedRegions(core, account, subject, this.message.reply) : [],
       clients: this.#firstOf(set.plain.filter(isSubscribed), (subscription) =>
         this.#client(subscription, shown),
       ),
@@ -224,10 +224,10 @@ class Explainer {
       queues,
       routes: this.#firstOf(routes, (target) => ({
         ...serverNames(target),
-        bytes: this.cost.route(core.accounts.text(account), shown, this.asked),
+        bytes: this.cost.route(core.accounts.text(account), shown, this.message),
       })),
       leafs: this.#leafs(set, patterns, except, shown),
-      gateways: explainGateways(core, account, subject, set, source, patterns, this.asked, this.cost),
+      gateways: explainGateways(core, account, subject, set, source, patterns, this.message, this.cost),
       ...(set.imports === null ? {} : yield* this.#imports(set.imports, depth)),
     });
   }
@@ -245,7 +245,7 @@ class Explainer {
       ...omitEmpty({ name: session.clientName, user: session.user }),
       sid,
       by: textOf(this.core.subscriptions.subject(subscription)),
-      bytes: this.cost.client(subject, sid, this.asked),
+      bytes: this.cost.client(subject, sid, this.message),
       ...(session.egress.full ? { slow: true } : {}),
     };
   }
@@ -266,8 +266,8 @@ class Explainer {
       queue: textOf(name),
       bytes:
         one === undefined
-          ? this.cost.leaf(subject, this.asked)
-          : this.cost.client(subject, one.name, this.asked),
+          ? this.cost.leaf(subject, this.message)
+          : this.cost.client(subject, one.name, this.message),
       ...omitEmpty({
         members: all.slice(0, LIST_MAX).map((subscription) => this.#member(subscription)),
         members_total: all.length,
@@ -294,7 +294,7 @@ class Explainer {
       (target) => ({
         ...serverNames(target),
         by: patterns.of(target.session.id),
-        bytes: this.cost.leaf(subject, this.asked),
+        bytes: this.cost.leaf(subject, this.message),
         ...(target.session.egress.full ? { slow: true } : {}),
       }),
     );
@@ -318,9 +318,9 @@ class Explainer {
     const { services, answers, clients, leafs } = imports;
     const getsCopy = ({ target }: ImportedLeaf): boolean =>
       target.plain && !isSkipped(target, this.#exceptAt(depth));
-    const asked: ServiceReceivers[] = [];
+    const explained: ServiceReceivers[] = [];
     for (const { service, subject } of services) {
-      asked.push({
+      explained.push({
         account: core.accounts.text(service.exporter),
         subject: textOf(subject),
         by: textOf(service.local),
@@ -338,7 +338,7 @@ class Explainer {
         }),
       ),
       imported_leafs: this.#firstOf(leafs.filter(getsCopy), (leaf) => this.#importedLeaf(leaf)),
-      services: asked,
+      services: explained,
       answers: answers ? "this is the reply to an imported service request" : "",
     });
   }
@@ -348,7 +348,7 @@ class Explainer {
       ...serverNames(target),
       account: this.core.accounts.text(target.session.account),
       subject: textOf(subject),
-      bytes: this.cost.leaf(textOf(subject), this.asked),
+      bytes: this.cost.leaf(textOf(subject), this.message),
     };
   }
 

@@ -24,7 +24,7 @@ import type {
 import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
 import { pick } from "../query/pick.ts";
 import type { Subs } from "../query/query.ts";
-import { type Budget, omitEmpty } from "../query/response.ts";
+import { type ListLimits, omitEmpty } from "../query/response.ts";
 import { Pace, type Sliced } from "../query/slices.ts";
 import { isPaged, type Listing, type Orders, selectionOf } from "./listing.ts";
 import { type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
@@ -55,7 +55,7 @@ export function* accountFields(
   core: Core,
   session: GatewayOutbound | GatewayInbound,
   options: AccountOptions,
-  budget: Budget,
+  limits: ListLimits,
 ): Sliced<GatewayAccounts> {
   const { listing } = options;
   const selection = selectionOf(listing, ACCOUNT_ORDERS, ([name]) => [name]);
@@ -69,12 +69,12 @@ export function* accountFields(
     yield;
     accounts.push(
       session instanceof GatewayOutbound
-        ? yield* outboundAccount(core, session, name, state as OutboundAccount, options, budget)
+        ? yield* outboundAccount(core, session, name, state as OutboundAccount, options, limits)
         : inboundAccount(core, name, state as InboundAccount),
     );
   }
-  const cut = isPaged(listing) || items.length < total ? { accounts_total: total } : {};
-  return accounts.length === 0 ? cut : { accounts, ...cut };
+  const totalField = isPaged(listing) || items.length < total ? { accounts_total: total } : {};
+  return accounts.length === 0 ? totalField : { accounts, ...totalField };
 }
 
 function* outboundAccount(
@@ -83,12 +83,12 @@ function* outboundAccount(
   name: string,
   state: OutboundAccount,
   options: AccountOptions,
-  budget: Budget,
+  limits: ListLimits,
 ): Sliced<GatewayAccountInfo> {
   return {
     ...modeFields(core, name, state),
     ...omitEmpty({ num_subs: state.plainRows + state.queueRows, num_queue_subs: state.queueRows }),
-    ...(options.subs === "none" ? {} : yield* subjectLists(core, session, state, options, budget)),
+    ...(options.subs === "none" ? {} : yield* subjectLists(core, session, state, options, limits)),
     suppressed: state.suppressed,
     ...refusedFields(state),
     ...omitEmpty({ refused_interest: state.deniedInterest }),
@@ -164,7 +164,7 @@ function* subjectLists(
   session: GatewayOutbound,
   state: OutboundAccount,
   { subs, subjects }: AccountOptions,
-  budget: Budget,
+  limits: ListLimits,
 ): Sliced<SubjectFields> {
   const wanted = state.plainRows + state.queueRows;
   if (wanted === 0) return {};
@@ -173,29 +173,29 @@ function* subjectLists(
   const { store } = core;
   const cursor = store.cursor(state.account);
   const pace = new Pace();
-  let isCut = false;
+  let isTruncated = false;
   try {
-    for (let seen = 0; seen < wanted && !isCut; ) {
+    for (let seen = 0; seen < wanted && !isTruncated; ) {
       if (pace.isOver()) yield;
       const node = cursor.next(); // Valid until the next yield.
       if (node === 0) break;
-      isCut = !page.visit() || !budget.visit();
-      const queues = isCut ? [] : queuesOf(core, node, session.id);
+      isTruncated = !page.visit() || !limits.visit();
+      const queues = isTruncated ? [] : queuesOf(core, node, session.id);
       if (queues.length === 0) continue;
       seen += queues.length;
       const subject = store.subjectText(node);
       if (!page.matches(subject)) continue;
       for (const queue of queues) {
-        if (page.addMatch() && budget.line()) {
+        if (page.addMatch() && limits.line()) {
           lines.push(subs === "list" ? subject : detail(core, session, subject, queue));
         }
       }
-      isCut = budget.truncated;
+      isTruncated = limits.truncated;
     }
   } finally {
     cursor.close();
   }
-  return page.fields(lines, subs, isCut || budget.truncated);
+  return page.fields(lines, subs, isTruncated || limits.truncated);
 }
 
 /** Returns the queue groups in which a remote has interest in the node's subject. 0 stands for plain

@@ -54,8 +54,10 @@ export function* tunnelGateways(
   options: Options,
 ): Sliced<Pick<Gatewayz, "outbound_gateways" | "inbound_gateways" | "tunnel">> {
   const { core } = source;
-  const isAsked = (region: string): boolean => options.name === "" || options.name === region;
-  const regions = [...tunnel.regions].filter(([name]) => isAsked(name)).sort(([a], [b]) => (a < b ? -1 : 1));
+  const isSelected = (region: string): boolean => options.name === "" || options.name === region;
+  const regions = [...tunnel.regions]
+    .filter(([name]) => isSelected(name))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   const accounts = options.accounts ? yield* linkAccounts(core, core.regions.connections) : [];
   const outbound: [string, OutboundGateway][] = [];
   const inbound: [string, GatewayEntry[]][] = [];
@@ -73,7 +75,7 @@ export function* tunnelGateways(
       [{ configured: false, connection: sumOfLink(source, name, "inbound"), ...received }],
     ]);
   }
-  const open = core.regions.connections.filter(({ gateway }) => isAsked(gateway));
+  const open = core.regions.connections.filter(({ gateway }) => isSelected(gateway));
   const connections = yield* rowsOf(open, ({ tunneled }) => connectionEntry(source, tunneled!));
   return {
     outbound_gateways: options.name !== "" && regions.length === 0 ? null : Object.fromEntries(outbound),
@@ -149,8 +151,8 @@ function* accountPage(core: AnyCore, all: readonly LinkAccount[], options: Optio
   const selection = selectionOf(options.listing, ORDERS, ({ account }) => [account]);
   const { items, total } = yield* pick(summed, { ...selection, order: [...selection.order, ORDERS.name] });
   const accounts = yield* rowsOf(items, (each) => accountEntry(core, each, options));
-  const cut = isPaged(options.listing) || items.length < total ? { accounts_total: total } : {};
-  return accounts.length === 0 ? cut : { accounts, ...cut };
+  const totalField = isPaged(options.listing) || items.length < total ? { accounts_total: total } : {};
+  return accounts.length === 0 ? totalField : { accounts, ...totalField };
 }
 
 /** Shows the interest mode of the connection on which the account's mode changed most recently. */

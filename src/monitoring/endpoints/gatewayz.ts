@@ -19,7 +19,7 @@ import type {
 import type { TrafficClassFields } from "../api/shapes/parts.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../query/options.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
-import { Budget, head, omitEmpty } from "../query/response.ts";
+import { head, ListLimits, omitEmpty } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";
 import type { MonitorSource, RouterSource } from "../query/source.ts";
 import { gatewayFields, noConnection, trafficClassFields } from "./connection.ts";
@@ -51,9 +51,9 @@ export const GATEWAYZ_OPTIONS = declared(
 
 type GatewayzOptions = OptionValue<typeof GATEWAYZ_OPTIONS>;
 
-export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced<Gatewayz> {
-  const accounts = asked.accounts || asked.account !== "";
-  const options = { ...asked, accounts, history: asked.history || accounts };
+export function* gatewayz(source: MonitorSource, given: GatewayzOptions): Sliced<Gatewayz> {
+  const accounts = given.accounts || given.account !== "";
+  const options = { ...given, accounts, history: given.history || accounts };
   const { core } = source;
   const { gateway } = source.running().configuration;
   const own = core.regions.options;
@@ -61,7 +61,7 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
   core.regions.updateCounts();
   const regions = [...core.regions.states()].filter(([, { gateways }]) =>
-    gateways.some((name) => isAsked(name, options)),
+    gateways.some((name) => isSelected(name, options)),
   );
   return {
     ...head(source),
@@ -76,14 +76,14 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   };
 }
 
-function isAsked(gateway: string, { name }: GatewayzOptions): boolean {
+function isSelected(gateway: string, { name }: GatewayzOptions): boolean {
   return ["", gateway, regionOf(gateway)].includes(name);
 }
 
 /** Builds a router's response to one request. */
 class GatewayView {
   readonly #core: Core;
-  readonly #budget = new Budget();
+  readonly #limits = new ListLimits();
 
   constructor(
     private readonly source: RouterSource,
@@ -100,7 +100,7 @@ class GatewayView {
   /** As in nats-server, null if the requested gateway is unknown. */
   *#outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
-    const shown = remotes.filter((remote) => isAsked(remote.name, this.options));
+    const shown = remotes.filter((remote) => isSelected(remote.name, this.options));
     if (name !== "" && shown.length === 0) return null;
     shown.sort((a, b) => (a.name < b.name ? -1 : 1));
     const byName: [string, OutboundGateway][] = [];
@@ -115,7 +115,7 @@ class GatewayView {
     const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
-      if (!ready || session.disconnectedAt !== NEVER || !isAsked(gateway, this.options)) continue;
+      if (!ready || session.disconnectedAt !== NEVER || !isSelected(gateway, this.options)) continue;
       const entry = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
       if (list === undefined) byName.set(gateway, [entry]);
@@ -151,7 +151,7 @@ class GatewayView {
   *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {
     yield;
     if (session === null || !this.options.accounts) return {};
-    return yield* accountFields(this.#core, session, this.options, this.#budget);
+    return yield* accountFields(this.#core, session, this.options, this.#limits);
   }
 
   #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayEntry {

@@ -17,7 +17,7 @@ import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../api/shapes/leafz.
 import { declared, flag, type Option, type OptionValue, text, uint } from "../query/options.ts";
 import { pick } from "../query/pick.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
-import { Budget, head, omitEmpty } from "../query/response.ts";
+import { head, ListLimits, omitEmpty } from "../query/response.ts";
 import { rowsOf, type Sliced } from "../query/slices.ts";
 import type { RouterSource } from "../query/source.ts";
 import { remoteState } from "../status/remote-state.ts";
@@ -87,7 +87,7 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
   const namesOf = ({ link, account: name }: Named): string[] => [link.remoteName, name, link.cluster];
   const page = yield* pick(links, selectionOf(listing, ORDERS, namesOf));
   const shown = page.items.map(({ link }) => link);
-  const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new Budget()) : null;
+  const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new ListLimits()) : null;
   const loops = loopsByPeer(core);
   const all = core.leafs?.remotes.ofAccounts ?? [];
   const remotes = all.filter((one) => account === "" || one.options.account === account);

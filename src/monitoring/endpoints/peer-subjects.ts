@@ -7,7 +7,7 @@ import type { RouteSession } from "../../router/route/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { SubjectFields } from "../api/shapes/parts.ts";
 import type { Subs } from "../query/query.ts";
-import type { Budget } from "../query/response.ts";
+import type { ListLimits } from "../query/response.ts";
 import { Pace, type Sliced } from "../query/slices.ts";
 import { type SubjectOptions, SubjectPage } from "./subject-list.ts";
 
@@ -25,9 +25,9 @@ export class PeerSubjects {
   }
 
   /** Returns false if the response is full. */
-  add(subject: string, budget: Limits): boolean {
+  add(subject: string, limits: ScanLimits): boolean {
     if (this.#page.matches(subject) && this.#page.addMatch()) {
-      if (!budget.line()) return false;
+      if (!limits.line()) return false;
       this.#lines.push(subject);
     }
     this.#count++;
@@ -46,13 +46,13 @@ export class PeerSubjects {
 
 /**
  * Returns the subjects of each connection by its id. A subject appears once for each of its queue groups.
- * Stops when the budget is spent.
+ * Stops at the response's limits.
  */
 export function* peerSubjects(
   core: Core,
   links: readonly (LeafSession | RouteSession)[],
   options: SubjectOptions,
-  budget: Budget,
+  limits: ListLimits,
 ): Sliced<ReadonlyMap<number, PeerSubjects>> {
   const lists = new Map(links.map(({ id }) => [id, new PeerSubjects(id, options)]));
   // This SubjectPage selects nothing; it only limits the number of visited entries. All connections share
@@ -60,15 +60,15 @@ export function* peerSubjects(
   const page = new SubjectPage(options);
   for (const [account, wanted] of rowsByAccount(links)) {
     yield* collect(core, account, wanted, lists, {
-      line: () => budget.line(),
-      visit: () => page.visit() && budget.visit(),
+      line: () => limits.line(),
+      visit: () => page.visit() && limits.visit(),
     });
   }
   return lists;
 }
 
 /** The limits on one response's size and work. */
-type Limits = Pick<Budget, "line" | "visit">;
+type ScanLimits = Pick<ListLimits, "line" | "visit">;
 
 /**
  * The number of interest rows to find in each account. Infinite for routes, which have no count per account.
@@ -89,7 +89,7 @@ function* collect(
   account: number,
   wanted: number,
   lists: ReadonlyMap<number, PeerSubjects>,
-  budget: Limits,
+  limits: ScanLimits,
 ): Sliced<void> {
   const cursor = core.store.cursor(account);
   const pace = new Pace();
@@ -97,14 +97,14 @@ function* collect(
     let left = wanted;
     while (left > 0) {
       const node = cursor.next(); // Valid until the next yield.
-      if (node === 0 || !budget.visit()) return;
-      const peers = peersOf(core, node, budget);
+      if (node === 0 || !limits.visit()) return;
+      const peers = peersOf(core, node, limits);
       const subject = peers.length === 0 ? "" : core.store.subjectText(node);
       if (pace.isOver()) yield;
       for (const peer of peers) {
         const list = lists.get(peer);
         if (list === undefined) continue; // A closing connection's rows are removed gradually.
-        if (!list.add(subject, budget)) return;
+        if (!list.add(subject, limits)) return;
         left--;
         if (pace.isOver()) yield;
       }
@@ -115,7 +115,7 @@ function* collect(
 }
 
 /** Returns the ids of the connections with interest in the node's subject, once for each queue group. */
-function peersOf(core: Core, node: number, budget: Limits): number[] {
+function peersOf(core: Core, node: number, limits: ScanLimits): number[] {
   const { store, routes } = core;
   const peers: number[] = [];
   for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
@@ -123,7 +123,7 @@ function peersOf(core: Core, node: number, budget: Limits): number[] {
     const isRoute = holder === InterestKind.Route;
     if (!isRoute && holder !== InterestKind.Spoke && holder !== InterestKind.Hub) continue;
     for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) {
-      if (!budget.visit()) return peers;
+      if (!limits.visit()) return peers;
       const owner = store.rowOwner(row);
       peers.push(isRoute ? (routes.source(owner)?.session.id ?? 0) : owner);
     }

@@ -9,7 +9,7 @@ import type { RouteSession } from "../../router/route/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { RouteConnection, RouteRemoteInfo, Routez } from "../api/shapes/routez.ts";
 import { declared, type OptionValue, SUBS } from "../query/options.ts";
-import { Budget, head, omitEmpty } from "../query/response.ts";
+import { head, ListLimits, omitEmpty } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";
 import type { RouterSource } from "../query/source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";
@@ -21,7 +21,7 @@ export const ROUTEZ_OPTIONS = declared({ subs: SUBS }, "Routez");
 export function* routez(source: RouterSource, { subs }: OptionValue<typeof ROUTEZ_OPTIONS>): Sliced<Routez> {
   const { core } = source;
   const { ready, remotes } = core.routes;
-  const lists = subs === "none" ? null : yield* peerSubjects(core, ready, EVERY_SUBJECT, new Budget());
+  const lists = subs === "none" ? null : yield* peerSubjects(core, ready, EVERY_SUBJECT, new ListLimits());
   const { server_id, now } = head(source);
   return {
     server_id,

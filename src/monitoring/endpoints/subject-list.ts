@@ -10,7 +10,7 @@ import type { Core } from "../../server/router-core.ts";
 import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
 import { declared, int, type Option, parsed, text } from "../query/options.ts";
 import type { Subs } from "../query/query.ts";
-import type { Budget } from "../query/response.ts";
+import type { ListLimits } from "../query/response.ts";
 import { Pace, type Sliced } from "../query/slices.ts";
 
 export interface SubjectOptions {
@@ -78,9 +78,9 @@ export class SubjectPage {
   }
 
   /** Returns the list and, with paging, the number of matching subjects that were found. */
-  fields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
+  fields(lines: readonly SubjectLine[], subs: Subs, isTruncated: boolean): SubjectFields {
     const total = this.#isWhole ? {} : { subscriptions_total: this.#total };
-    return { ...listFields(lines, subs, cut), ...total };
+    return { ...listFields(lines, subs, isTruncated), ...total };
   }
 }
 
@@ -111,14 +111,14 @@ export function* subscriptionLists(
   core: Core,
   client: ClientSession,
   subs: Subs,
-  budget: Budget,
+  limits: ListLimits,
 ): Sliced<SubjectFields> {
   const lines: SubjectLine[] = [];
   const pace = new Pace();
-  let cut = false;
+  let isTruncated = false;
   for (const subscription of subscriptionsIn(client)) {
-    cut = !budget.line();
-    if (cut) break;
+    isTruncated = !limits.line();
+    if (isTruncated) break;
     lines.push(
       subs === "list"
         ? textOf(core.subscriptions.subject(subscription))
@@ -126,11 +126,11 @@ export function* subscriptionLists(
     );
     if (pace.isOver()) yield;
   }
-  if (lines.length === 0 && !cut) return {};
-  return listFields(lines, subs, cut);
+  if (lines.length === 0 && !isTruncated) return {};
+  return listFields(lines, subs, isTruncated);
 }
 
-function listFields(lines: readonly SubjectLine[], subs: Subs, cut: boolean): SubjectFields {
+function listFields(lines: readonly SubjectLine[], subs: Subs, isTruncated: boolean): SubjectFields {
   const name: keyof SubjectFields = subs === "list" ? "subscriptions_list" : "subscriptions_list_detail";
-  return { [name]: lines, ...(cut ? { subscriptions_truncated: true } : {}) };
+  return { [name]: lines, ...(isTruncated ? { subscriptions_truncated: true } : {}) };
 }

@@ -46,6 +46,6 @@ export function costFields(
   const { pricePerGb } = core.regions.linkOptions(cluster);
   if (pricePerGb === 0) return {};
   const sent = core.regions.usage.total.clusters.get(cluster)?.accounts.get(account);
-  const wirePart = sent === undefined ? 1 : sent.wireBytes / sent.plainBytes;
-  return { cost_per_million: (plainBytes * wirePart * 1e6 * pricePerGb) / GB };
+  const wireRatio = sent === undefined ? 1 : sent.wireBytes / sent.plainBytes;
+  return { cost_per_million: (plainBytes * wireRatio * 1e6 * pricePerGb) / GB };
 }

@@ -6,14 +6,14 @@ import { KIND_WORDS, Kind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import { type Happening, listText } from "./timeline.ts";
+import { listText, type TimelineEvent } from "./timeline.ts";
 
 /** Close reasons that result from a failover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
 
 /** Yields events for the connections to other servers that closed or were interrupted after `from`. `region`
  *  is our own region. */
-export function* closedEvents(core: AnyCore, region: string, from: Millis): Iterable<Happening> {
+export function* closedEvents(core: AnyCore, region: string, from: Millis): Iterable<TimelineEvent> {
   const closed = core.past.recent
     .toArray()
     .filter(({ at, session, reason }) => at > from && session.kind !== Kind.Client && !PLANNED.has(reason));
@@ -34,7 +34,7 @@ export function* closedEvents(core: AnyCore, region: string, from: Millis): Iter
 
 /** Yields events for the accounts whose interest mode changed after `from`. The list may be incomplete,
  *  because a connection records only its most recent changes. */
-export function* modeEvents(core: AnyCore, from: Millis): Iterable<Happening> {
+export function* modeEvents(core: AnyCore, from: Millis): Iterable<TimelineEvent> {
   for (const { gateway, direction, modes } of core.regions.connections) {
     const changes = modes.recent.toArray().filter(({ at }) => at > from);
     const rest = changes.length === modes.recent.capacity ? " and more" : "";

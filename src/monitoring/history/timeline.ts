@@ -17,20 +17,20 @@ const REPEAT_MILLIS: Millis = 60_000;
 
 export type EventOrigin = "server" | "problems" | "other regions" | "connections" | "modes";
 
-export interface Happening extends Omit<ServerEvent, "at" | "repeated_since"> {
+export interface TimelineEvent extends Omit<ServerEvent, "at" | "repeated_since"> {
   readonly at: Millis;
 }
 
 interface Entry {
-  event: Happening;
+  event: TimelineEvent;
   readonly firstAt: Millis;
 }
 
 export class Timeline {
   readonly #rings = new Map<EventOrigin, Ring<Entry>>();
 
-  add(source: EventOrigin, happening: Happening): void {
-    const event = { ...happening, text: cut(happening.text), cause: cut(happening.cause) };
+  add(source: EventOrigin, given: TimelineEvent): void {
+    const event = { ...given, text: truncated(given.text), cause: truncated(given.cause) };
     const ring = this.#rings.get(source) ?? new Ring<Entry>(EVENTS_MAX);
     this.#rings.set(source, ring);
     const isRepeated = ({ event: { at, text, cause } }: Entry): boolean =>
@@ -61,6 +61,6 @@ export function listText(names: readonly string[], count = names.length): string
 }
 
 /** Truncates a long text. Its beginning is copied, because a slice would keep the whole text in memory. */
-function cut(text: string): string {
+function truncated(text: string): string {
   return text.length <= TEXT_LENGTH_MAX ? text : `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX))}…`;
 }

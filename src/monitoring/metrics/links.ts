@@ -37,9 +37,9 @@ export function scrapeLinks(
     scrape.add("isthmus_link_wire_bytes_total", link, wire);
     scrape.add("isthmus_link_plain_bytes_total", link, plain);
   }
-  for (const { link, far, wire, plain } of bytesOf(ledger, region)) {
+  for (const { link, remote, wire, plain } of bytesOf(ledger, region)) {
     const labels = withLabels(link, { month });
-    const [saved, price] = [Math.max(0, plain - wire), core.regions.linkOptions(far).pricePerGb / GB];
+    const [saved, price] = [Math.max(0, plain - wire), core.regions.linkOptions(remote).pricePerGb / GB];
     scrape.add("isthmus_link_month_wire_bytes", labels, wire);
     scrape.add("isthmus_link_month_saved_bytes", labels, saved);
     if (price === 0) continue;
@@ -57,11 +57,11 @@ export function scrapeLinks(
 /** Returns the bytes that this tunnel has sent, and the bytes that it has received from servers without a
  *  tunnel. */
 function bytesOf({ wire, plain, received }: LedgerTotals, own: string) {
-  const sent = Object.entries(wire).map(([far, bytes]) => {
-    return { link: labelsOf({ from: own, to: far }), far, wire: bytes, plain: countAt(plain, far) };
+  const sent = Object.entries(wire).map(([remote, bytes]) => {
+    return { link: labelsOf({ from: own, to: remote }), remote, wire: bytes, plain: countAt(plain, remote) };
   });
-  const direct = Object.entries(received).map(([far, bytes]) => {
-    return { link: labelsOf({ from: far, to: own }), far, wire: bytes, plain: bytes };
+  const direct = Object.entries(received).map(([remote, bytes]) => {
+    return { link: labelsOf({ from: remote, to: own }), remote, wire: bytes, plain: bytes };
   });
   return [...sent, ...direct];
 }

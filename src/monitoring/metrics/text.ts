@@ -2,7 +2,7 @@
 // a TYPE line. Label values are escaped, because peers choose some of them.
 
 import { printable, printableLines } from "../../lib/printable.ts";
-import { AnswerText } from "../query/answer-text.ts";
+import { ResponseText } from "../query/response-text.ts";
 import { forEachInSlices, type Sliced } from "../query/slices.ts";
 
 /** The content type that scrapers request. */
@@ -47,7 +47,7 @@ export class MetricsText<Name extends string> {
   }
 
   *bytes(): Sliced<Uint8Array<ArrayBuffer>> {
-    const text = new AnswerText();
+    const text = new ResponseText();
     for (const { head, lines } of this.#families.values()) {
       text.add(head);
       yield* forEachInSlices(lines, (line) => text.add(line));

@@ -45,7 +45,7 @@ export function page(offset: number, limit: number): { offset: number; limit: nu
 }
 
 /** Limits how many entries one response lists, and how many interest entries it visits to find them. */
-export class Budget {
+export class ListLimits {
   truncated = false;
   #lines = LIST_MAX;
   #visits = VISITS_MAX;

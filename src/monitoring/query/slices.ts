@@ -50,11 +50,11 @@ export class Pace {
   }
 }
 
-/** Calls `look`, which must be short, for each item. */
-export function* forEachInSlices<T>(items: Iterable<T>, look: (item: T) => void): Sliced<void> {
+/** Calls `visit`, which must be short, for each item. */
+export function* forEachInSlices<T>(items: Iterable<T>, visit: (item: T) => void): Sliced<void> {
   const pace = new Pace();
   for (const item of items) {
-    look(item);
+    visit(item);
     if (pace.isOver()) yield;
   }
 }

@@ -46,8 +46,8 @@ export class TimeBudget {
   /** Resolves when the most recently queued work has finished. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly world: BudgetClock = SYSTEM_CLOCK) {
-    this.#at = world.now();
+  constructor(private readonly clock: BudgetClock = SYSTEM_CLOCK) {
+    this.#at = clock.now();
   }
 
   /**
@@ -57,9 +57,9 @@ export class TimeBudget {
   run<T>(work: () => Sliced<T>): T | Promise<T> | null {
     if (this.#open === 0 && this.#refilled() > 0) {
       const sliced = work();
-      const began = this.world.now();
+      const startedAt = this.clock.now();
       const done = this.#slice(sliced, 0);
-      return done === null ? this.#queued(() => this.#finish(sliced, began)) : done.value;
+      return done === null ? this.#queued(() => this.#finish(sliced, startedAt)) : done.value;
     }
     if (this.#waiting >= WAITING_MAX) return null;
     this.#waiting++;
@@ -75,39 +75,39 @@ export class TimeBudget {
 
   async #inSlices<T>(work: () => Sliced<T>): Promise<T> {
     for (let left = this.#refilled(); left <= 0; left = this.#refilled()) {
-      await this.world.sleep(Math.ceil(-left / SHARE) + 1);
+      await this.clock.sleep(Math.ceil(-left / SHARE) + 1);
     }
     this.#waiting--;
-    return this.#finish(work(), this.world.now());
+    return this.#finish(work(), this.clock.now());
   }
 
   /** Runs the remaining slices. Each pause is at least as long as the preceding slice, so that monitoring
-   *  takes at most half of the time. `began` is when the work on this response started. */
-  async #finish<T>(sliced: Sliced<T>, began: Millis): Promise<T> {
-    for (let from = began; ; ) {
-      await this.world.sleep(Math.ceil(this.world.now() - from));
+   *  takes at most half of the time. `startedAt` is when the work on this response started. */
+  async #finish<T>(sliced: Sliced<T>, startedAt: Millis): Promise<T> {
+    for (let from = startedAt; ; ) {
+      await this.clock.sleep(Math.ceil(this.clock.now() - from));
       // The pause was time for other work, which refills the allowance.
       this.#refilled();
-      from = this.world.now();
-      const done = this.#slice(sliced, from - began);
+      from = this.clock.now();
+      const done = this.#slice(sliced, from - startedAt);
       if (done !== null) return done.value;
     }
   }
 
   #slice<T>(sliced: Sliced<T>, age: Millis): { readonly value: T } | null {
     const millis = Math.min(Math.max(age * SLICE_OF_AGE, SLICE_MILLIS_MIN), SLICE_MILLIS_MAX);
-    const began = this.world.now();
+    const startedAt = this.clock.now();
     try {
-      return runSlice(sliced, millis, () => this.world.now());
+      return runSlice(sliced, millis, () => this.clock.now());
     } finally {
       // Only time used by other work refills the allowance.
-      this.#at = this.world.now();
-      this.#left = Math.max(-DEBT_MILLIS_MAX, this.#left - (this.#at - began));
+      this.#at = this.clock.now();
+      this.#left = Math.max(-DEBT_MILLIS_MAX, this.#left - (this.#at - startedAt));
     }
   }
 
   #refilled(): Millis {
-    const now = this.world.now();
+    const now = this.clock.now();
     this.#left = Math.min(BURST_MILLIS, this.#left + (now - this.#at) * SHARE);
     this.#at = now;
     return this.#left;

@@ -22,7 +22,7 @@ import type { Members } from "./totals.ts";
 const ROUTED_MILLIS: Millis = 5_000;
 
 /** A finding and the server that reported it. `server` is "" if it comes from comparing the responses. */
-interface Sighted {
+interface ServerFinding {
   readonly server: string;
   readonly group: Finding;
 }
@@ -80,13 +80,13 @@ function asShown(finding: Finding): Finding {
 }
 
 /** Merges equal findings from several of a region's servers into one entry. */
-function merged(region: string, isFar: boolean, found: readonly Sighted[]) {
+function merged(region: string, isRemote: boolean, found: readonly ServerFinding[]) {
   const groups = Map.groupBy(found, ({ group: { kind, code, about, count, hop } }) => {
     return `${keyOfGroup(kind, code, about, count > 0)}\n${hop}`;
   });
   return Array.from(groups.values(), (all) => {
     const severity = SEVERITIES.find((worst) => all.some(({ group }) => group.severity === worst))!;
-    const entry = entryOfGroups(region, all, isFar && all[0]!.server !== "");
+    const entry = entryOfGroups(region, all, isRemote && all[0]!.server !== "");
     return { ...entry, servers: entry.servers.filter(Boolean), critical: severity === "critical", severity };
   });
 }

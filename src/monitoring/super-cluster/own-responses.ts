@@ -53,7 +53,7 @@ export type Reader = string | null;
 
 /** The problems whose texts other regions may see, in addition to problems with a `hop`. They describe
  *  connections, which the system account shows too. */
-const OF_CONNECTIONS: ReadonlySet<string> = new Set<Found["kind"]>([
+const CONNECTION_PROBLEMS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "region missing",
   "server down",
@@ -185,12 +185,12 @@ export class OwnResponses {
     const reports = reportsByRegion(source.core, problemsOfServer(source));
     const { problems, notices = [] } = problemsOfRegions(source.core, reports, source.lasting);
     const findingOf = (entry: RegionProblem): Finding => {
-      const isTold = reader === null || entry.hop !== undefined || OF_CONNECTIONS.has(entry.kind);
-      const told = isTold
+      const isDisclosed = reader === null || entry.hop !== undefined || CONNECTION_PROBLEMS.has(entry.kind);
+      const disclosed = isDisclosed
         ? { ...entry, count: entry.account_count }
         : { kind: entry.kind, since: entry.since };
       const severity = entry.critical ? "critical" : notices.includes(entry) ? "notice" : "warning";
-      return { ...readGroup(told), severity };
+      return { ...readGroup(disclosed), severity };
     };
     return [...problems, ...notices].slice(0, FINDINGS_MAX).map(findingOf);
   }

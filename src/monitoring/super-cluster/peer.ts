@@ -54,7 +54,7 @@ export class SuperClusterPeer {
   #nextId = 1;
   readonly #open = new Map<number, { request: (tunnelId: string) => object; end(reply: Reply): void }>();
   /** A cached reply, which is returned without dialing, and the time at which it was received. */
-  #kept: { readonly reply: Reply; readonly at: Millis } | null = null;
+  #cached: { readonly reply: Reply; readonly at: Millis } | null = null;
 
   /** `flush` must send the pending output of all sockets. */
   constructor(
@@ -69,7 +69,7 @@ export class SuperClusterPeer {
   }
 
   get isPlain(): boolean {
-    return this.#kept !== null && "plain" in this.#kept.reply;
+    return this.#cached !== null && "plain" in this.#cached.reply;
   }
 
   get #now(): Millis {
@@ -80,12 +80,12 @@ export class SuperClusterPeer {
    *  the queried tunnel's id. A nats-server, or a tunnel that refused us, logs each connection, so its reply
    *  is cached for up to `plainMillis`. */
   ask(request: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
-    const kept = this.#kept;
+    const cached = this.#cached;
     if (
-      kept !== null &&
-      this.#now - kept.at < (this.isPlain ? plainMillis : Math.min(plainMillis, REFUSED_MILLIS))
+      cached !== null &&
+      this.#now - cached.at < (this.isPlain ? plainMillis : Math.min(plainMillis, REFUSED_MILLIS))
     )
-      return Promise.resolve(kept.reply);
+      return Promise.resolve(cached.reply);
     const { promise, resolve } = Promise.withResolvers<Reply>();
     const id = this.#nextId++;
     const askedAt = this.#now;
@@ -109,7 +109,7 @@ export class SuperClusterPeer {
 
   /** Discards a nats-server's cached reply, because a tunnel may have been started at this address. */
   forgetPlain(): void {
-    if (this.isPlain) this.#kept = null;
+    if (this.isPlain) this.#cached = null;
   }
 
   /** Closes the socket if it is idle. Call it every few seconds. */
@@ -164,13 +164,13 @@ export class SuperClusterPeer {
   #greeted(session: GreetedSession, hasLoggedIn: boolean): void {
     const { peerTunnel, greeting, serverName, serverId, version } = session;
     const connectLine = hasLoggedIn ? "" : this.#connectLine;
-    this.#dial = this.#kept = null;
+    this.#dial = this.#cached = null;
     this.tunnelId = peerTunnel?.id ?? "";
     // A tunnel on a dedicated host sends an INFO with the name of one of its nats-servers, so use the
     // tunnel's own name.
-    const isOwnHost = peerTunnel !== null && this.tunnel.options.hop === null;
+    const isDedicatedHost = peerTunnel !== null && this.tunnel.options.hop === null;
     if (peerTunnel === null || this.name === "")
-      this.name = printableName(isOwnHost ? peerTunnel.name : serverName || serverId);
+      this.name = printableName(isDedicatedHost ? peerTunnel.name : serverName || serverId);
     this.aliveAt = this.#now;
     if (peerTunnel === null || connectLine === null) {
       session.close("Client Closed");
@@ -188,7 +188,7 @@ export class SuperClusterPeer {
     }
     this.#session = session;
     Object.assign(session.reader, { messageFault: null, payloadMax: ENCODED_BYTES_MAX });
-    session.listener = (op) => this.#heard(session, op);
+    session.listener = (op) => this.#onOp(session, op);
     session.onClosed = () => this.#closed(session);
     if (!hasLoggedIn) session.egress.text(connectLine);
     for (const id of this.#open.keys()) this.#send(id);
@@ -199,7 +199,7 @@ export class SuperClusterPeer {
     this.#session!.egress.text(`INFO ${JSON.stringify({ [REQUEST_FIELD]: request })}\r\n`);
   }
 
-  #heard(session: GreetedSession, op: Op): void {
+  #onOp(session: GreetedSession, op: Op): void {
     if (op !== Op.Message) return;
     const { buf, subjectFrom, subjectTo, payloadFrom, size } = session.core.frame;
     const open = this.#open.get(Number(latin1TextOf(buf, subjectFrom, subjectTo)));
@@ -217,7 +217,7 @@ export class SuperClusterPeer {
   }
 
   #failed({ reason, kind, why }: DialFailure): void {
-    this.#dial = this.#kept = null;
+    this.#dial = this.#cached = null;
     this.tunnelId = "";
     const isRefused = reason === "Authentication Failure" || reason === "TLS Handshake Failure";
     const failure = kind === "refused" ? "its gateway port is closed" : why.replace(/^(dial )?\S+:\d+: /, "");
@@ -229,8 +229,8 @@ export class SuperClusterPeer {
     );
   }
 
-  #endAll(reply: Reply, isKept: boolean): void {
-    if (isKept) this.#kept = { reply, at: this.#now };
+  #endAll(reply: Reply, isCached: boolean): void {
+    if (isCached) this.#cached = { reply, at: this.#now };
     for (const { end } of this.#open.values()) end(reply);
   }
 }

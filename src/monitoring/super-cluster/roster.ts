@@ -23,7 +23,7 @@ const ROUND_TRIPS = 5;
 
 /** If there is no response after this time plus those round trips, the request is also relayed through
  *  another tunnel. */
-const DETOUR_MILLIS: Millis = 750;
+const RELAY_AFTER_MILLIS: Millis = 750;
 /** How long a relaying tunnel waits for the response, in addition to the round trips. */
 const RELAYED_MILLIS: Millis = 1_000;
 const RELAYS_MAX = 3;
@@ -122,14 +122,14 @@ export class Roster {
   async ask<T extends ResponseHeader>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
     const region = destination.name;
     const { own } = inquiry;
-    const isHome = destination === this.tunnel.localRegion;
+    const isOwnRegion = destination === this.tunnel.localRegion;
     const replies = new Map<SuperClusterPeer, Member<T>>();
     const asked = new Set<SuperClusterPeer>();
     const decoder = new ResponseDecoder(REGION_BYTES_MAX);
     const askAll = async (): Promise<void> => {
       const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
       for (const peer of peers) asked.add(peer);
-      const others = peers.filter(({ address, tunnelId }) => !isHome || !isOwn(own, address, tunnelId));
+      const others = peers.filter(({ address, tunnelId }) => !isOwnRegion || !isOwn(own, address, tunnelId));
       await Promise.all(others.map(askOne));
     };
     const askOne = async (peer: SuperClusterPeer): Promise<void> => {
@@ -142,7 +142,7 @@ export class Roster {
       await askAll();
     };
     const members = (): Member<T>[] => {
-      const self = isHome ? [{ region, name: own.name, address: own.address, response: own }] : [];
+      const self = isOwnRegion ? [{ region, name: own.name, address: own.address, response: own }] : [];
       return distinct(destination, self, replies, this.tunnel.host.now());
     };
     await askAll();
@@ -214,8 +214,8 @@ export class Roster {
     decoder: ResponseDecoder,
   ): Promise<Reply> {
     const { destination } = peer;
-    const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
-    const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
+    const roundTripsMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
+    const withinMillis = Math.min(RESPONSE_MILLIS + roundTripsMillis, RESPONSE_MILLIS_MAX);
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
     // Our own region is trusted, and sends more rows when new rules are tried out, so it has no shared size
@@ -226,7 +226,7 @@ export class Roster {
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
     const late = this.#pause(withinMillis);
-    const early = await Promise.race([direct, this.#pause(DETOUR_MILLIS + waysMillis)]);
+    const early = await Promise.race([direct, this.#pause(RELAY_AFTER_MILLIS + roundTripsMillis)]);
     if (early !== null && !("failure" in early)) return early;
     const relayed = Promise.race([this.#relayed(peer, request(destination, ""), decoder), late]);
     const first = await Promise.race([direct, relayed]);

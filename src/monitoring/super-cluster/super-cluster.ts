@@ -303,12 +303,12 @@ export class SuperClusterMonitor {
     topic: object,
     read: (value: unknown) => T,
     own: T,
-    isDoubted?: (destination: Destination, members: readonly Member<T>[]) => Promise<boolean>,
+    shouldRepeat?: (destination: Destination, members: readonly Member<T>[]) => Promise<boolean>,
   ) {
     const inquiry = { request: this.#requestOf(topic), read, own };
     const asked = this.#roster.destinations.map(async (destination) => {
       const first = await this.#roster.ask(destination, inquiry);
-      const isRepeated = await isDoubted?.(destination, first);
+      const isRepeated = await shouldRepeat?.(destination, first);
       return [destination, isRepeated ? await this.#roster.ask(destination, inquiry) : first] as const;
     });
     return new Map(await Promise.all(asked));
@@ -356,17 +356,17 @@ export class SuperClusterMonitor {
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
-    const isHome = destination === tunnel.localRegion;
+    const isOwnRegion = destination === tunnel.localRegion;
     // Responses from before a dismissal would undo it.
     if (askedAt > this.#dismissedAt) this.membership.updateServers(destination.name, members);
     for (const member of members) {
-      if (!("response" in member) || (isHome && member.isRelayed)) continue;
+      if (!("response" in member) || (isOwnRegion && member.isRelayed)) continue;
       this.ledgers.learn(
         member.response.ledgers.filter(({ region }) => region === destination.name),
         this.#own.month,
       );
     }
-    if (!isHome) return;
+    if (!isOwnRegion) return;
     const own = this.#own.figures(null);
     const others = responses.filter(({ id }) => id !== own.id);
     // A tunnel that does not respond may still be sending, so its share of `max_rate` stays reserved.

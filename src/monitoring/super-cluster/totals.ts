@@ -21,7 +21,7 @@ export type PriceOf = (from: string, to: string) => number;
 export type Members = ReadonlyMap<string, readonly Member<Status>[]>;
 
 /** One contribution to a link's totals. `server` is the sender, or "" for servers without a tunnel. */
-interface Part extends SuperClusterTotals {
+interface Contribution extends SuperClusterTotals {
   readonly from: string;
   readonly to: string;
   readonly server: string;
@@ -50,11 +50,11 @@ export function totalsOfSuperCluster(
   priceOf: PriceOf,
 ): Pick<Superclusterz, "regions" | "links" | "totals"> {
   const answered = [...members.values()].flat().filter((member) => "response" in member);
-  const parts = [
-    ...ledgers.flatMap((ledger) => partsOfLedger(ledger, month, priceOf)),
+  const contributions = [
+    ...ledgers.flatMap((ledger) => contributionsOfLedger(ledger, month, priceOf)),
     ...answered.flatMap(({ region, response }) => ratesOf(region, response)),
   ];
-  const byRegion = Map.groupBy(parts, ({ from }) => from);
+  const byRegion = Map.groupBy(contributions, ({ from }) => from);
   const deliveries = Map.groupBy(answered, ({ region }) => region);
   const deliveriesFrom = (from: string) =>
     (deliveries.get(from) ?? []).flatMap(({ response }) => response.deliveries);
@@ -64,7 +64,7 @@ export function totalsOfSuperCluster(
   const names = [own, ...[...others, ...unknown].sort()];
   const dialers = new Set(answered.flatMap(({ response }) => response.dialers.map(dialerKey)));
   const linkOf = (from: string, to: string): SuperClusterLink[] => {
-    const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
+    const ofLink = (byRegion.get(from) ?? []).filter((contribution) => contribution.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
     // If we cannot query a region, we know only which regions have a gateway to it.
     const isHidden = !members.has(from) && deliveriesFrom(to).some((delivery) => delivery.to === from);
@@ -86,7 +86,7 @@ export function totalsOfSuperCluster(
       return { name, servers, totals: sumOf(ofRegion) };
     }),
     links: names.flatMap((from) => names.flatMap((to) => (from === to ? [] : linkOf(from, to)))),
-    totals: sumOf(parts),
+    totals: sumOf(contributions),
   };
 }
 
@@ -101,9 +101,14 @@ function dialerKey({ name, from, to }: Status["dialers"][number]): string {
   return `${from}\n${to}\n${name}`;
 }
 
-function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] {
+function contributionsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Contribution[] {
   const { region, server, wire, plain, received } = ledger;
-  const bytesOf = (from: string, to: string, wireBytes: number, plainBytes: number): Omit<Part, "server"> => {
+  const bytesOf = (
+    from: string,
+    to: string,
+    wireBytes: number,
+    plainBytes: number,
+  ): Omit<Contribution, "server"> => {
     const [saved, price] = [Math.max(0, plainBytes - wireBytes), priceOf(from, to) / GB];
     const costs = price === 0 ? {} : { cost: wireBytes * price, saved_cost: saved * price };
     return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, ...NO_LOSSES };
@@ -123,7 +128,7 @@ function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] 
   return [...(ledger.month === month ? [...sent, ...direct] : []), ...losses];
 }
 
-function ratesOf(region: string, { name: server, sentRates, receivedRates }: Status): Part[] {
+function ratesOf(region: string, { name: server, sentRates, receivedRates }: Status): Contribution[] {
   return [
     ...Object.entries(sentRates).map(([to, rate]) => ({ from: region, to, server, bytes_per_second: rate })),
     ...Object.entries(receivedRates).map(([from, rate]) => ({
@@ -135,10 +140,11 @@ function ratesOf(region: string, { name: server, sentRates, receivedRates }: Sta
   ];
 }
 
-function sumOf(parts: readonly Part[]): SuperClusterTotals {
+function sumOf(contributions: readonly Contribution[]): SuperClusterTotals {
   const sums: { -readonly [Name in keyof SuperClusterTotals]: number } = {};
-  for (const part of parts)
-    for (const name of FIGURES) if (part[name] !== undefined) sums[name] = (sums[name] ?? 0) + part[name];
+  for (const contribution of contributions)
+    for (const name of FIGURES)
+      if (contribution[name] !== undefined) sums[name] = (sums[name] ?? 0) + contribution[name];
   return sums;
 }
 
@@ -153,7 +159,7 @@ function worstOf(
   return figures;
 }
 
-function serverOf(member: Member<Status>, ofRegion: readonly Part[]): SuperClusterServer {
+function serverOf(member: Member<Status>, ofRegion: readonly Contribution[]): SuperClusterServer {
   const { name, region } = member;
   const totals = sumOf(ofRegion.filter(({ server }) => server === name));
   const names = { name, ...present({ address: member.address || undefined }), totals };

@@ -52,13 +52,13 @@ export class ConnectionEvents {
   /** The count that was published last, by account. */
   readonly #published = new Map<string, AccountStat>();
   #notBefore: Millis = 0;
-  #isLame = false;
+  #isLameDuck = false;
 
   constructor(
-    private readonly wiring: SystemOptions,
+    private readonly options: SystemOptions,
     private readonly server: OwnServer,
   ) {
-    this.#core = wiring.source.core;
+    this.#core = options.source.core;
   }
 
   joined(session: Session, now: Millis): void {
@@ -74,9 +74,9 @@ export class ConnectionEvents {
     });
   }
 
-  ended(session: Session, reason: CloseReason, asked: string, at: Millis): void {
+  ended(session: Session, reason: CloseReason, requestedUser: string, at: Millis): void {
     if (!isClientOrLeaf(session)) return;
-    const end = { reason, requestedUser: asked, at };
+    const end = { reason, requestedUser, at };
     if (REFUSALS.includes(reason))
       this.#publishDisconnect(`$SYS.SERVER.${this.server.id}.CLIENT.AUTH.ERR`, session, end);
     const account = this.#accountOf(session);
@@ -89,7 +89,7 @@ export class ConnectionEvents {
    *  login. nats-server also forgets the counts of a server in lame duck mode, until the next count arrives.
    *  Source: nats-server, remoteServerShutdown. */
   lameDuck(): void {
-    this.#isLame = true;
+    this.#isLameDuck = true;
     for (const account of this.#published.keys()) this.#countChanged(account);
   }
 
@@ -106,7 +106,7 @@ export class ConnectionEvents {
   }
 
   #connections(account: string) {
-    if (this.#isLame) return { conns: 0, leafnodes: 0, total_conns: 0 };
+    if (this.#isLameDuck) return { conns: 0, leafnodes: 0, total_conns: 0 };
     const core = this.#core;
     const conns = core.logins.members.clientCount(account);
     const leafnodes = core.leafs?.linkedCount(core.accounts.idOf(account)) ?? 0;
@@ -134,7 +134,7 @@ export class ConnectionEvents {
     const wanted = due.filter(
       (account) => account !== GLOBAL_ACCOUNT && this.#wantedCounts(account).length > 0,
     );
-    if (wanted.length === 0 || this.wiring.defer(() => this.#publishCounts(wanted))) return;
+    if (wanted.length === 0 || this.options.defer(() => this.#publishCounts(wanted))) return;
     for (const account of wanted) this.#nextCountAt.set(account, DUE); // The queue is full; retry later.
   }
 
@@ -153,7 +153,7 @@ export class ConnectionEvents {
   /** Responds with the account's connection count. Sends nothing if the account has no connections. */
   *answerCount(account: string, reply: Uint8Array): Sliced<void> {
     const count = (yield* this.#counts()).get(account);
-    if (reply.length === 0 || count === undefined || count.total_conns === 0 || this.#isLame) return;
+    if (reply.length === 0 || count === undefined || count.total_conns === 0 || this.#isLameDuck) return;
     this.#core.system.publish(
       reply,
       JSON.stringify({ ...this.server.event("account_connections"), ...count }),
@@ -183,7 +183,7 @@ export class ConnectionEvents {
   }
 
   *#counts(): Sliced<ReadonlyMap<string, AccountStat>> {
-    const { account_statz } = yield* accstatz(this.wiring.source, { unused: true });
+    const { account_statz } = yield* accstatz(this.options.source, { unused: true });
     return new Map(account_statz.map((each) => [each.acc, each]));
   }
 

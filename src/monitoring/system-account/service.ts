@@ -6,12 +6,11 @@ import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
-import { jsonInSlices } from "../query/answer-text.ts";
 import { inBody, NO_OPTIONS } from "../query/options.ts";
-import { OtherServers } from "../query/other-servers.ts";
 import { QueryError } from "../query/query.ts";
 import { isSelected, RequestError, readValues } from "../query/request-body.ts";
 import type { JsonObject } from "../query/response.ts";
+import { jsonInSlices } from "../query/response-text.ts";
 import { inOneStep, type Sliced } from "../query/slices.ts";
 import type { MonitorListener, RouterSource } from "../query/source.ts";
 import { TimeBudget } from "../query/time-budget.ts";
@@ -19,6 +18,7 @@ import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
+import { OtherServers } from "./other-servers.ts";
 import { OwnServer } from "./own-server.ts";
 import { Statsz } from "./statsz.ts";
 
@@ -55,7 +55,7 @@ export class SystemService {
     this.#subscribeServerEvents();
     core.system.events = {
       joined: (session, now) => this.#events.joined(session, now),
-      ended: (session, reason, asked, now) => this.#events.ended(session, reason, asked, now),
+      ended: (session, reason, requestedUser, now) => this.#events.ended(session, reason, requestedUser, now),
       tick: (now) => this.#tick(now),
       stopping: () => this.#announce("SHUTDOWN"),
       traced: (trace) =>

@@ -8,10 +8,10 @@ import type { Core } from "../../server/router-core.ts";
 import type { CountsByKind } from "../api/shapes/servers.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
 import { varz } from "../endpoints/varz.ts";
-import type { OtherServers } from "../query/other-servers.ts";
 import { type JsonObject, omitEmpty } from "../query/response.ts";
 import { inOneStep } from "../query/slices.ts";
 import type { MonitorListener, RouterSource } from "../query/source.ts";
+import type { OtherServers } from "./other-servers.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 
@@ -31,17 +31,17 @@ export class Statsz {
   #publishedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly wiring: SystemOptions,
+    private readonly options: SystemOptions,
     private readonly server: OwnServer,
     private readonly others: OtherServers,
   ) {
-    this.#dueAt = wiring.source.core.now() + FIRST_INTERVAL_MILLIS;
+    this.#dueAt = options.source.core.now() + FIRST_INTERVAL_MILLIS;
   }
 
   /** Returns the current statistics as JSON. */
   text(): string {
-    const { source } = this.wiring;
-    const figures = statsz(source, this.wiring.listener(), this.others.count + 1);
+    const { source } = this.options;
+    const figures = statsz(source, this.options.listener(), this.others.count + 1);
     return JSON.stringify({ server: this.server.head(), statsz: figures });
   }
 
@@ -54,7 +54,7 @@ export class Statsz {
 
   /** Publishes if there is interest. Without `atOnce`, waits if the last publication was very recent. */
   publish(atOnce: boolean): void {
-    const { core } = this.wiring.source;
+    const { core } = this.options.source;
     const now = core.now();
     const gap = Math.min(INTERVAL_MILLIS_MIN, this.#interval);
     if (!atOnce && now - this.#publishedAt < gap) {
@@ -63,7 +63,7 @@ export class Statsz {
     }
     const subject = `$SYS.SERVER.${this.server.id}.STATSZ`;
     const publish = (): void => core.system.publish(subject, this.text());
-    if (!core.system.isWanted(subject) || this.wiring.defer(() => inOneStep(publish)))
+    if (!core.system.isWanted(subject) || this.options.defer(() => inOneStep(publish)))
       this.#publishedAt = now;
     else this.#dueAt = Math.min(this.#dueAt, now + gap);
   }

@@ -4,7 +4,7 @@
 import { keptText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { OTHER_SERVERS_MAX } from "../../lib/limits.ts";
-import { fieldsOf, parsedObject } from "./request-body.ts";
+import { fieldsOf, parsedObject } from "../query/request-body.ts";
 
 /** A server that sends no statistics for this long is forgotten. Source: nats-server. */
 const COUNTED_MILLIS = 150_000;

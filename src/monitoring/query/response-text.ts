@@ -7,7 +7,7 @@ import { Pace, type Sliced } from "./slices.ts";
 const MIB = 1_048_576;
 
 /** A request fails if its response is larger than this. A list of 100,000 connections fits. */
-const ANSWER_BYTES_MAX = 96 * MIB;
+const RESPONSE_BYTES_MAX = 96 * MIB;
 
 /** Number of characters that are encoded in one step. */
 const ENCODED_AT_ONCE = 16_384;
@@ -15,7 +15,7 @@ const ENCODED_AT_ONCE = 16_384;
 /** An object or list that contains more values than this, counting nested ones, is written entry by entry. */
 const VALUES_AT_ONCE = 100;
 
-export class AnswerText {
+export class ResponseText {
   readonly #chunks: Uint8Array[] = [];
   #size = 0;
   #parts: string[] = [];
@@ -47,8 +47,8 @@ export class AnswerText {
     this.#size += chunk.length;
     this.#parts = [];
     this.#length = 0;
-    if (this.#size > ANSWER_BYTES_MAX) {
-      const max = ANSWER_BYTES_MAX / MIB;
+    if (this.#size > RESPONSE_BYTES_MAX) {
+      const max = RESPONSE_BYTES_MAX / MIB;
       throw new QueryError(`the response has more than ${max} MiB; use limit and offset`);
     }
   }
@@ -56,13 +56,13 @@ export class AnswerText {
 
 /** The same text as `JSON.stringify(value, null, indent)` for plain objects, arrays and values. */
 export function* jsonInSlices(value: unknown, indent: 0 | 2): Sliced<Uint8Array<ArrayBuffer>> {
-  const text = new AnswerText();
+  const text = new ResponseText();
   yield* write(text, value, " ".repeat(indent), indent === 0 ? "" : "\n", new Pace());
   return yield* text.bytes();
 }
 
 /** `line` is the line break and indentation at this depth, or "" for compact JSON. */
-function* write(to: AnswerText, value: unknown, indent: string, line: string, pace: Pace): Sliced<void> {
+function* write(to: ResponseText, value: unknown, indent: string, line: string, pace: Pace): Sliced<void> {
   if (pace.isOver()) yield;
   if (isSmall(value)) return to.add(smallText(value, indent, line));
   const isList = Array.isArray(value);
