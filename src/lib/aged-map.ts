@@ -1,4 +1,4 @@
-// Map for state that peers create, with a maximum number of entries and bytes, ordered by age.
+// A map for state that peers create. It is ordered by age, and has limits on its entries and its bytes.
 
 /** Assumed average size of an entry in bytes. The map's byte limit is its capacity times this size. */
 const USUAL_BYTES = 256;

@@ -1,10 +1,10 @@
-// One memory area for received bytes and for output buffers. Messages are copied inside it with copyWithin,
-// which is twice as fast as a copy between two buffers.
+// A single memory area for received bytes and for output buffers. Messages are copied within it by
+// copyWithin, which is twice as fast as a copy between two buffers.
 
 import { freeBytes } from "./bytes.ts";
 import { BLOCK_BYTES, BLOCK_POOL_BYTES, INPUT_BYTES } from "./limits.ts";
 
-/** Bytes after the receive window, so that parsers can read slightly ahead and find the end mark. */
+/** Bytes after the receive window, so that parsers can read slightly ahead and find the sentinel. */
 const GUARD_BYTES = 64;
 /** Share of the pool for each block size, in eighths. */
 const EIGHTHS = [2, 3, 3] as const;
@@ -44,8 +44,8 @@ export class Arena {
   /** Start positions of the free blocks of each size. */
   readonly #free: number[][];
 
-  /** `poolBytes` is the memory for blocks; tests and the simulator use a small one. `bytes` must contain only
-   *  zeros and have the length arenaBytes. */
+  /** `poolBytes` is the memory for blocks, which tests and the simulator keep small. `bytes` must contain
+   *  only zeros and have the length that arenaBytes() returns. */
   constructor(poolBytes = BLOCK_POOL_BYTES, bytes = new Uint8Array(arenaBytes(poolBytes))) {
     this.bytes = bytes;
     this.#free = blocksOf(poolBytes).map(({ from, count }, size) =>

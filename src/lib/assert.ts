@@ -6,9 +6,8 @@ export class BrokenInvariant extends Error {
   override readonly name = "BrokenInvariant";
 }
 
-/**
- * Throws BrokenInvariant when the condition is false. Must not be used to check input from peers or people.
- */
+/** Throws BrokenInvariant if the condition is false. It must never be used to check input from peers or
+ *  users. */
 export function assert(condition: boolean, broken: string): asserts condition {
   if (!condition) throw new BrokenInvariant(`assertion failed: ${broken}`);
 }

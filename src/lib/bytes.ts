@@ -27,8 +27,8 @@ export function latin1TextOf(buf: Uint8Array, from: number, to: number): string 
   return latin1Of.call(buf, from, to);
 }
 
-/** Shortens a peer's text for storage in monitoring: a long text is cut and ends with "…". The kept part is
- *  copied, because a slice would keep the whole original in memory. */
+/** Truncates a peer's text for storage in monitoring, and marks the truncation with "…". The result is a
+ *  copy, because a slice would keep the whole original in memory. */
 export function keptText(text: string): string {
   return text.length <= KEPT_TEXT_MAX ? text : `${textOf(bytesOf(text.slice(0, KEPT_TEXT_MAX)))}…`;
 }

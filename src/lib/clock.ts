@@ -35,12 +35,12 @@ export function dateOf(clock: Clock, at: Millis = clock.now()): Millis {
   return at + (clock.ahead?.() ?? 0);
 }
 
-/** The day of a date in UTC, such as 2026-12-31. */
+/** Formats a date as a day in UTC, such as 2026-12-31. */
 export function dayText(date: Millis): string {
   return new Date(date).toISOString().slice(0, "2026-12-31".length);
 }
 
-/** The second of a date in UTC, such as 2026-12-31T23:59:59. */
+/** Formats a date to the second in UTC, such as 2026-12-31T23:59:59. */
 export function secondText(date: Millis): string {
   return new Date(date).toISOString().slice(0, "2026-12-31T23:59:59".length);
 }

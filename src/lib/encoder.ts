@@ -1,6 +1,5 @@
-// What an output buffer needs of an encoding such as S2.
+// The interface through which an output buffer uses an encoding such as S2.
 
-/** An encoder between an output buffer and its transport, such as compression. */
 export interface Encoder {
   /** Maximum bytes to encode in one step, during which all other connections wait. */
   readonly chunkBytes: number;

@@ -1,4 +1,4 @@
-// Times and durations in Go's text formats, which tools parse. Source: monitoring.md.
+// Formats times and durations as Go does, because NATS tools parse them. Source: monitoring.md.
 
 import { type Clock, dateOf, type Millis, secondText } from "./clock.ts";
 
@@ -7,14 +7,14 @@ const NANOS = 1_000_000;
 /** The latest time that Date can represent. */
 const DATE_MAX = 8_640_000_000_000_000;
 
-/** Returns the date of a time of the monotonic clock, such as the start of a connection; Go's zero time if
- *  `at` is not set. */
+/** Formats a monotonic time, such as a connection's start, as a date. Returns Go's zero time if `at` is not
+ *  set. */
 export function timeText(clock: Clock, at: Millis): string {
   return dateText(at > 0 ? dateOf(clock, at) : 0);
 }
 
-/** RFC 3339 in UTC with up to nine fractional digits, without trailing zeros; Go's zero time if `date` is not
- *  set. */
+/** Formats a date as RFC 3339 in UTC, with up to nine fractional digits and no trailing zeros. Returns Go's
+ *  zero time if `date` is not set. */
 export function dateText(date: Millis): string {
   if (!(date > 0) || date > DATE_MAX) return ZERO_TIME;
   let seconds = Math.floor(date / 1_000);
@@ -55,7 +55,8 @@ export function durationText(millis: Millis): string {
   return hours === 0 ? `${minutes}m${seconds}` : `${hours}h${minutes % 60}m${seconds}`;
 }
 
-/** A round-trip time; below a millisecond truncated to whole microseconds, as in nats-server. */
+/** Formats a round-trip time. As in nats-server, a time below a millisecond is truncated to whole
+ *  microseconds. */
 export function rttText(millis: Millis): string {
   const micros = Math.floor(millis * 1_000);
   return micros > 0 && micros < 1_000 ? `${micros}µs` : durationText(millis);

@@ -1,6 +1,6 @@
-// Table that maps names in messages, such as accounts, to small integer ids without creating strings. Names
-// are reference-counted: `hold` adds a *user* to a name, and `release` removes one. A name without users is
-// removed, and its id may then be reused.
+// Maps the names in messages, such as account names, to small integer ids without creating strings. Names are
+// reference-counted by hold() and release(). A name without references is removed, and its id may then be
+// reused.
 
 import { bytesOf, copyBytes, textOf } from "./bytes.ts";
 import { grown } from "./grown.ts";
@@ -14,8 +14,8 @@ const SLOTS_MIN = 128;
  *  several; see costOf(). */
 const USUAL_BYTES = 256;
 
-/** Fields stored for each name: start, length, hash, and number of users. For a free id, the first field is
- *  the next free id. */
+/** The fields stored for each name are its start, length, hash and reference count. For a free id, the first
+ *  field is the next free id. */
 const WORDS = 4;
 const START = 0;
 const LENGTH = 1;
@@ -24,7 +24,7 @@ const USERS = 3;
 const NEXT_FREE = START;
 const WORDS_MIN = 64 * WORDS;
 
-/** Maps names to integers from 1. */
+/** Ids start at 1, so 0 means no name. */
 export class NameTable {
   /** Number of names. */
   count = 0;
@@ -42,7 +42,7 @@ export class NameTable {
   /** The highest id in use so far, and the first free id below it. */
   #last = 0;
   #free = 0;
-  /** At most one name is kept although it has no user. This is its id; 0 if there is none. */
+  /** The id of the one name that may be retained without a reference, or 0 if there is none. */
   #unused = 0;
   /** Names as strings and bytes, created on first use: most of thousands of accounts never need them. */
   readonly #texts = new Map<number, string>();
@@ -66,11 +66,9 @@ export class NameTable {
     return id;
   }
 
-  /**
-   * Returns the id of the name buf[from, to) from a peer. Returns 0 when `owner` has used up its share or the
-   * table is full. Unless the id is held, it is only valid until another name is added or loses its last
-   * user.
-   */
+  /** Returns the id of the name buf[from, to) from a peer, adding the name if necessary. Returns 0 if `owner`
+   *  has used up its share or the table is full. Unless the id is held, it is valid only until another name
+   *  is added or loses its last reference. */
   internBytes(buf: Uint8Array, from: number, to: number, owner: number): number {
     const hash = this.#hash(buf, from, to);
     const known = this.#slots[this.#slotOf(hash, buf, from, to)]!;
@@ -94,14 +92,14 @@ export class NameTable {
     return id;
   }
 
-  /** Adds a user to the name. */
+  /** Increments the name's reference count. */
   hold(id: number): void {
     this.#words[id * WORDS + USERS]!++;
     if (id === this.#unused) this.#unused = 0;
   }
 
-  /** Undoes one `hold`. Without users the id is only valid until another name is added or loses its last
-   *  user. */
+  /** Decrements the name's reference count. At 0, the id is valid only until another name is added or loses
+   *  its last reference. */
   release(id: number): void {
     if (--this.#words[id * WORDS + USERS]! > 0) return;
     this.#dropUnused();
@@ -266,7 +264,7 @@ export class NameTable {
   }
 }
 
-/** Returns the number of names that a name of this length counts as. */
+/** Returns how much of the capacity a name of this length uses. */
 function costOf(length: number): number {
   return Math.ceil((length + 1) / USUAL_BYTES);
 }

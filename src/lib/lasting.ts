@@ -1,12 +1,12 @@
-// Debounces the results of a periodic check. A finding *lasts* once two consecutive checks have reported it.
-// A finding of a single check is treated as transient, such as a reconnection, or a file that is being
-// rewritten.
+// Debounces the results of a periodic check. A finding is lasting once two consecutive checks have reported
+// it. A finding that only one check reports is treated as transient, such as a reconnection or a file that is
+// being rewritten.
 
 import type { Millis } from "./clock.ts";
 
 export interface Streak<T> {
   readonly key: string;
-  /** What the latest check has found under this key. */
+  /** The value that the latest check reported for this key. */
   readonly value: T;
   /** The time of the first check that found it, and the number of checks in a row that did. */
   readonly since: Millis;
@@ -33,13 +33,13 @@ export class Lasting<T = unknown> {
     };
   }
 
-  /** Returns the finding with this key if it lasts; else undefined. */
+  /** Returns the finding with this key if it is lasting, and otherwise undefined. */
   get(key: string): Streak<T> | undefined {
     const streak = this.#streaks.get(key);
     return streak !== undefined && lasts(streak) ? streak : undefined;
   }
 
-  /** The findings that last. */
+  /** All lasting findings. */
   get all(): Streak<T>[] {
     return [...this.#streaks.values()].filter(lasts);
   }

@@ -16,7 +16,8 @@ export const LARGE_BLOCK_BYTES = BLOCK_BYTES[2];
 export const BLOCK_POOL_BYTES = 32 * MIB;
 
 /** The default of `max_backlog`, in bytes. A mirror or an ordered consumer sends 32 MiB before it waits for
- *  flow control, and a replica that catches up gets 64 MiB. This has room for a dozen of them on one link. */
+ *  flow control, and a replica that catches up is sent 64 MiB. The default leaves room for a dozen mirrors on
+ *  one link. */
 export const BACKLOG_BYTES_MAX = 512 * MIB;
 
 /** Maximum length in bytes of a control line from a server: 16 × nats-server's max_control_line. Source:
@@ -55,13 +56,13 @@ export const NO_INTEREST_COUNT_MAX = 2_000;
 export const INTEREST_BYTES_MAX = 3_584 * MIB;
 
 /** Maximum length in bytes of a subject stored as no-interest, and of an account name in an A- to a gateway.
- *  Messages for longer ones are still sent, and the receiver drops them. */
+ *  Messages with longer subjects or names are still sent, and the receiver drops them. */
 export const NO_INTEREST_BYTES_MAX = 512;
 
 /** Maximum number of interest entries from one route. Further interest is ignored, with a warning. */
 export const ROUTE_INTEREST_MAX = 16_000_000;
 
-/** Size in bytes up to which a region's message needs no reservation in the region's memory budget, and so
+/** A region's message of up to this many bytes needs no reservation in the region's memory budget, so it
  *  never waits. */
 export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
 
@@ -106,8 +107,8 @@ export const ROUTE_WAITING_BYTES_MAX = 64 * MIB;
 /** Maximum interval in milliseconds between PINGs on a route. Source: route.md §7. */
 export const ROUTE_PING_MILLIS_MAX = 30_000;
 
-/** Maximum number of announced URLs that are stored for one region: 50 servers with five addresses each. All
- *  may be dialed once a second. Further ones are ignored. */
+/** Maximum number of announced URLs that are stored for one region, which allows 50 servers with five
+ *  addresses each. All of them may be dialed once per second. Further URLs are ignored. */
 export const REGION_URL_MAX = 250;
 
 /** Maximum number of URLs stored for one hub. */
@@ -184,7 +185,8 @@ export const SNAPSHOT_SLICE_SUBJECTS = 1_024;
 /** Number of events (transitions, closes) of one remote kept for monitoring. */
 export const HISTORY_MAX = 64;
 
-/** Maximum length in characters of a log message and of each field. Longer texts are cut and end with "…". */
+/** Maximum length in characters of a log message and of each field. Longer texts are truncated and end with
+ *  "…". */
 export const LOG_TEXT_MAX = 4_096;
 
 /** Maximum number of recent log lines kept for monitoring, and of their characters in total. */
@@ -194,12 +196,12 @@ export const LOG_KEPT_CHARACTERS_MAX = 1 * MIB;
 /** Maximum number of closed connections kept for monitoring. nats-server keeps 10,000. */
 export const CLOSED_MAX = 10_000;
 
-/** Maximum number of other servers in the system account that are kept: far more than any real super-cluster
- *  has. */
+/** Maximum number of other servers that are tracked in the system account. No real super-cluster comes
+ *  close. */
 export const OTHER_SERVERS_MAX = 10_000;
 
-/** Maximum length in characters of each text of a peer that monitoring keeps, such as the user of a closed
- *  connection. Server ids and nkeys have 56 characters, so they fit. */
+/** Maximum length in characters of any peer-supplied text that monitoring stores, such as a closed
+ *  connection's user. Server ids and nkeys have 56 characters, so they fit. */
 export const KEPT_TEXT_MAX = 128;
 
 /** Maximum input size in bytes of an S2 block that this server sends. Source: leafnode.md §9.3, blocks of
@@ -242,17 +244,17 @@ export const WAITING_LOGINS_MAX = 4_096;
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 
-/** Maximum silence in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. It
- *  grows to HUB_STALL_MILLIS_MAX if the hub has needed longer before. */
+/** Maximum silence in milliseconds while a hub builds and sends its interest snapshot after CONNECT. The
+ *  limit grows up to HUB_STALL_MILLIS_MAX if the hub has needed longer before. */
 export const HUB_SNAPSHOT_MILLIS = 10_000;
 export const HUB_STALL_MILLIS_MAX = 160_000;
 
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
 export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
 
-/** Maximum bytes of interest lines that one hub has refused, and that are kept to be sent again. Further
- *  lines are discarded. To send those too, this server reconnects once the hub has accepted the kept
- *  lines. */
+/** Maximum bytes of interest lines that one hub has refused and that are retained for another attempt.
+ *  Further lines are discarded. To send the discarded lines too, this server reconnects once the hub has
+ *  accepted the retained lines. */
 export const REFUSED_INTEREST_BYTES_MAX = 64 * MIB;
 
 /** Maximum number of other servers whose presence subscriptions are stored for one hub. */
@@ -292,9 +294,9 @@ export const CLASH_MILLIS = 60_000;
 export const CLASHES_MAX = 5_000;
 export const ACCOUNT_CLASHES_MAX = 1_000;
 
-/** Compression contexts in one direction of a resumable link. Unit: contexts. Over it: the least recently
- *  used one changes hands and starts empty. */
+/** Maximum number of compression contexts in one direction of a resumable link. Beyond it, the least recently
+ *  used context is emptied and passed to the new owner. */
 export const LINK_CONTEXTS_MAX = 128;
 
-/** The most memory that the receiver needs for each of these contexts but the first. Unit: bytes. */
+/** Maximum memory in bytes that the receiver needs for each compression context except the first. */
 export const SMALL_DECODER_BYTES = 144 * 1024;

@@ -1,6 +1,7 @@
-// Fair division of a limited capacity among peers, so that none can use up everything.
+// Divides a limited capacity fairly among peers, so that no peer can use all of it.
 
-/** Counts how much of `capacity` each owner uses. The caller chooses the numbers of the owners. */
+/** Counts how much of `capacity` each owner uses. Owners are identified by numbers that the caller
+ *  chooses. */
 export class Shares {
   used = 0;
   readonly #amounts = new Map<number, number>();

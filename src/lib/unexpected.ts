@@ -1,5 +1,5 @@
-// Counter and log texts for exceptions that no code expected, such as a system call that never failed before.
-// The same error is logged at most once a minute.
+// Counts unexpected exceptions, such as the failure of a system call that has never failed before, and builds
+// their log lines. The same error is logged at most once per minute.
 
 import type { Millis } from "./clock.ts";
 

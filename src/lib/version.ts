@@ -10,7 +10,7 @@ export const NATS_VERSION = "2.15.2";
 /** The minor versions of nats-server with which the tests run. */
 export const TESTED_NATS_LINES: readonly string[] = ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9", "2.8"];
 
-/** Whether a nats-server of this version, such as "2.15.4", has one of those minor versions. */
+/** Whether a nats-server version, such as "2.15.4", belongs to one of the tested minor versions. */
 export function isTestedNats(version: string): boolean {
   return TESTED_NATS_LINES.some((line) => version.startsWith(`${line}.`));
 }

@@ -1,4 +1,4 @@
-// What TLS and TCP add to the bytes of a write.
+// Estimates the bytes that TLS and TCP add to a write.
 
 interface Envelope {
   readonly bytesMax: number;

@@ -1,5 +1,5 @@
-// The identity line. With it, a sidecar tells another Isthmus server the public key that an account name has
-// in the sidecar's cluster. Specification: docs/develop/protocol/reports.md.
+// Writes and reads the identity line, with which a sidecar tells another Isthmus server the public key that
+// an account name has in the sidecar's cluster. Specification: docs/develop/protocol/reports.md.
 
 /** The field in the dialer's first INFO that announces that identity lines will follow. */
 export const IDENTITIES_FIELD = "isthmus_identities";
@@ -20,7 +20,7 @@ export function identityLine(account: string, identity: AccountIdentity): string
   return `INFO ${JSON.stringify({ [IDENTITY_FIELD]: [account, identity] })}\r\n`;
 }
 
-/** Returns the account and its identity in a value of IDENTITY_FIELD; null if it has another shape. */
+/** Parses a value of IDENTITY_FIELD into the account and its identity. Returns null if it is malformed. */
 export function readIdentity(value: unknown): [account: string, identity: AccountIdentity] | null {
   const [account, identity] = Array.isArray(value) ? value : [];
   if (typeof account !== "string" || typeof identity !== "string") return null;

@@ -1,6 +1,6 @@
-// Reads the header `Nats-Request-Info`, which a nats-server adds to each call of an imported service,
-// JetStream's API included. Such a call travels in the exporting account, and only this header names the
-// caller's. Source: processServiceImport in client.go of nats-server.
+// Reads the `Nats-Request-Info` header, which a nats-server adds to every call to an imported service,
+// including the JetStream API. Such a call travels in the exporting account, and only this header names the
+// caller's account. Source: processServiceImport in client.go of nats-server.
 
 import { CR, LF } from "../lib/ascii.ts";
 import { bytesOf, startsWith, textOf } from "../lib/bytes.ts";
@@ -13,17 +13,19 @@ const NAME_SHIFTS = Uint8Array.from(
   (_, byte) => NAME.length - 1 - NAME.lastIndexOf(byte, -2),
 );
 const LINE_START = bytesOf("\r\nNats-Request-Info: {");
-/** It cannot occur inside another field, because JSON escapes the quotes of a string. */
+/** This text cannot occur inside another field's value, because JSON escapes the quotes within a string. */
 const FIELD = bytesOf('"acc":"');
 const FIELD_VALUE = /^"acc":("(?:[^"\\]|\\.)*")/;
-/** Maximum bytes that are read of the account's name. */
+/** At most this many bytes of the account field are read. */
 const NAME_BYTES_MAX = 1_024;
 
 export interface Caller {
-  /** "" if the headers do not mention `Nats-Request-Info`, and null if they are ambiguous. */
+  /** The caller's account. It is "" if the headers do not mention `Nats-Request-Info`, and null if they are
+   *  ambiguous. */
   readonly name: string | null;
-  /** Whether another header follows the one with the name. A nats-server writes its own last, unless it then
-   *  adds one for message tracing. After that step, the name may be a client's text. */
+  /** Whether another header follows `Nats-Request-Info`. A nats-server writes this header last, unless it
+   *  then adds a header for message tracing. If another header follows, the name may have been written by a
+   *  client. */
   readonly isFollowed: boolean;
 }
 
@@ -59,7 +61,7 @@ export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   }
 }
 
-/** @hot Like find() for NAME, which is searched in the headers of every message. */
+/** @hot A faster find() for NAME, because every message's headers are searched for it. */
 function findName(buf: Uint8Array, from: number, to: number): number {
   for (let at = from; at <= to - NAME.length; at += NAME_SHIFTS[buf[at + NAME.length - 1]!]!)
     if (startsWith(buf, at, to, NAME)) return at;

@@ -1,5 +1,5 @@
-// The CONNECT of clients and gateways. The peer is not trusted: a field of the wrong type makes the line
-// unreadable, as in nats-server. Sources: gateway.md §1.3; client-and-auth.md §1.3.
+// Parses the CONNECT of clients and gateways. The peer is not trusted, and as in nats-server, a field of the
+// wrong type makes the whole line invalid. Sources: gateway.md §1.3; client-and-auth.md §1.3.
 
 import { type Fields, flag, number, readObject, text } from "./documents.ts";
 import { resumableVersion } from "./resumable-field.ts";
@@ -15,8 +15,8 @@ const CONNECT_TYPES: ReadonlyMap<string, string> = new Map(
   }).flatMap(([type, names]) => names.split(" ").map((name) => [name, type] as const)),
 );
 
-/** Returns the members of a CONNECT, or null when it is not a JSON object or a field has another type than
- *  nats-server expects. A field that is null counts as absent. */
+/** Returns a CONNECT's fields, or null if it is not a JSON object or a field has a type that nats-server
+ *  would reject. A null field counts as absent. */
 export function readConnect(buf: Uint8Array, from: number, to: number): Fields | null {
   const fields = readObject(buf, from, to);
   if (fields === null) return null;
@@ -47,7 +47,7 @@ export interface Connect {
   account: string;
   gateway: string;
   cluster: string;
-  /** Version of the resumable link that starts after this line; 0 if none starts. */
+  /** The version of the resumable link that starts after this line, or 0 if none starts. */
   resumableVersion: number;
 }
 
@@ -76,7 +76,8 @@ const OF_SERVER: Connect = {
 /** The options that apply to a client until it sends CONNECT. */
 export const NO_CONNECT: Connect = { ...OF_SERVER, verbose: true, pedantic: true };
 
-/** Reads a CONNECT. An absent field keeps its value from `before`, the previous CONNECT of the connection. */
+/** Converts a CONNECT's fields. An absent field keeps its value from `before`, the connection's previous
+ *  CONNECT. `server` is true for a gateway. */
 export function connect(fields: Fields, server: boolean, before = server ? OF_SERVER : NO_CONNECT): Connect {
   return {
     verbose: flag(fields, "verbose", before.verbose),

@@ -81,13 +81,14 @@ export interface GatewayInfo {
   newReplyPrefix: boolean;
   /** The peer switches every account to interest-only mode on its own. */
   interestOnly: boolean;
-  /** The resumable link version that both sides support; 0 if the peer offers no resumable links. */
+  /** The resumable link version that both sides support, or 0 if the peer offers no resumable links. */
   resumableVersion: number;
   /** The peer sends and reads Isthmus status reports (report.ts). */
   hasReports: boolean;
   /** The peer is the dialer, and will send the identities of its accounts (account-identity.ts). */
   hasIdentities: boolean;
-  /** `gateway_cmd`: 0 none, 1 gossip, 2 start and 3 completion of a switch to interest-only mode. */
+  /** The `gateway_cmd` field: 0 for none, 1 for gossip, 2 to start a switch to interest-only mode, and 3 to
+   *  complete it. */
   command: number;
   /** Base64 of an account name, or "". */
   commandPayload: string;

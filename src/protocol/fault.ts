@@ -1,4 +1,4 @@
-// Protocol errors of peers: the -ERR text and the close reason of each.
+// Lists the protocol errors that a peer can make, each with its -ERR text and its close reason.
 
 import { IsthmusError } from "../lib/errors.ts";
 import { printable } from "../lib/printable.ts";
@@ -65,14 +65,15 @@ export function errorLine(text: string): string {
   return `-ERR '${printable(text)}'\r\n`;
 }
 
-/** The location of an error in a peer's stream: the byte offset since it connected, and the bytes there. */
+/** Where an error is in a peer's stream: the byte offset since the peer connected, and the text at that
+ *  offset. */
 export interface Where {
   readonly peer: string;
   readonly offset: number;
   readonly near: string;
 }
 
-/** A protocol error with a message for people. */
+/** A protocol error whose message is meant for an operator. */
 export class WireError extends IsthmusError {
   readonly code = "wire";
 

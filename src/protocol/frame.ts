@@ -1,12 +1,13 @@
-// The current protocol frame, as offsets into the buffer that contains it. The whole server shares one
-// frame, because a frame is only used between two calls of next().
+// The parser's result: the current protocol frame, as offsets into the buffer that contains it. A frame is a
+// control line and, for a message, its payload. The whole server shares one Frame, because its contents are
+// needed only until the next call to Scanner.next().
 
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import { SubjectHeaders } from "./subject-headers.ts";
 
 const EMPTY = new Uint8Array(0);
 
-/** All offsets point into `buf`. Where from = to, the part is absent. */
+/** All offsets point into `buf`. A field is absent if its `…From` equals its `…To`. */
 export class Frame {
   buf: Uint8Array = EMPTY;
   /** Incremented whenever rewrite() writes a message into this frame, so that callers can tell that the same
@@ -18,7 +19,7 @@ export class Frame {
   lineTo = 0;
   tokenCount = 0;
 
-  /** 0 when the account's name is unknown or was not looked up. */
+  /** The account's id, or 0 if its name is unknown or was not looked up. */
   account = 0;
   accountFrom = 0;
   accountTo = 0;
@@ -38,9 +39,10 @@ export class Frame {
   weight = 1;
   /** Start of the one or two sizes that end the line. */
   sizesFrom = 0;
-  /** Bytes of the header block, included in `size`; -1 without headers (PUB, RMSG). */
+  /** The size of the header block, which is included in `size`. It is -1 for a verb without headers, such as
+   *  PUB. */
   headerBytes = -1;
-  /** Bytes of the header block and the body together. */
+  /** The total size of the header block and the body. */
   size = 0;
   payloadFrom = 0;
   /** End of the frame, after the CRLF of the payload. */
@@ -53,11 +55,11 @@ export class Frame {
   tailCanonical = false;
   readonly #subjectHeaders = new SubjectHeaders();
 
-  /** `tokens`: offsets of the arguments, start at 2i and end at 2i + 1. The default array takes 256 KiB, so
-   *  pass an empty one for a frame that no parser fills. */
+  /** Argument i of the line is at [tokens[2i], tokens[2i + 1]). The default array takes 256 KiB, so pass an
+   *  empty array for a frame that no parser fills. */
   constructor(readonly tokens = new Int32Array(SERVER_LINE_BYTES + 16)) {}
 
-  /** @hot Sets `headerBytes` for another message. */
+  /** @hot Sets `headerBytes` for a new message, and invalidates the cached subjectHeaders(). */
   setHeaderBytes(bytes: number): void {
     this.headerBytes = bytes;
     this.#subjectHeaders.isRead = false;

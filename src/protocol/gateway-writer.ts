@@ -1,5 +1,5 @@
-// Writers for the control lines of the gateway protocol. Only one side of a connection, named at each
-// function, may send a given line. Source: gateway.md §1.3, §1.4, §2.2.
+// Writes the control lines of the gateway protocol. Where only the dialer or only the acceptor may send a
+// line, its function says so. Source: gateway.md §1.3, §1.4, §2.2.
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
@@ -17,14 +17,14 @@ export interface GatewayIdentity {
   readonly gateway: string;
   readonly host: string;
   readonly port: number;
-  /** host:port without scheme, where remote gateways reach this cluster. */
+  /** The host:port, without a scheme, at which remote gateways reach this cluster. */
   readonly url: string;
   readonly maxPayload: number;
   readonly authRequired: boolean;
   readonly tlsRequired: boolean;
 }
 
-/** The field of an INFO that holds a heartbeat: src/router/sidecar/failover/heartbeat.ts. */
+/** The INFO field that carries a sidecar's heartbeat. See src/router/sidecar/failover/heartbeat.ts. */
 export const HEARTBEAT_FIELD = "isthmus_heartbeat";
 
 const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
@@ -123,7 +123,7 @@ export class CommandWriter {
     return this.#before.length + Math.ceil(name.length / 3) * 4 + this.#after.length;
   }
 
-  /** Writes the line at `at` of target, which must have room for it. Returns the new end. */
+  /** Writes the line to `target` at `at`, where there must be room for lineBytes(). Returns the new end. */
   write(name: Uint8Array, target: Uint8Array, at: number): number {
     let to = copyBytes(this.#before, 0, this.#before.length, target, at);
     const { length } = name;

@@ -1,6 +1,6 @@
-// Functions that read and change the header block of a message. These functions take only CRLF as the end of
-// a line, but other parsers also accept a lone CR or LF. A block that is changed here must mean the same to
-// those parsers. A peer controls the number of lines, so no function except headerLines() allocates per line.
+// Reads and changes a message's header block. These functions end a line only at CRLF, but other parsers also
+// accept a lone CR or LF, and a block that is changed here must mean the same to them. A peer controls the
+// number of lines, so no function except headerLines() allocates per line.
 
 import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";
@@ -11,8 +11,8 @@ const NO_BREAK_SPACE = 0xa0;
 const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
 
-/** Returns the lines of buf[from, to), beginning with the version, without the blank line at the end. Each
- *  character is one byte. The caller bounds the size. */
+/** Returns the lines of buf[from, to) as Latin-1, starting with the version line and omitting blank lines.
+ *  The caller must limit the size. */
 export function headerLines(buf: Uint8Array, from: number, to: number): string[] {
   const text = Buffer.from(buf.buffer, buf.byteOffset + from, to - from).toString("latin1");
   return text.split("\r\n").filter((line) => line !== "");
@@ -30,7 +30,7 @@ export function headerValue(headers: Uint8Array, name: string): string | undefin
   return block.toString("utf8", from, headerLineEnd(block, from, block.length)).trim();
 }
 
-/** @hot Returns the position of the first CRLF in buf[from, to); `to` if there is none. */
+/** @hot Returns the position of the first CRLF in buf[from, to), or `to` if there is none. */
 export function headerLineEnd(buf: Uint8Array, from: number, to: number): number {
   for (let at = from; at + 1 < to; at++) if (buf[at] === CR && buf[at + 1] === LF) return at;
   return to;
@@ -73,7 +73,8 @@ export function withHeader(
   return block.subarray(0, copyBytes(last, 0, last.length, block, at));
 }
 
-/** Reports whether the line has the name at its start, or behind a CR or LF, with any blanks around it. */
+/** Reports whether the header name occurs at the start of the line or after a lone CR or LF, ignoring blanks
+ *  around it. */
 function hasName(buf: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
   for (let at = from; at < to; at++) {
     while (at < to && isBlank(buf[at]!)) at++;

@@ -1,16 +1,17 @@
-// The record of an incident in which messages were lost or may have been, for reports and the state file.
+// Defines and validates the record of an incident in which messages were or may have been lost. Such records
+// appear in reports and in the state file.
 
 import type { Millis } from "../lib/clock.ts";
 import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
 
-/** Bounds of one record. */
 const INCIDENT_ACCOUNTS_MAX = 5;
 const INCIDENT_CAUSES_MAX = 8;
 
 export interface Incident {
-  /** The server that has recorded it. With `about` and `start`, it identifies the record. */
+  /** The server that recorded the incident. Together with `about` and `start`, it identifies the record. */
   readonly server: string;
-  /** The other region, or words such as "leaf nodes". "": the server itself, or its own cluster. */
+  /** The other region, or a description such as "leaf nodes". It is "" for the server itself or its own
+   *  cluster. */
   readonly about: string;
   /** The first and the latest loss, in whole milliseconds since 1970. */
   readonly start: Millis;
@@ -22,17 +23,17 @@ export interface Incident {
   readonly lost: number;
   /** The number of messages that were sent, but whose arrival was never confirmed. */
   readonly unconfirmed: number;
-  /** True if further messages may have been lost, which no server could count. */
+  /** True if further messages may have been lost that no server could count. */
   readonly isUncounted: boolean;
-  /** The time without a link; 0 if there was none, or its length is unknown. */
+  /** How long the link was down. It is 0 if the link stayed up or the duration is unknown. */
   readonly gapMillis: Millis;
 }
 
 /** The end of the year 9999. A later time cannot be formatted with a four-digit year. */
 const DATE_MAX: Millis = 253_402_300_799_000;
 
-/** Returns the first `max` records of a list, within the bounds and with printable texts. It never fails: a
- *  field of the wrong type counts as empty, and a record without a cause is left out. */
+/** Reads the first `max` records of a list, truncating and escaping their texts. It never fails: a field of
+ *  the wrong type counts as empty, and a record without a cause is left out. */
 export function readIncidents(value: unknown, max: number): Incident[] {
   const incidents = listOf(value).slice(0, max).map(readIncident);
   return incidents.filter(({ causes }) => causes.length > 0);

@@ -8,14 +8,14 @@ import { CR, LF, SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
 import { DIGITS_MAX, writeDecimal } from "../lib/decimal.ts";
 
-/** The parts of a line around its subject. Parts that are null or empty are left out. */
+/** Everything in an interest line except its subject. Fields that are null or empty are left out. */
 export interface InterestLine {
   verb: "RS" | "LS";
   /** On a route: the cluster of the leaf nodes that have the interest. */
   origin: Uint8Array | null;
   account: Uint8Array | null;
   queue: Uint8Array | null;
-  /** Number of members in the queue group; 1 without a group. 0 removes the interest. */
+  /** The number of members in the queue group, or 1 without a group. A weight of 0 removes the interest. */
   weight: number;
 }
 
@@ -35,8 +35,8 @@ export function interestLineBytes({ origin, account, queue }: InterestLine, subj
   return FIXED_BYTES + partBytes(origin) + partBytes(account) + subjectBytes + partBytes(queue) + weightBytes;
 }
 
-/** Writes the line for subject[from, to) at `at` of `target`, which must have room for interestLineBytes().
- *  Returns the new end. */
+/** Writes the line for subject[from, to) to `target` at `at`, where there must be room for
+ *  interestLineBytes(). Returns the new end. */
 export function writeInterest(
   { verb, origin, account, queue, weight }: InterestLine,
   subject: Uint8Array,

@@ -13,7 +13,7 @@ const ENTRY_BYTES_MAX = 4 * 1024;
 
 /** The subjects allowed in one direction of a leaf node connection. Source: leafnode.md §8. */
 export interface LeafPermission {
-  /** Null allows every subject, an empty list none. */
+  /** Null allows every subject, and an empty list allows none. */
   readonly allow: readonly string[] | null;
   readonly deny: readonly string[];
 }
@@ -28,7 +28,8 @@ export interface LeafInfo {
   /** 0 when absent. */
   clientId: number;
   nonce: string;
-  /** host:port without scheme. Null when absent: the port is not a leaf node port. */
+  /** The host:port addresses, without a scheme. Null means that the field is absent, so this is not a leaf
+   *  node port. */
   urls: string[] | null;
   webSocketUrls: string[];
   cluster: string;
@@ -50,7 +51,7 @@ export interface LeafInfo {
   domain: string;
   /** Only the INFO of a gateway port has this field. */
   gateway: string;
-  /** The resumable link version that both sides support; 0 if the hub offers no resumable links. */
+  /** The resumable link version that both sides support, or 0 if the hub offers no resumable links. */
   resumableVersion: number;
 }
 
@@ -111,7 +112,7 @@ export interface LeafConnect {
   account: string;
   jetStream: boolean;
   domain: string;
-  /** Version of the resumable link that starts after this line; 0 if none starts. */
+  /** The version of the resumable link that starts after this line, or 0 if none starts. */
   resumableVersion: number;
 }
 
@@ -143,7 +144,7 @@ export function leafConnect(fields: Fields): LeafConnect {
   };
 }
 
-/** Returns an integer ≥ 0; 0 for any other value. */
+/** Returns the field if it is a non-negative integer, and otherwise 0. */
 export function whole(fields: Fields, name: string): number {
   const value = number(fields, name);
   return Number.isSafeInteger(value) && value > 0 ? value : 0;
@@ -169,10 +170,10 @@ function subjects(fields: Fields, name: string): string[] {
   });
 }
 
-/** Reads a permission. nats-server never writes an empty `allow` list. If it reads an empty list, it takes
- *  that to allow everything in `import`, and nothing in `export`; `emptyIsAll` selects which. A list that is
- *  empty only because we dropped all its entries as invalid always allows nothing, so that a restriction
- *  never turns into permission for everything. */
+/** Reads a permission. nats-server never writes an empty `allow` list, but when it reads one, the list allows
+ *  everything in `import` and nothing in `export`. `emptyIsAll` selects between the two. If a list is empty
+ *  only because we dropped its entries as invalid, it always allows nothing, so that a restriction never
+ *  turns into permission for everything. */
 function permission(fields: Fields, name: string, emptyIsAll: boolean): LeafPermission | null {
   const members = membersOf(fields.get(name));
   if (members === null) return null;

@@ -1,5 +1,5 @@
-// Writers for the control lines of the leaf node protocol. Only one side of a connection, named at each
-// function, may send a given line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
+// Writes the control lines of the leaf node protocol. Each function says whether the acceptor or the
+// solicitor sends its line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
 
 import type { LeafPermission } from "./leaf-documents.ts";
 import { resumableField } from "./resumable-field.ts";

@@ -1,5 +1,8 @@
-// Parses the lines of all protocols, as their tables of verbs describe them. The fast path parses message
-// lines with WebAssembly; test/support/line-vectors.ts has lines that both must read alike.
+// The upper layer of the parser for all four protocols. scanner.ts splits the input into lines, and this file
+// interprets each line according to the protocol's table in verbs.ts, and fills in the Frame.
+//
+// The fast path has a second parser for message lines, in WebAssembly. test/support/line-vectors.ts contains
+// the lines that both parsers must read identically.
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, PIPE, PLUS, SP } from "../lib/ascii.ts";
@@ -13,34 +16,34 @@ import type { Verb } from "./verbs.ts";
 
 const NO_NAME = new Uint8Array(0);
 
-/** What the readers of one server share. */
+/** The state that all of a server's readers share. */
 interface ReaderHost {
   readonly frame: Frame;
   readonly arena: Arena;
   readonly accounts: NameTable;
-  /** Seed of the hashes of subjects. */
+  /** The seed for subject hashes. */
   readonly seed: number;
 }
 
 export class LineReader extends Scanner {
-  /** The account of the connection. In protocols whose lines name an account, it is the account of the last
-   *  such line; 0 if that is unknown. */
+  /** The connection's account id. In protocols whose lines name an account, it is the account of the last
+   *  such line, or 0 if that account is unknown. */
   account = 0;
   #accountHash = 0;
   /** The account name of the last line, cached because the next line probably has the same one. */
   #accountName: Uint8Array = NO_NAME;
-  /** The epoch of the account table when the name was looked up. */
+  /** The account table's epoch when the name was looked up. */
   #epoch = 0;
 
   constructor(
-    /** The table of the protocol. */
+    /** The protocol's verb table. */
     public verbs: readonly Verb[],
     private readonly host: ReaderHost,
   ) {
     super(host.frame, host.arena);
   }
 
-  /** Sets the account of the connection. */
+  /** Sets the connection's account. */
   bind(account: number): void {
     this.account = account;
     this.#accountHash = hashStart(this.host.seed, account);
@@ -72,9 +75,9 @@ export class LineReader extends Scanner {
     return this.lineDone(verb.op);
   }
 
-  /** Skips a line that is too long. Only message and interest lines can be skipped; any other is a fault. The
-   *  size is read from the end of the line, because the line may have more arguments than the frame can
-   *  hold. */
+  /** Skips a line that is too long. Only message and interest lines can be skipped, and any other line is a
+   *  fault. The payload size is read from the end of the line, because the line may have more arguments than
+   *  the frame can hold. */
   #skipLine({ names, sizes }: Verb): Op {
     if (names === 0) return this.broken("line-too-long", this.at);
     if (sizes === 0) return this.skip("line-too-long", -1);
@@ -89,8 +92,8 @@ export class LineReader extends Scanner {
     return (names > 0 || counts.length > 0) && buf.subarray(lineFrom, lineTo).includes(CR);
   }
 
-  /** Skips an ambiguous line and its payload. Sets `frame.size` to the payload size; -1 if the line is not a
-   *  message. */
+  /** Skips an ambiguous line and its payload. Sets `frame.size` to the payload size, or to -1 if the line is
+   *  not a message. */
   #skipAmbiguous({ sizes }: Verb): Op {
     if (sizes === 0) this.frame.size = -1;
     else if (!this.#readSize()) return Op.Broken;
@@ -98,7 +101,7 @@ export class LineReader extends Scanner {
     return Op.Ambiguous;
   }
 
-  /** Reads only the last word of a message line into `size` of the frame. Returns false after a fault. */
+  /** Parses only the last word of a message line into `frame.size`. Returns false after a fault. */
   #readSize(): boolean {
     const { frame } = this;
     const { buf, lineFrom, lineTo } = frame;
@@ -124,7 +127,7 @@ export class LineReader extends Scanner {
     return undefined;
   }
 
-  /** @hot Sets account, subject, queue group and weight. */
+  /** @hot Sets the frame's account, subject, queue group and weight from an interest line. */
   #setInterest(verb: Verb): void {
     const { frame } = this;
     const { tokens, tokenCount: count, buf } = frame;
@@ -139,7 +142,8 @@ export class LineReader extends Scanner {
     frame.weight = Math.max(1, weight);
   }
 
-  /** @hot Parses `names [reply | + reply queues… | | queues…] sizes` and the payload. */
+  /** @hot Parses a message line and its payload. The line has the names, then optionally `reply`, `+ reply
+   *  queues…` or `| queues…`, and then the sizes. */
   #message(verb: Verb): Op {
     const { frame } = this;
     const { tokens, tokenCount: count, buf } = frame;
@@ -170,8 +174,8 @@ export class LineReader extends Scanner {
     return this.payload(this.lineEnd);
   }
 
-  /** @hot Sets reply and queue groups from the arguments [from, to). Returns false unless they begin with `+`
-   *  or `|`. */
+  /** @hot Sets the frame's reply and queue groups from the arguments with indexes [from, to). Returns false
+   *  unless the first of them is `+` or `|`. */
   #setQueues(from: number, to: number): boolean {
     const { frame } = this;
     const { tokens, buf } = frame;
@@ -190,7 +194,8 @@ export class LineReader extends Scanner {
     return true;
   }
 
-  /** @hot Sets account and subject. The account is empty if the line does not name it. */
+  /** @hot Sets the frame's origin, account and subject. The account's range is empty if the line names
+   *  none. */
   #setNames({ names, account, hasOrigin }: Verb): void {
     const { frame } = this;
     const { tokens } = frame;
@@ -207,12 +212,12 @@ export class LineReader extends Scanner {
     frame.account = this.account;
   }
 
-  /** @hot Sets the account to the one that is named in [from, to); 0 if it is unknown. */
+  /** @hot Switches to the account named in buf[from, to), or to 0 if that name is unknown. */
   #bindNamed(from: number, to: number): void {
     const { buf } = this;
     const { accounts } = this.host;
     const name = this.#accountName;
-    // The cached id is valid only within one epoch of the table: after that, it may belong to another
+    // The cached id is valid only within one epoch of the table, because afterwards it may belong to another
     // account.
     if (this.#epoch === accounts.epoch && to - from === name.length) {
       let i = 0;

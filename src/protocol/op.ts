@@ -1,9 +1,10 @@
-// The kinds of protocol frames, as numbers: switch statements over them compile to jumps.
+// The results that the parser can return. They are numbers, so that switch statements over them compile to
+// jumps.
 
 export const Op = {
   /** More bytes are needed. */
   Starved: 0,
-  /** The peer violated the protocol; `fault` of the reader has the reason. */
+  /** The peer violated the protocol. The reader's `fault` gives the reason. */
   Broken: 1,
   /** PUB, HPUB, RMSG, LMSG or HMSG, complete with its payload. */
   Message: 2,

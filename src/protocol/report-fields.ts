@@ -1,8 +1,8 @@
-// Reads the fields of another server's report. A field of the wrong type counts as empty.
+// Validates the fields of another server's report. A field of the wrong type counts as empty.
 
 import { printable } from "../lib/printable.ts";
 
-/** In characters. */
+/** The maximum lengths of a keyword and of a name, in characters. */
 export const WORD_LENGTH_MAX = 40;
 export const NAME_LENGTH_MAX = 128;
 

@@ -1,5 +1,6 @@
-// The report in which an Isthmus server tells another one its problems, and which server of its region is
-// active. It is the only field of an INFO line. Specification: docs/develop/protocol/reports.md.
+// Writes and reads the report in which one Isthmus server tells another about its problems, and about which
+// server in its region is active. A report is the only field of its INFO line. Specification:
+// docs/develop/protocol/reports.md.
 
 import { regionOf } from "../lib/region-name.ts";
 import { type Incident, readIncidents } from "./incident.ts";
@@ -9,7 +10,7 @@ import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./rep
 export const REPORTS_FIELD = "isthmus_reports";
 export const REPORT_FIELD = "isthmus_report";
 
-/** Bounds of one report. The reader cuts off what exceeds them. */
+/** The limits of one report. The reader truncates whatever exceeds them. */
 export const REPORT_PROBLEMS_MAX = 16;
 export const REPORT_NAMES_MAX = 64;
 export const REPORT_INCIDENTS_MAX = 8;
@@ -29,22 +30,23 @@ export interface Report {
    *  does not see. */
   readonly listsAccounts?: boolean;
   readonly problems: readonly ProblemGroup[];
-  /** How often the sender's certificates have changed since its start; absent for 0. */
+  /** How often the sender's certificates have changed since it started. It is absent if they never have. */
   readonly certificateChanges?: number;
-  /** The sender's allow and deny rules for messages from the reader. Null: too many to send. Absent:
-   *  unchanged since the last report, or there are no rules. */
+  /** The sender's allow and deny rules for messages from the reader. The field is null if there are too many
+   *  to send, and absent if there are no rules or they have not changed since the last report. */
   readonly rules?: readonly ReportedRule[] | null;
   /** Digest of the sender's rules for all regions. Sent only to other servers of the same region. */
   readonly rulesDigest?: string;
-  /** The losses of the sender's region in the last hour, the latest first; absent if there are none. */
+  /** The incidents in the sender's region during the last hour, newest first. It is absent if there are
+   *  none. */
   readonly incidents?: readonly Incident[];
 }
 
-/** One problem, or the same problem of many accounts. Texts that do not apply are "". */
+/** One problem, or the same problem in many accounts. Texts that do not apply are "". */
 export interface ProblemGroup {
   readonly kind: string;
   readonly code: string;
-  /** Absent unless it is a problem of a tunnel with delivery. */
+  /** The hop at which a tunnel has a delivery problem. It is absent for other problems. */
   readonly hop?: string;
   /** `about`, `reason` and `since` describe the problem of the first account. */
   readonly about: string;
@@ -62,9 +64,9 @@ export function reportLine(report: Report): string {
   return `INFO ${JSON.stringify({ [REPORT_FIELD]: report })}\r\n`;
 }
 
-/** Returns the report in a value of REPORT_FIELD, within the bounds and with printable texts. It never fails:
- *  a report is no reason to close a connection, so a field of the wrong type counts as empty. `gateway` is
- *  the sender, and `before` its previous report on this connection. */
+/** Parses a value of REPORT_FIELD, truncating and escaping its texts. A malformed report is no reason to
+ *  close a connection, so this never fails, and a field of the wrong type counts as empty. `gateway` is the
+ *  sender's name, and `before` is its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
   const { active, standbys, accounts, accountsUp, removed, problems, rules, rulesDigest } = Object(value);
   const { listsAccounts, incidents, certificateChanges } = Object(value);

@@ -4,7 +4,7 @@
 import { type Fields, flag, membersOf, readObject, text } from "./documents.ts";
 import { entries, whole } from "./leaf-documents.ts";
 
-/** A server's support for route lines that name an origin: the cluster of a leaf node. */
+/** A server's support for route lines that name an origin, which is the cluster of a leaf node. */
 export interface OriginSupport {
   /** The server understands LS+ and LMSG with an origin. */
   readonly names: boolean;
@@ -14,16 +14,17 @@ export interface OriginSupport {
   readonly unnamed: boolean;
 }
 
-/** Tells the receiver of an INFO whether to announce the described server to the rest of the cluster. 0:
- *  announce it, unless the receiver itself learned of it by gossip. 1: never announce it. 2: announce it even
- *  if the receiver learned of it by gossip. */
+/** Tells an INFO's receiver whether to announce the described server to the rest of the cluster:
+ *  - 0: announce it, unless the receiver itself learned of it by gossip.
+ *  - 1: never announce it.
+ *  - 2: announce it even if the receiver learned of it by gossip. */
 export type GossipMode = 0 | 1 | 2;
 
-/** Which of several connections between two servers this is: its index in the pool, or the one account that
- *  it carries. Source: route.md §2. */
+/** Identifies one of several routes between two servers, by its index in the pool or by the single account
+ *  that it carries. Source: route.md §2. */
 export type PoolSlot = number | string;
 
-/** host:port of a server's listeners, as it advertises them to others. */
+/** The host:port addresses that a server advertises for its listeners. */
 export interface ServerAddresses {
   readonly clients: readonly string[];
   readonly webSocket: readonly string[];
@@ -53,12 +54,13 @@ export interface RouteInfo {
    *  by the server with the smaller id is kept. */
   readonly isIsthmus: boolean;
   readonly authRequired: boolean;
-  /** A mode of compression; "" if the server has none. */
+  /** The compression mode, or "" if the server does not support compression. */
   readonly compression: string;
   readonly cluster: string;
   readonly origins: OriginSupport;
   readonly addresses: ServerAddresses;
-  /** The number of connections among which the server spreads its accounts; 0: one carries all of them. */
+  /** The number of connections across which the server spreads its accounts. With 0, one connection carries
+   *  them all. */
   readonly poolSize: number;
   readonly slot: PoolSlot;
   /** If not "", the sender was reloaded and is about to open a dedicated route for the account in `slot`. It
@@ -69,10 +71,11 @@ export interface RouteInfo {
   /** A remote gateway and its URLs; "" if the INFO is about a server. */
   readonly gateway: string;
   readonly gatewayUrls: readonly string[];
-  /** Only from Isthmus: the names of the gateways that are connected to the sender; null if the INFO is about
-   *  something else. */
+  /** The names of the gateways that are connected to the sender, or null if the INFO is about something else.
+   *  Only Isthmus sends this. */
   readonly regionServers: readonly string[] | null;
-  /** Only from Isthmus: the key of the sender's reply tags; "" if the INFO is about something else. */
+  /** The key of the sender's reply tags, or "" if the INFO is about something else. Only Isthmus sends
+   *  this. */
   readonly replyKey: string;
 }
 
@@ -110,8 +113,8 @@ export function routeInfo(fields: Fields): RouteInfo {
   };
 }
 
-/** Parses a response to `$SYS.REQ.SERVER.<id>.ROUTEZ`, and returns the accounts that have a dedicated route;
- *  an empty list if the payload is not such a response. */
+/** Parses a response to `$SYS.REQ.SERVER.<id>.ROUTEZ`, and returns the accounts that have a dedicated route.
+ *  The list is empty if the payload is not such a response. */
 export function dedicatedAccounts(payload: Uint8Array): readonly string[] {
   const routes = membersOf(readObject(payload, 0, payload.length)?.get("data"))?.get("routes");
   if (!Array.isArray(routes)) return [];

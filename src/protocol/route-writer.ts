@@ -45,7 +45,7 @@ interface RouteInfoDetails {
   readonly compression?: string;
   readonly gossipMode?: GossipMode | undefined;
   readonly isLameDuck?: boolean;
-  /** 0: one connection carries all accounts. */
+  /** With 0, one connection carries all accounts. */
   readonly poolSize?: number;
   readonly slot?: PoolSlot;
 }

@@ -1,7 +1,9 @@
-// The lower layer of the parser, which knows no verbs. It splits the input into lines, arguments and
-// payloads. Input is parsed in a window, which is normally a buffer that all connections share. Between two
-// chunks, a connection keeps only the bytes of an incomplete frame, and parses that frame again from its
-// start.
+// The lower layer of the parser. It splits the input into lines, arguments and payloads, and knows nothing
+// about verbs, which line-reader.ts adds.
+//
+// Each received chunk is copied into a window and parsed there. The window is normally the arena's receive
+// buffer, which all connections share. Between chunks, a connection retains only the bytes of an incomplete
+// frame, in its own buffer, and parses that frame again from the start when more bytes arrive.
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, isBlank, LF, SP } from "../lib/ascii.ts";
@@ -15,13 +17,14 @@ const EMPTY = new Uint8Array(0);
 const CRLF_BYTES = 2;
 /** A buffer for incomplete frames that is larger than this is freed after use. */
 const REST_KEPT_BYTES = 64 * 1024;
+/** The number of bytes that an error message quotes from the input. */
 const NEAR_BYTES = 40;
-/** An incomplete line below this length is parsed again from its start when more bytes arrive. For a longer
- *  one, the search for its end resumes where it stopped. */
+/** An incomplete line shorter than this is parsed again from its start when more bytes arrive. For a longer
+ *  line, the search for its end resumes where it stopped. */
 const REREAD_BYTES_MAX = 1024;
 
 export abstract class Scanner {
-  /** The window: buf[at, end) is not parsed yet. */
+  /** The window, in which buf[at, end) has not been parsed yet. */
   protected buf: Uint8Array = EMPTY;
   protected at = 0;
   protected end = 0;
@@ -33,32 +36,32 @@ export abstract class Scanner {
   /** When set, a message or interest line over `lineMax` or `payloadMax` is skipped and reported to this
    *  callback, instead of being a fault. The line must still fit into the window. */
   onSkipped: ((isMessage: boolean) => void) | null = null;
-  /** When set, a payload over `payloadMax` is cut to that size, and the rest is discarded as it arrives. This
-   *  callback gets the original size, just before the message is returned. */
+  /** When set, a payload over `payloadMax` is truncated to that size, and the rest is discarded as it
+   *  arrives. This callback receives the original size just before the message is returned. */
   onTruncated: ((size: number) => void) | null = null;
-  /** When set, this is called after each part of an incomplete message arrives; returning false discards the
-   *  message. During the call, `frame` holds the parsed control line. `bytes` is the size of line and
-   *  payload. */
+  /** When set, this is called whenever a message is found to be incomplete, and returning false discards the
+   *  message. During the call, `frame` holds the parsed control line. `bytes` is the total size of the line
+   *  and the payload. */
   keepsMessage: ((bytes: number) => boolean) | null = null;
   /** When set, every message is rejected with this fault before its payload arrives. */
   messageFault: FaultName | null = null;
 
-  /** Set with Op.Broken. */
+  /** The reason for the latest Op.Broken. */
   fault: FaultName = "verb-unknown";
-  /** Position of the fault; -1 stands for the line just parsed. */
+  /** The fault's position in the window, or -1 for the line that was just parsed. */
   #faultAt = -1;
 
   #chunk: Uint8Array = EMPTY;
   #chunkAt = 0;
-  /** Bytes of an incomplete frame between two chunks. */
+  /** The connection's own buffer, which holds an incomplete frame between two chunks. */
   #rest: Uint8Array = EMPTY;
-  /** Length of the frame at `at` when it is known to be longer than the window; else 0. */
+  /** The length of the frame at `at` if it is known to extend beyond the window, and otherwise 0. */
   #need = 0;
-  /** Bytes of an incomplete line that were already searched for its end. */
+  /** How many bytes of an incomplete line have already been searched for its end. */
   #scannedBytes = 0;
-  /** Bytes received before the start of the window. */
+  /** The stream offset of buf[0]. */
   #offset = 0;
-  /** Bytes of a skipped payload that have not arrived yet. The window is empty meanwhile. */
+  /** How many bytes of a skipped payload have not arrived yet. The window stays empty until they have. */
   #skippedBytes = 0;
 
   constructor(
@@ -66,7 +69,8 @@ export abstract class Scanner {
     private readonly arena: Arena,
   ) {}
 
-  /** Adds the next bytes of the stream. Call next() until it returns Starved. The chunk is not kept. */
+  /** Adds the next bytes of the stream. The caller must then call next() until it returns Starved, after
+   *  which the chunk is no longer referenced. */
   feed(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
     this.#chunk = chunk;
@@ -74,7 +78,7 @@ export abstract class Scanner {
     this.#refill();
   }
 
-  /** Returns the next frame. The fields of `frame` are valid until the next call. */
+  /** Parses the next frame and returns its kind. The fields of `frame` are valid until the next call. */
   next(): Op {
     for (;;) {
       const op = this.scan();
@@ -91,15 +95,16 @@ export abstract class Scanner {
     this.#chunkAt = 0;
   }
 
-  /** Parses one frame of the window, or returns Starved. */
+  /** Parses one frame from the window, or returns Starved. */
   protected abstract scan(): Op;
 
-  /** Bytes not yet parsed in the shared window; 0 while the frame is in a buffer of its own. */
+  /** The number of unparsed bytes in the shared window. It is 0 while the connection's own buffer is in
+   *  use. */
   get near(): number {
     return this.buf === this.arena.bytes ? this.end - this.at : 0;
   }
 
-  /** The bounds of the shared window, as positions in the arena. */
+  /** The unparsed range of the shared window, as positions in the arena. */
   get from(): number {
     return this.at;
   }
@@ -113,7 +118,7 @@ export abstract class Scanner {
     this.#scannedBytes = 0;
   }
 
-  /** Bytes held for this peer between chunks. */
+  /** The bytes of memory that are held for this peer between chunks. */
   get heldBytes(): number {
     return this.#rest.length;
   }
@@ -138,7 +143,7 @@ export abstract class Scanner {
     this.at = this.end = this.#chunkAt = this.#need = this.#scannedBytes = 0;
   }
 
-  /** Returns the fields for the log line of an invalid stream. */
+  /** Returns the fault's location, for the log. */
   where(peer: string): { peer: string; offset: number; near: string } {
     const from = Math.min(this.#faultAt < 0 ? this.#lineFrom : this.#faultAt, this.end);
     const near = String.fromCharCode(...this.buf.subarray(from, Math.min(this.end, from + NEAR_BYTES)));
@@ -146,7 +151,7 @@ export abstract class Scanner {
     return { peer, offset: this.#offset + from, near: /^\s*connect/i.test(near) ? "CONNECT …" : near };
   }
 
-  /** Reports a fault in the line just parsed, found by the code that uses it. */
+  /** Records a fault that the caller has found in the line that was just parsed. */
   brokenLine(fault: FaultName): void {
     this.broken(fault, this.#lineFrom);
   }
@@ -157,21 +162,19 @@ export abstract class Scanner {
     return Op.Broken;
   }
 
-  /**
-   * @hot Reads the line at `at`: sets the arguments in the frame, and returns the end of its verb. Returns -1
-   * when the line is incomplete, -2 when it is too long.
-   */
+  /** @hot Splits the line at `at` into the frame's arguments, and returns the end of its verb. Returns -1 if
+   *  the line is incomplete, and -2 if it is too long. */
   protected line(): number {
     const verbTo = this.#scannedBytes < REREAD_BYTES_MAX ? this.#plainLine() : -1;
     this.isPlain = verbTo >= 0;
     return this.isPlain ? verbTo : this.#anyLine();
   }
-  /** The line has single spaces between its words, and ends with CRLF. */
+  /** True if the current line is plain: it has single spaces between its words, and ends with CRLF. */
   protected isPlain = false;
   protected lineEnd = 0;
   #lineFrom = 0;
 
-  /** @hot Reads a line in one pass if it is plain, as nearly all are; else returns -1. */
+  /** @hot Reads a plain line, as nearly all lines are, in one pass. Returns -1 for any other line. */
   #plainLine(): number {
     const { buf, at, frame } = this;
     const { tokens } = frame;
@@ -197,6 +200,7 @@ export abstract class Scanner {
     return verbTo;
   }
 
+  /** Reads a line with any spacing and either line end. Its results are those of line(). */
   #anyLine(): number {
     const buf = this.buf;
     let i = this.at + this.#scannedBytes;
@@ -238,13 +242,14 @@ export abstract class Scanner {
     this.frame.tokenCount = slot >> 1;
   }
 
-  /** Finishes the control line; the next frame begins after it. */
+  /** Finishes a line that has no payload. The next frame begins after it. */
   protected lineDone(op: Op): Op {
     this.at = this.lineEnd;
     return op;
   }
 
-  /** @hot Finishes a message whose payload starts at `from`, once all of it and a CRLF have arrived. */
+  /** @hot Finishes a message whose payload starts at `from`. Returns Starved until the payload and its CRLF
+   *  have arrived. */
   protected payload(from: number): Op {
     const frame = this.frame;
     if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
@@ -280,9 +285,9 @@ export abstract class Scanner {
     return Op.Message;
   }
 
-  /** Skips the line just parsed, which is over a limit, and continues with the next frame; without
-   *  `onSkipped`, reports the fault instead. `size` is the size of the payload to discard; -1 if the line is
-   *  not a message. */
+  /** Skips the line that was just parsed, which exceeds a limit, and continues with the next frame. Without
+   *  `onSkipped`, it reports the fault instead. `size` is the size of the payload to discard, or -1 if the
+   *  line is not a message. */
   protected skip(fault: FaultName, size: number): Op {
     if (this.onSkipped === null) return this.broken(fault, this.at);
     this.onSkipped(size >= 0);
@@ -290,7 +295,8 @@ export abstract class Scanner {
     return this.scan();
   }
 
-  /** Advances past the line just parsed and `size` bytes of payload; -1 means no payload. */
+  /** Advances past the line that was just parsed and `size` bytes of payload. A size of -1 means no
+   *  payload. */
   protected discard(size: number): void {
     this.#need = 0;
     this.at = this.lineEnd;
@@ -306,8 +312,8 @@ export abstract class Scanner {
     this.#skippedBytes -= bytes;
   }
 
-  /** Moves more of the chunk into the window. When the chunk is used up, it saves any incomplete frame and
-   *  returns false. */
+  /** Moves more of the chunk into the window, and returns whether there is more to parse. When the chunk is
+   *  used up, it saves any incomplete frame. */
   #refill(): boolean {
     const left = this.#chunk.length - this.#chunkAt;
     const rest = this.end - this.at;
@@ -328,7 +334,7 @@ export abstract class Scanner {
     this.buf = bytes;
     this.at = 0;
     this.end = rest + taken;
-    bytes[this.end] = 0; // End mark: it stops every loop over a word.
+    bytes[this.end] = 0; // This sentinel stops every loop that scans a word.
     this.#freeLargeRest();
     this.#skipPayload();
     return true;

@@ -1,5 +1,5 @@
-// Finds the headers that make a nats-server or a client act on other subjects than the message's own. The
-// fast path leaves every message that may have such a header to the slow path: see fast-path.as. Source:
+// Finds the headers that make a nats-server or a client act on subjects other than the message's own. The
+// fast path leaves every message that may have such a header to the slow path (see fast-path.as). Source:
 // msgtrace.go and stream.go of nats-server 2.15.4.
 
 import { CASE_BIT, LF, SP, TAB } from "../lib/ascii.ts";

@@ -1,4 +1,5 @@
-// The verbs of each protocol and their arguments, as tables. One parser reads all protocols by these tables.
+// Describes each protocol's verbs and their arguments as a table. line-reader.ts parses all protocols from
+// these tables.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { Op } from "./op.ts";
@@ -7,7 +8,7 @@ import { Op } from "./op.ts";
  *  is one text, such as JSON. */
 interface Arguments {
   readonly op: Op;
-  /** What the line's leading arguments are, in order. "subject" comes last in this list. */
+  /** The meaning of the line's leading arguments, in order. "subject" is always the last of them. */
   readonly names?: readonly ("origin" | "account" | "subject")[];
   /** The allowed numbers of arguments. Message verbs omit it: their number follows from `names`, `queues` and
    *  `sizes`. */
@@ -15,8 +16,8 @@ interface Arguments {
   /** Message verbs only: true if `+` or `|` may introduce queue groups. If false, only a reply may stand
    *  between the subject and the sizes. */
   readonly queues?: boolean;
-  /** Message verbs only: how many sizes end the line. 1: the total size. 2: the header size, then the total
-   *  size. */
+  /** For message verbs, the number of sizes at the end of the line: 1 for the total size alone, or 2 for the
+   *  header size followed by the total size. */
   readonly sizes?: 1 | 2;
 }
 
@@ -27,13 +28,13 @@ export interface Verb {
   readonly op: Op;
   /** The number of leading arguments, up to and including the subject. */
   readonly names: number;
-  /** Position of the account among the arguments; -1 if the line does not name one. */
+  /** The account's index among the arguments, or -1 if the line names no account. */
   readonly account: number;
   /** Whether the first argument is the cluster of the leaf node that sent the message or the interest. */
   readonly hasOrigin: boolean;
   readonly counts: readonly number[];
   readonly queues: boolean;
-  /** 0 for lines that are not messages. */
+  /** The number of sizes at the end of the line. It is 0 for lines that are not messages. */
   readonly sizes: number;
 }
 

@@ -1,31 +1,31 @@
-// The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
+// Encodes and decodes the frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
 import { LINK_CONTEXTS_MAX } from "../lib/limits.ts";
 import type { Fragment } from "./queueing/fragment.ts";
 
 export const FrameType = {
-  /** A chunk of the link: a length of two bytes, then as many bytes. */
+  /** An uncompressed chunk: a two-byte length, followed by that many bytes. */
   Plain: 1,
-  /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
-   *  part also the size of the message. */
+  /** Announces that the next chunk is a fragment of a message. After a length as in Plain, it has the
+   *  message's channel and, before the first fragment only, the message's size. */
   Fragment: 2,
-  /** With a length like Plain: the sender's Limits. */
+  /** The sender's Limits, after a length as in Plain. */
   Limits: 3,
   /** The total number of bytes of chunk frames received so far, in eight bytes. */
   Acknowledge: 4,
-  /** The dialer's first frame on a connection. It has the link's id, whether the link exists already, and how
-   *  many bytes the dialer has received on the link. */
+  /** The dialer's first frame on a connection. It says whether the link already exists, and has the link's id
+   *  and the number of bytes that the dialer has received on it. */
   Open: 5,
-  /** The link is over: one byte with the reason. */
+  /** Ends the link. One byte gives the reason. */
   End: 6,
-  /** Like Plain, but compressed in context 0. The values above it stand for the further contexts. */
+  /** Like Plain, but compressed in context 0. Context n has the type Compressed + n. */
   Compressed: 128,
 } as const;
 
-/** The first byte of a frame with a length. These frames are kept and sent again. */
+/** The type of any frame that has a length. Only these frames are retained and sent again after an outage. */
 export type ChunkFrame = number;
 
-/** Why a link is over, as sent. */
+/** The reason codes of an End frame. */
 export const End = {
   /** The sender's session is closed. */
   Closed: 0,
@@ -42,7 +42,7 @@ export const CHUNK_BYTES_MAX = 65_535;
 const ACKNOWLEDGE_BYTES = 9;
 export const OPEN_BYTES = 2 + ID_BYTES + 8;
 
-/** The length of each frame without its chunk, by its first byte. */
+/** The length of each frame's head, indexed by frame type. It is undefined for an invalid type. */
 export const HEAD_BYTES: readonly (number | undefined)[] = [
   undefined,
   CHUNK_HEAD_BYTES,
@@ -55,24 +55,25 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
   ...Array<number>(LINK_CONTEXTS_MAX).fill(CHUNK_HEAD_BYTES),
 ];
 
-/** What an end holds for its peer. */
+/** How much state one end of a link is willing to hold for its peer. */
 export interface Limits {
-  /** The sizes of all messages of which some fragments have arrived. */
+  /** The maximum total size of the messages that have arrived only in part. */
   readonly unfinishedBytesMax: number;
-  /** Compression contexts; at least 1. */
+  /** The maximum number of compression contexts, which is at least 1. */
   readonly contextsMax: number;
 }
 
-/** What every end holds. These limits apply until others are announced. */
+/** The limits that apply until the peer announces its own. Every implementation supports them. */
 export const LEAST_LIMITS: Limits = { unfinishedBytesMax: 0, contextsMax: 1 };
 
-/** What a leaf node connection holds, if its reader takes payloads of `payloadMax` bytes. Its lines belong to
- *  one account, so one context is enough. */
+/** The limits of a leaf node connection that accepts payloads of up to `payloadMax` bytes. All its lines
+ *  belong to one account, so one context is enough. */
 export function leafLimits(payloadMax: number): Limits {
   return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
 }
 
-/** The body of Limits, and of Fragment before a first fragment: one byte and a count. */
+/** The size of one byte and an eight-byte count. That is the body of Limits, and of a message's first
+ *  Fragment. */
 const BODY_BYTES = 9;
 
 export function limitsBody({ contextsMax, unfinishedBytesMax }: Limits): Uint8Array {
@@ -112,7 +113,7 @@ export function openFrame({ id, exists, received }: Opening): Uint8Array {
   return frame;
 }
 
-/** Reads a whole Open frame; null if it is something else. */
+/** Reads a complete Open frame. Returns null for anything else. */
 export function readOpening(frame: Uint8Array): Opening | null {
   if (frame[0] !== FrameType.Open || frame.length < OPEN_BYTES) return null;
   const id = Buffer.from(frame.subarray(2, 2 + ID_BYTES)).toString("hex");

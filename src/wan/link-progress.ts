@@ -1,5 +1,5 @@
-// What the network driver measures on a connection to a gateway or leaf node, for monitoring: whether it
-// makes progress, and which bottleneck keeps it from sending messages as fast as they arrive.
+// Holds what the network driver measures on a gateway or leaf node connection, for monitoring: whether the
+// connection makes progress, and which bottleneck keeps it from sending messages as fast as they arrive.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 
@@ -23,41 +23,44 @@ export interface Bottleneck {
   readonly since: Millis;
   readonly bytesPerSecond: number;
   readonly rttMillis: Millis;
-  /** Retransmitted bytes as a part of all that were sent, 0 to 1. */
+  /** The fraction of sent bytes that were retransmissions, from 0 to 1. */
   readonly retransmitted: number;
 }
 
-/** What the kernel says of a TCP connection. Rates and shares are averages of the last few seconds. */
+/** The kernel's statistics for a TCP connection. Rates and fractions are averaged over the last few
+ *  seconds. */
 export interface TcpSample {
-  /** Nothing was acknowledged for a second, although the peer's window let bytes go. */
+  /** True if nothing was acknowledged for a second, although the peer's receive window was open. */
   readonly isStuck: boolean;
   /** The present size of the socket's send buffer. */
   readonly sendBufferBytes: number;
   readonly rttMillis: Millis;
   readonly shortestRttMillis: Millis;
   readonly bytesPerSecond: number;
-  /** Retransmitted bytes as a part of all that were sent, 0 to 1. */
+  /** The fraction of sent bytes that were retransmissions, from 0 to 1. */
   readonly retransmitted: number;
 }
 
 export class LinkProgress {
-  /** The last sample, which outlasts its connection; null before the first, or if the system gives none. */
+  /** The latest sample, which remains after the connection has closed. It is null before the first sample, or
+   *  if the system provides none. */
   tcp: TcpSample | null = null;
-  /** TCP's congestion control algorithm, such as "bbr"; "" if it is not known. */
+  /** TCP's congestion control algorithm, such as "bbr", or "" if it is unknown. */
   congestionControl = "";
-  /** null if there is no backlog, or if it has none of the causes in Bottleneck. */
+  /** This is null if there is no backlog, or if its cause is not among those in Bottleneck. */
   bottleneck: Bottleneck | null = null;
-  /** When the link was found to make no progress; NEVER while it makes progress, or has nothing to send. */
+  /** When the stall was detected. It is NEVER while the link makes progress or has nothing to send. */
   stalledSince: Millis = NEVER;
   /** True if the stall is reported: it has lasted SHOWN_STALL_MILLIS, or was inherited from the previous
    *  session. */
   isStalled = false;
   #stuckChecks = 0;
-  /** How many more checks must find the link not stuck before an inherited stall can end. */
+  /** The number of further checks that must find progress before an inherited stall can end. */
   #probationChecks = 0;
 
-  /** Call it each second while there is a connection. `isStuck`: bytes are in flight, and none were
-   *  acknowledged since the last call. `hasAnswered`: the peer has answered a PING of this session. */
+  /** Must be called once per second while there is a connection. `isStuck` means that bytes are in flight and
+   *  none were acknowledged since the last call. `hasAnswered` means that the peer has answered one of this
+   *  session's PINGs. */
   check(isStuck: boolean, hasAnswered: boolean, now: Millis): void {
     this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0;
     if (this.#stuckChecks >= STALLED_CHECKS) this.stalledSince = Math.min(this.stalledSince, now);

@@ -1,6 +1,7 @@
-// CRC-32C (Castagnoli), the checksum of S2 chunks. The runtime only has the IEEE polynomial. Each step reads
-// four words with four independent checksums and three table lookups per word. No lookup waits for the
-// previous word, so this takes half the time of the usual slicing-by-8 algorithm. Source: leafnode.md §9.3.
+// Computes CRC-32C (Castagnoli), the checksum of S2 chunks, because the runtime offers only the IEEE
+// polynomial. Each step feeds four words into four independent checksums, with three table lookups per word.
+// No lookup waits for the previous word, so this takes half the time of the usual slicing-by-8 algorithm.
+// Source: leafnode.md §9.3.
 
 /** The polynomial 0x1EDC6F41 with its bits reversed. */
 const POLYNOMIAL = 0x82f63b78;

@@ -1,6 +1,6 @@
-// Buffers of S2 decoders: a pool for chunks that have not arrived completely, and one for the decoded block.
-// Any number of connections can share them, because each holds a buffer only while it waits for the rest of a
-// chunk.
+// Manages the S2 decoders' memory: a pool of buffers for incomplete chunks, and one buffer for the decoded
+// block. Any number of connections can share them, because a connection holds a buffer only while it waits
+// for the rest of a chunk.
 
 import { S2_STOCK_BYTES } from "../../lib/limits.ts";
 

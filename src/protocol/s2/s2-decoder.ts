@@ -68,11 +68,10 @@ export class S2Decoder {
     this.#release();
   }
 
-  /** Decodes the next bytes and passes each block to `sink`, never an empty one. Returns the reason when the
-   *  stream is invalid, else null. An invalid or stopped decoder ignores further bytes. A few bytes can
-   *  decode to a whole block, so the output of one call is limited, which also limits its duration. `goesOn`
-   *  is called after each block; if it returns false, decoding stops and `unread` has the number of bytes
-   *  left. */
+  /** Decodes the next bytes and passes each non-empty block to `sink`. Returns the reason if the stream is
+   *  invalid, and otherwise null. An invalid or stopped decoder ignores further bytes. A few bytes can decode
+   *  to a whole block, so each call's output is limited, which also limits its duration. If `goesOn` returns
+   *  false after a block, decoding stops and `unread` holds the number of bytes left. */
   feed(chunk: Uint8Array, sink: Sink, goesOn = (): boolean => true): string | null {
     this.unread = 0;
     if (this.#stopped || this.#broken !== null) return this.#broken;
@@ -133,7 +132,7 @@ export class S2Decoder {
     return size - CHECKSUM_BYTES > sizeMax ? this.#tooLarge() : null;
   }
 
-  /** Reads bytes of a chunk. A chunk that arrived at once is decoded without a copy. */
+  /** Reads the next bytes of a chunk's body. A body that arrives in one piece is decoded without a copy. */
   #readBody(chunk: Uint8Array, from: number, to: number, sink: Sink): string | null {
     const isWhole = this.#taken === 0 && to - from === this.#size;
     const isSkipped = this.#type >= CHUNK_SKIPPABLE_FROM && this.#type !== CHUNK_IDENTIFIER;

@@ -16,7 +16,7 @@ import {
 } from "./s2-frame.ts";
 import { snappy } from "./snappy.ts";
 
-/** All levels above s2_uncompressed compress alike. */
+/** Isthmus compresses in the same way at every level except s2_uncompressed. */
 export type S2Level = "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
 
 /** Shorter blocks are not compressed: compressing them rarely saves anything. */
@@ -41,7 +41,7 @@ export class S2Encoder {
     return CHUNK_HEAD_BYTES + IDENTIFIER_BYTES + blocks * (CHUNK_HEAD_BYTES + CHECKSUM_BYTES) + length;
   }
 
-  /** Writes buf[from, to) as chunks at `at` of target, which must have room for maxBytes. Returns the new
+  /** Encodes buf[from, to) into `target` at `at`, where there must be room for maxBytes(). Returns the new
    *  end. Nothing is held back, so the receiver can decode all of it without waiting for more. */
   encode(buf: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number {
     let d = at;

@@ -1,5 +1,5 @@
-// The native module that compresses S2 blocks. A Snappy block is an S2 block without repeats that looks back
-// at most 64 KiB. Source: leafnode.md §9.5.
+// Loads the native Snappy module, which compresses our S2 blocks. A Snappy block is a valid S2 block that has
+// no repeats and looks back at most 64 KiB. Source: leafnode.md §9.5.
 
 /** Returns one Snappy block in a new buffer. */
 type Compress = (plain: Uint8Array) => Uint8Array;

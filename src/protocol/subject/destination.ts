@@ -1,4 +1,4 @@
-// The subjects that the destination of a mapping or an import can produce, as patterns.
+// Computes patterns for the subjects that the destination of a mapping or an import can produce.
 
 import { type FunctionName, isBroken, type MappingFunction, readToken } from "./placeholder.ts";
 

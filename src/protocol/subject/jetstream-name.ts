@@ -1,6 +1,6 @@
-// Recognizes subjects that name a consumer or an object store, and gives the pattern to which its nats-server
-// subscribes. The sidecar needs both to keep two clusters apart that use the same name. Source: jsAckT and
-// jsFlowControl in jetstream_api.go of nats-server; ADR 20 of NATS for object stores.
+// Recognizes subjects that name a consumer or an object store, and derives the pattern to which the hosting
+// nats-server subscribes. The sidecar needs both to keep apart two clusters that use the same name. Source:
+// jsAckT and jsFlowControl in jetstream_api.go of nats-server; NATS ADR 20 for object stores.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 

@@ -15,7 +15,7 @@ import {
 /** A part of the destination: literal bytes, or a function of the subject. */
 type Part = Uint8Array | MappingFunction;
 
-/** Explains to a person why a source and a destination cannot form a transform. */
+/** Explains why a source and a destination cannot form a transform. */
 export interface BadTransform {
   readonly problem: string;
 }

@@ -1,5 +1,5 @@
-// Relations between subjects: match, cover, collide. All arguments are valid subjects, as byte ranges of one
-// buffer or of two.
+// Compares subjects and patterns: whether one matches, covers or overlaps another. All arguments must be
+// valid subjects.
 
 import { DOT, GREATER, STAR } from "../../lib/ascii.ts";
 
@@ -50,7 +50,7 @@ export function covers(
   }
 }
 
-/** Returns the pattern of the literal subjects that both patterns match; null if there are none. */
+/** Returns a pattern for the subjects that both patterns match, or null if there are none. */
 export function intersection(a: string, b: string): string | null {
   const [ofA, ofB] = [a.split("."), b.split(".")];
   const common: string[] = [];

@@ -1,5 +1,5 @@
-// Mapping functions: the `$1` and `{{name(arguments)}}` tokens of a mapping's destination. Source:
-// nats-server 2.15, subject_transform.go.
+// Parses and applies mapping functions, which are the `$1` and `{{name(arguments)}}` tokens in a mapping's
+// destination. Source: nats-server 2.15, subject_transform.go.
 
 import { bytesOf } from "../../lib/bytes.ts";
 
@@ -15,9 +15,8 @@ export type FunctionName =
   | "split"
   | "random";
 
-/**
- * A parsed function. `tokens` are wildcard numbers from 1; after compilation they are token indexes from 0.
- */
+/** A parsed function. `tokens` holds wildcard numbers that count from 1, which compilation replaces with
+ *  token indexes that count from 0. */
 export interface MappingFunction {
   readonly name: FunctionName;
   readonly tokens: readonly number[];

@@ -19,8 +19,8 @@ const DOLLAR = 0x24;
 export const ROUTING_PREFIX_BYTES = 19;
 const OLD_ROUTING_PREFIX_BYTES = 9;
 
-/** Prefix of the presence subscriptions by which the active sidecar announces itself in its cluster:
- *  src/router/sidecar/failover/presence.ts. */
+/** The prefix of the presence subscriptions with which the active sidecar announces itself in its cluster.
+ *  See src/router/sidecar/failover/presence.ts. */
 export const PRESENCE_PREFIX = "$LDS.REGION.";
 
 /** @hot Returns the length of the prefix of a routed reply, or 0 when the subject is not one. */
@@ -136,8 +136,8 @@ export function isJetStreamApi(buf: Uint8Array, from: number, to: number): boole
 
 const LOOP = bytesOf("$LDS.");
 const SYSTEM = bytesOf("$SYS.");
-/** Subjects between the servers of one JetStream: votes and logs of Raft groups, usage of accounts, states of
- *  streams, results of assignments. Source: raft.go, jetstream_cluster.go of nats-server. */
+/** Subjects that the servers of one JetStream cluster use among themselves, for Raft votes and logs, account
+ *  usage, stream states and assignment results. Source: raft.go, jetstream_cluster.go of nats-server. */
 const RAFT = bytesOf("$NRG.");
 const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."];
 /** Subjects that must stay within one JetStream domain: API requests without a domain, and key-value stores.
@@ -204,15 +204,16 @@ export function isJetStreamAck(buf: Uint8Array, from: number, to: number): boole
   return buf[from] === DOLLAR && startsWith(buf, from, to, JETSTREAM_ACK);
 }
 
-/** @hot Returns where a reply begins that a server may have made: behind one `_GR_.` prefix. Servers refuse
- *  that prefix from clients, but not the old one. */
+/** @hot Returns where the reply begins after at most one `_GR_.` prefix, which only a server can have added.
+ *  The old `$GR.` prefix is not skipped, because servers accept it from clients. */
 export function serverReplyAt(buf: Uint8Array, from: number, to: number): number {
   return buf[from] === UNDERSCORE ? from + routingPrefixBytes(buf, from, to) : from;
 }
 
-/** @hot Returns where the consumer's name ends in the reply of a delivery; `from` for any other reply. The
- *  forms are `$JS.ACK.<stream>.<consumer>.<5 numbers>`, and one with two more tokens before the stream.
- *  Either may end with `@<subject>`. Source: jsAckT and jsAckTv2 in jetstream_api.go of nats-server. */
+/** @hot Returns where the consumer's name ends in a delivery's reply subject, or `from` for any other reply.
+ *  The short form is `$JS.ACK.<stream>.<consumer>.<5 numbers>`, and the long form has two more tokens before
+ *  the stream. Either may end with `@<subject>`. Source: jsAckT and jsAckTv2 in jetstream_api.go of
+ *  nats-server. */
 export function consumerEnd(buf: Uint8Array, from: number, to: number): number {
   if (!isJetStreamAck(buf, from, to)) return from;
   let dots = 0;
@@ -239,7 +240,7 @@ export function backlogStoredAt(buf: Uint8Array, from: number, to: number): numb
   return at + 1 < to && buf[at + 1] !== ZERO ? nanos / 1e6 : Number.POSITIVE_INFINITY;
 }
 
-/** @hot Reports whether the subject is a reply between the servers of a JetStream: `$JSC.R.`. */
+/** @hot Reports whether the subject is a reply between JetStream servers: `$JSC.R.`. */
 export function isStreamReply(buf: Uint8Array, from: number, to: number): boolean {
   return startsWith(buf, from, to, STREAM_REPLY);
 }

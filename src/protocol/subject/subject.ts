@@ -1,4 +1,4 @@
-// Validity and form of subjects, read from their bytes. `*` and `>` are wildcards only as whole tokens.
+// Checks the syntax of subjects, given as byte ranges. `*` and `>` are wildcards only as whole tokens.
 
 import { CR, DOT, GREATER, LF, SP, STAR, TAB } from "../../lib/ascii.ts";
 import { textOf } from "../../lib/bytes.ts";
@@ -7,11 +7,9 @@ import { PATTERN_BYTES_MAX } from "../../lib/limits.ts";
 const FORM_FEED = 0x0c;
 const NON_ASCII = 0x80;
 
-/**
- * Reports whether a nats-server stores a subscription to buf[from, to), which is one word of a SUB, RS+ or
- * LS+ line: it has no empty token, and `>` only as the last token. Any byte may occur, even a form feed. The
- * limit on the length is ours. Source: Sublist.Insert of nats-server.
- */
+/** Reports whether a nats-server would accept a subscription to buf[from, to), which is one word of a SUB,
+ *  RS+ or LS+ line. It must have no empty token, and `>` only as its last token. Any byte may occur, even a
+ *  form feed. The length limit is our own. Source: Sublist.Insert of nats-server. */
 export function isSubscribable(buf: Uint8Array, from: number, to: number): boolean {
   if (to - from > PATTERN_BYTES_MAX) return false;
   let start = from;

@@ -1,20 +1,21 @@
-// Chooses the zstd level of one direction of a resumable link: the fast level, a higher one while the link is
-// congested or metered and CPU time is available, and no compression while the CPU is the bottleneck.
+// Chooses the zstd level for one direction of a resumable link. The fast level is the default. A higher level
+// is used while the link is congested or metered and CPU time is available, and compression stops while the
+// CPU is the bottleneck.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { ResumableOptions } from "../options.ts";
 
 export const FAST_LEVEL = 1;
-/** Compared with FAST_LEVEL, chunks are a tenth smaller and take three to four times as long. */
+/** Compared with FAST_LEVEL, chunks are a tenth smaller and take three to four times as long to compress. */
 const HIGH_LEVEL = 9;
 
 /** With `auto`, links with a shorter round trip are not compressed unless their traffic is billed by
  *  volume. */
 export const NEAR_MILLIS: Millis = 5;
-/** A link is congested when it has refused bytes for this long. Shorter waits are bursts. */
+/** A link is congested once it has accepted no more bytes for this long. Shorter waits are only bursts. */
 const FULL_MILLIS: Millis = 500;
-/** How long a link still counts as congested after it was, and how long the level stays low after a high
- *  load. */
+/** How long a link still counts as congested after it has recovered, and how long the level stays low after a
+ *  high CPU load. */
 const HOLD_MILLIS: Millis = 60_000;
 
 /** Thresholds of the thread's CPU load. A level higher than FAST_LEVEL may begin while the load is below
@@ -26,24 +27,23 @@ const LOWER_LOAD = 0.5;
 const SUSPEND_LOAD = 0.9;
 const RESUME_LOAD = 0.4;
 
-/** What the choice depends on. */
 export interface LinkState extends Pick<ResumableOptions, "compression" | "isMetered"> {
   readonly rttMillis: Millis;
-  /** The connection takes no more bytes now. */
+  /** True while the connection accepts no more bytes. */
   readonly isBlocked: boolean;
-  /** See ThreadLoad. */
+  /** The thread's CPU load, from 0 to 1. See thread-load.ts. */
   readonly load: number;
 }
 
 export class CompressionLevel {
-  /** The current zstd level; 0: chunks are sent uncompressed. */
+  /** The current zstd level, or 0 while chunks are sent uncompressed. */
   value = 0;
   #blockedSince: Millis = NEVER;
   #fullAt: Millis = Number.NEGATIVE_INFINITY;
   #busyAt: Millis = Number.NEGATIVE_INFINITY;
   #isSuspended = false;
 
-  /** Must be called before the first chunk, and then several times a second. */
+  /** Must be called before the first chunk, and then several times per second. */
   update(link: LinkState, now: Millis): void {
     const { load } = link;
     this.#blockedSince = link.isBlocked ? Math.min(this.#blockedSince, now) : NEVER;

@@ -1,5 +1,6 @@
-// Compresses the chunks of a resumable link, each in the context of its owner (see line-owners.ts). A context
-// that changes hands starts empty, so too few contexts cost bytes, but reveal nothing.
+// Compresses the chunks of a resumable link. Each owner of lines, usually an account, has its own compression
+// context (see line-owners.ts). A context is emptied when it passes to another owner, so a shortage of
+// contexts worsens the compression but reveals nothing.
 
 import { type ChunkFrame, FrameType } from "../frame.ts";
 import { type LineOwners, NOBODY } from "./line-owners.ts";
@@ -7,33 +8,33 @@ import { ZstdEncoder } from "./zstd.ts";
 
 /** Chunks below this size, such as a PING, are not compressed, because they would not shrink. */
 const LEAST_BYTES = 32;
-/** Chunks below this size shrink only with a history, so they take no context from an active owner. Those of
- *  the system account, such as the heartbeats of Raft, take none at all. */
+/** Chunks below this size shrink only if their context has a history, so they never evict an active owner.
+ *  Small chunks of the system account, such as Raft heartbeats, are never assigned a context. */
 const SMALL_BYTES = 256;
-/** An owner is active if one of this many last chunks was its own. */
+/** An owner is active if it has written any of the last this many chunks. */
 const ACTIVE_CHUNKS = 4_096;
 
-/** Compression was useless if a chunk keeps more than this fraction of its size: it holds compressed or
- *  random data. */
+/** A chunk counts as incompressible if it keeps more than this fraction of its size. */
 const USEFUL_RATIO = 0.9;
 /** After two incompressible chunks in a row, this many are sent uncompressed before the next attempt. A
  *  single incompressible chunk is not enough evidence, because the first chunk of a context often compresses
  *  badly. */
 const SKIPPED_CHUNKS = 32;
 
-/** Context 0 is the large one. It goes to an owner that has written more than half of this many bytes. */
+/** Context 0 has a much larger window than the others. After each period of this many bytes, it passes to the
+ *  owner that wrote more than half of them, if there is one. */
 const PERIOD_BYTES = 1024 * 1024;
 
-/** The small encoders that all links of a process may still create, of less than 100 KiB each. */
+/** Counts how many more small encoders the process's links may create. Each takes less than 100 KiB. */
 export class EncoderPool {
   free = 512;
 }
 
 class Context {
   owner = NOBODY;
-  /** The number of the owner's last chunk. */
+  /** The sequence number of the owner's latest chunk. */
   usedAt = 0;
-  /** The owner's bytes in this period. */
+  /** The bytes that the owner has written in the current period. */
   bytes = 0;
   encoder: ZstdEncoder | null = null;
   #isNew = true;
@@ -49,7 +50,7 @@ class Context {
     this.#skipsLeft = this.bytes = 0;
   }
 
-  /** Returns null if the chunk should be sent as it is. */
+  /** Returns null if the chunk should be sent uncompressed. */
   encode(chunk: Uint8Array, level: number): Uint8Array | null {
     if (this.owner === NOBODY) this.#isNew = true;
     else if (this.#skipsLeft > 0) {
@@ -68,11 +69,11 @@ class Context {
 }
 
 export class Compression {
-  /** How many contexts the peer holds. */
+  /** The number of contexts for which the peer is willing to hold decoders. */
   contextsMax = 1;
-  /** The kind of frame for the last result of encode(). */
+  /** The frame type for the latest result of encode(). */
   frame: ChunkFrame = FrameType.Compressed;
-  /** By number. */
+  /** Indexed by context number. */
   readonly #contexts: Context[] = [];
   readonly #byOwner = new Map<string, Context>();
   #chunks = 0;
@@ -80,8 +81,8 @@ export class Compression {
 
   constructor(private readonly pool: EncoderPool) {}
 
-  /** Returns the compressed chunk, valid until any link compresses the next; null if it should be sent as it
-   *  is. `level`: 1 to 19. */
+  /** Compresses a chunk at a `level` from 1 to 19. The result is valid until any link compresses its next
+   *  chunk. Returns null if the chunk should be sent uncompressed. */
   encode(chunk: Uint8Array, level: number, of: Pick<LineOwners, "owner" | "isSystem">): Uint8Array | null {
     const { owner, isSystem } = of;
     const isSmall = chunk.length < SMALL_BYTES;
@@ -97,13 +98,14 @@ export class Compression {
     return encoded;
   }
 
-  /** Finds a context for an owner that has none: an idle one, a new one, or the least recently used. */
+  /** Assigns a context to an owner that has none. It prefers an idle context, then a new one, and then the
+   *  least recently used. Returns null rather than evict an active owner for a small chunk. */
   #take(owner: string, isSmall: boolean): Context | null {
     const contexts = this.#contexts;
     let context = contexts[0];
     for (const other of contexts) if (other.usedAt < context!.usedAt) context = other;
     const isIdle = context !== undefined && this.#chunks - context.usedAt > ACTIVE_CHUNKS;
-    // A link takes no more than it leaves in the pool, so that the first links do not take everything.
+    // A link takes no more encoders than it leaves in the pool, so that the first links cannot take them all.
     const mayGrow = contexts.length < this.contextsMax && contexts.length <= this.pool.free;
     if (context === undefined || (mayGrow && !isIdle)) {
       if (context !== undefined) this.pool.free--;
@@ -132,7 +134,8 @@ export class Compression {
     [large.usedAt, busiest.usedAt] = [busiest.usedAt, large.usedAt];
   }
 
-  /** The small encoders do not count: the pool bounds them, and no peer should be closed for them. */
+  /** The large encoder's memory. The small encoders are not counted, because the pool already bounds them and
+   *  no peer should be disconnected because of them. */
   get heldBytes(): number {
     return this.#contexts[0]?.encoder?.heldBytes ?? 0;
   }

@@ -5,16 +5,16 @@ import { type ChunkFrame, FrameType } from "../frame.ts";
 import { LARGE_DECODER_BYTES, PLAIN_BYTES_MAX, ZstdDecoder } from "./zstd.ts";
 
 export class Decompression {
-  /** By the number of their context. */
+  /** Keyed by context number. */
   readonly #decoders = new Map<number, ZstdDecoder>();
-  /** One byte larger than allowed, to detect an oversized chunk. */
+  /** The output buffer. It is one byte larger than allowed, so that an oversized chunk can be detected. */
   #out: Uint8Array | null = null;
   heldBytes = 0;
 
   constructor(private readonly contextsMax: number) {}
 
-  /** Returns the plain chunk, valid until the next call; null if it is damaged, or its context is beyond
-   *  those that we hold. */
+  /** Returns the decompressed chunk, which is valid until the next call. Returns null if the chunk is damaged
+   *  or its context number exceeds our limit. */
   decode(frame: ChunkFrame, chunk: Uint8Array): Uint8Array | null {
     if (frame === FrameType.Plain) return chunk;
     const context = frame - FrameType.Compressed;

@@ -1,5 +1,6 @@
-// Decides which written lines may share a compression context: those with the same owner. Whoever can put
-// guesses into a context, and sees the sizes of packets, can read the rest of that context.
+// Assigns an owner to each outgoing line. Only lines with the same owner share a compression context, because
+// an attacker who can put guesses into a context and observe packet sizes can read the rest of that context,
+// as in the CRIME attack on TLS. The owner is usually the line's account.
 
 import { CR, SP } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals, startsWith } from "../../lib/bytes.ts";
@@ -13,34 +14,37 @@ export const NOBODY = "";
 /** Lines whose first argument is an account. */
 const INTEREST_VERBS = ["RS+ ", "RS- ", "A+ ", "A- "].map(bytesOf);
 
-/** Subjects of the system account that carry the data of one Raft group, whose name follows. The replies of
- *  Raft (`$NRG.R.`, `$NRG.CR.`) are missing: they do not name their group, which may be the meta group. */
+/** The system account's subjects that carry the data of a single Raft group, whose name follows the prefix.
+ *  Raft's replies (`$NRG.R.`, `$NRG.CR.`) are left out because they do not name their group, which may be the
+ *  meta group. */
 const GROUP_PREFIXES = ["$NRG.AE.", "$NRG.P."].map(bytesOf);
-/** Its log holds the changes of all accounts. */
+/** The meta group's log contains the changes of all accounts. */
 const META_GROUP = bytesOf("_meta_");
-/** Each such subject carries one response, or the catch-up of one stream. */
+/** Each subject with this prefix carries a single response, or a single stream's catch-up. */
 const STREAM_REPLY = bytesOf("$JSC.R.");
 
-/** What a link carries. A gateway's lines name their account, and a function says whether the name
- *  buf[from, to) is the system account's. All lines of a leaf node belong to one account. */
+/** Which accounts a link carries. All lines of a leaf node connection belong to one account. A gateway's
+ *  lines name their account, so its value is a function that says whether buf[from, to) names the system
+ *  account. */
 export type Carries =
   | "one account"
   | "system account"
   | ((buf: Uint8Array, from: number, to: number) => boolean);
 
-/** `account`: that of a leaf node connection; absent for a gateway. */
+/** `account` is the id of a leaf node connection's account. Omit it for a gateway. */
 export function carriedBy(host: Pick<FlowHost, "accounts" | "isSystem">, account?: number): Carries {
   if (account !== undefined) return host.isSystem(account) ? "system account" : "one account";
   return (buf, from, to) => host.isSystem(host.accounts.find(buf, from, to));
 }
 
 export class LineOwners {
-  /** The owner of what was read last. It is made of names, because ids are reused. */
+  /** The owner of the lines that were read last. It consists of names, because account ids are reused. */
   owner = "any";
-  /** Whether that is not a tenant's own traffic, but the system account's or the connection's. */
+  /** Whether those lines belong to the system account or to the connection itself, rather than to a
+   *  tenant. */
   isSystem = false;
   readonly #line = new WrittenLine();
-  /** Bytes of the last line that lie behind the last run. */
+  /** The bytes of the last line that extend beyond the end of the last run. */
   #restBytes = 0;
   /** The account of the previous line in this run, so that the next line needs no new string. */
   #account = "";
@@ -49,8 +53,8 @@ export class LineOwners {
 
   constructor(private readonly carries: Carries) {}
 
-  /** Reads the lines of one owner from `from` on, and returns where they end; at most `to`. A line may reach
-   *  beyond `to`: the next call must then begin with its rest. */
+  /** Reads a run of consecutive lines with the same owner, starting at `from`, and returns its end, which is
+   *  at most `to`. If a line extends beyond `to`, the next call must begin with the rest of that line. */
   readRun(buf: Uint8Array, from: number, to: number): number {
     if (this.carries === "one account") return to;
     let end = from + this.#restBytes;
@@ -60,7 +64,7 @@ export class LineOwners {
     return end - this.#restBytes;
   }
 
-  /** The next run begins with a new line. */
+  /** Declares that the next run begins with a new line. */
   restart(): void {
     this.#restBytes = 0;
   }
@@ -93,15 +97,15 @@ export class LineOwners {
     }
     if (this.#isSystemLine) return line.isMessage ? systemOwnerOf(buf, line) : NOBODY;
     if (!line.isMessage || line.headersFrom === line.headersTo) return this.#account;
-    // A call never gets the caller's own context, because any client can write the header.
+    // A service call never uses its caller's own context, because any client can forge the header.
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === null || isFollowed) return NOBODY;
     return caller === "" ? this.#account : `${this.#account} ${caller}`;
   }
 }
 
-/** The system account carries the data of all accounts, so only a subject of one stream or consumer has an
- *  owner. It begins with a space, as no account does. */
+/** The system account carries the data of all accounts, so a message has an owner only if its subject is
+ *  specific to one stream or consumer. That owner begins with a space, which no account name does. */
 function systemOwnerOf(buf: Uint8Array, { subjectFrom: from, subjectTo: to }: WrittenLine): string {
   let isOfOne = startsWith(buf, from, to, STREAM_REPLY);
   for (const prefix of GROUP_PREFIXES)
@@ -109,7 +113,7 @@ function systemOwnerOf(buf: Uint8Array, { subjectFrom: from, subjectTo: to }: Wr
   return isOfOne ? latin1TextOf(buf, from - 1, to) : NOBODY;
 }
 
-/** Returns where the account of an interest line begins; -1 for any other line. */
+/** Returns where the account of an interest line begins, or -1 for any other line. */
 function interestAccountFrom(buf: Uint8Array, at: number, end: number): number {
   for (const verb of INTEREST_VERBS) if (startsWith(buf, at, end, verb)) return at + verb.length;
   return -1;

@@ -1,5 +1,5 @@
-// The share of the last few seconds in which this thread had work to do. That includes the time in which it
-// waited for a core, so the load also reaches 1 on a shared core or under a CPU limit.
+// Measures the fraction of the last few seconds in which this thread had work to do. Time spent waiting for a
+// core counts as work, so the load also reaches 1 on a shared core or under a CPU limit.
 
 import type { Millis } from "../../lib/clock.ts";
 

@@ -1,5 +1,5 @@
-// Streaming zstd in this thread. Compressing a message takes a few microseconds. Passing it to another thread
-// and back would take ten times as long.
+// Runs streaming zstd synchronously on this thread. Compressing a message takes a few microseconds, and
+// passing it to another thread and back would take ten times as long.
 
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import { assert } from "../../lib/assert.ts";
@@ -21,8 +21,8 @@ const FAST_WINDOW_LOG = 17;
 const TABLE_LOG = 18;
 const TABLE_LEVEL = 5;
 
-/** The window and tables of every context but number 0: 8 KiB and 2,048 entries. A link may have a hundred
- *  of them, and their chunks are about a tenth larger. */
+/** The window and table sizes of every context except context 0: 8 KiB and 2,048 entries. A link may have a
+ *  hundred such contexts, and their chunks come out about a tenth larger. */
 const SMALL_WINDOW_LOG = 13;
 const SMALL_TABLE_LOG = 11;
 
@@ -31,10 +31,10 @@ export const LARGE_DECODER_BYTES = 1_536 * 1024;
 const ENCODER_BYTES = 4_096 * 1024;
 const FAST_ENCODER_BYTES = 768 * 1024;
 
-/** The least size of a stream's own buffer, which writeSync() does not use. */
+/** Makes the stream's own buffer as small as possible, because writeSync() does not use it. */
 const UNUSED_BUFFER = { chunkSize: constants.Z_MIN_CHUNK };
 
-/** The output of all encoders. */
+/** The output buffer that all encoders share. */
 const OUT = new Uint8Array(CHUNK_BYTES_MAX);
 
 /** Compresses the chunks of one context. */
@@ -42,7 +42,7 @@ export class ZstdEncoder {
   #codec: ZlibCodec;
   #hasHistory = false;
 
-  /** `level`: 1 to 19. */
+  /** `level` is from 1 to 19. */
   constructor(
     public level: number,
     private readonly context = 0,
@@ -50,14 +50,14 @@ export class ZstdEncoder {
     this.#codec = encoderOf(level, context);
   }
 
-  /** Of context 0. */
+  /** An estimate of the encoder's memory, which is valid only for context 0. */
   get heldBytes(): number {
     return this.level >= TABLE_LEVEL ? ENCODER_BYTES : FAST_ENCODER_BYTES;
   }
 
-  /** Returns the compressed chunk, which the decoder can read without the next one. Valid until the next
-   *  call of any encoder. With `isNew`, or at another level, it refers to no earlier chunk: it first ends
-   *  the zstd frame, which also empties the decoder. */
+  /** Returns the compressed chunk, which the decoder can read without waiting for the next chunk. The result
+   *  is valid until the next call to any encoder. If `isNew` is set or the level changes, the zstd frame is
+   *  ended first, so that both sides forget all earlier chunks. */
   encode(chunk: Uint8Array, level = this.level, isNew = false): Uint8Array {
     const ends = this.#hasHistory && (isNew || level !== this.level);
     const at = ends ? this.#write(constants.ZSTD_e_end, chunk, 0, 0) : 0;
@@ -92,7 +92,7 @@ function encoderOf(level: number, context: number): ZlibCodec {
   return createZstdCompress({ params, ...UNUSED_BUFFER }) as unknown as ZlibCodec;
 }
 
-/** Reads the chunks of one context. */
+/** Decompresses the chunks of one context. */
 export class ZstdDecoder {
   readonly #codec: ZlibCodec;
   #isBroken = false;
@@ -105,7 +105,8 @@ export class ZstdDecoder {
     };
   }
 
-  /** Returns the plain chunk, in `out`; null if it is damaged, or not shorter than `out`. */
+  /** Decompresses a chunk into `out` and returns the used range. Returns null if the chunk is damaged or
+   *  would fill `out` completely. */
   decode(chunk: Uint8Array, out: Uint8Array): Uint8Array | null {
     const { _handle: handle, _writeState: state } = this.#codec;
     handle.writeSync(constants.ZSTD_e_continue, chunk, 0, chunk.length, out, 0, out.length);

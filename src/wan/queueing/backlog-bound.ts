@@ -1,11 +1,13 @@
-// The one bound on what waits for all links of the process: `max_backlog`.
+// Enforces `max_backlog`, the limit on the memory of all queued messages in the process, and divides it among
+// the links.
 
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import { FREE_MULTIPLE, LINK_BYTES_MIN } from "./constants.ts";
 import { largestOf } from "./traffic-class.ts";
 
-/** Memory for a waiting message beside its bytes: size, number and time, in rings that are half used. */
+/** The memory that a queued message needs in addition to its bytes: its size, sequence number and arrival
+ *  time, in ring buffers that are half full. */
 const MESSAGE_OVERHEAD_BYTES = 40;
 
 /** @hot Returns the memory that `max_backlog` counts for this many messages with this total size. */
@@ -13,16 +15,17 @@ export function memoryOf(bytes: number, messages: number): number {
   return bytes + messages * MESSAGE_OVERHEAD_BYTES;
 }
 
-/** Memory for the entries of the queue's tables: an account's backlog in one traffic class, a further flow
- *  with its first buffer, and a tracked subject, a claim, or a flow that another one follows. */
+/** Estimates of the memory that a queue's bookkeeping needs. `backlog` is for one account in one traffic
+ *  class, and `flow` for an additional flow with its first buffer. `entry` is for a tracked subject, a claim,
+ *  a flow's leader or a recorded delivery. */
 export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
 
-/** The memory of the tables of one queue. */
+/** The total memory of one queue's bookkeeping. */
 export interface Tables {
   bytes: number;
 }
 
-/** For this time the largest queue is not searched again: a thousand congested links may each drop every
+/** The largest queue is cached for this long, because a thousand congested links may each be dropping every
  *  message. */
 const LARGEST_MILLIS: Millis = 10;
 
@@ -32,7 +35,7 @@ interface BoundQueue {
 }
 
 export class BacklogBound {
-  /** Memory of all waiting messages, and of the tables that sort them. */
+  /** The memory of all queued messages and their bookkeeping. */
   usedBytes = 0;
   /** The queues in which messages wait. */
   readonly queues = new Set<BoundQueue>();
@@ -45,14 +48,15 @@ export class BacklogBound {
     return this.host.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
   }
 
-  /** How much memory the messages of one link may take, once `moreBytes` are used too. */
+  /** Returns one link's share of `max_backlog` in bytes, assuming that `moreBytes` are added to
+   *  `usedBytes`. */
   linkBytesMax(moreBytes = 0): number {
     return Math.max(LINK_BYTES_MIN, FREE_MULTIPLE * (this.bytesMax - this.usedBytes - moreBytes));
   }
 
-  /** Call it before a message is dropped from a queue that is over its part. Links that filled up earlier and
-   *  hardly drain would otherwise leave nothing to the others, so one that holds twice as much loses
-   *  first. */
+  /** Must be called before a message is dropped from a queue that exceeds its share. If the largest queue
+   *  holds more than twice as much, it loses messages first. Otherwise, links that filled up earlier and
+   *  hardly drain would leave no room for the others. */
   makeRoomFor(queue: BoundQueue, now: Millis): void {
     if (now - this.#largestAt >= LARGEST_MILLIS || !this.queues.has(this.#largest!)) {
       [this.#largest] = largestOf(this.queues, ({ heldBytes }) => heldBytes);

@@ -1,4 +1,5 @@
-// The messages of one account in one traffic class, and the flows in which they wait.
+// Holds one account's queued messages in one traffic class, and divides them into flows. Where messages from
+// the same publisher may end up in two flows, it makes the later flow follow the earlier one (see flow.ts).
 
 import type { Millis } from "../../lib/clock.ts";
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
@@ -13,22 +14,26 @@ export class Backlog {
   bytes = 0;
   /** The loss record to which this backlog's dropped messages were last added. */
   loss: Loss | null = null;
+  /** The flow of everything that the account's clients publish. */
   readonly clients = new Flow(this, 0);
-  /** The numbers of the last message of `clients` outside the system account, and of its last `$JS.ACK`. */
+  /** The sequence numbers of the last message in `clients` that does not travel in the system account, and of
+   *  the last `$JS.ACK` among those messages. */
   lastPublished = 0;
   lastAcknowledged = 0;
-  /** The flow of the messages for which the limits leave no flow of their own. */
+  /** The flow that further messages share once FLOWS_MAX or SUBJECTS_MAX is reached. */
   readonly overflow = new Flow(this, 0);
-  /** The log of the meta group, in the system account. It outlasts its messages: see sorted-messages.ts. */
+  /** The meta group's Raft log, which is used only in the system account. This flow exists even while it is
+   *  empty, so that it can follow other flows in advance. See sorted-messages.ts. */
   readonly metaLog = new Flow(this, 0);
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
-  /** By subject: the last delivery, status or message of the servers. A consumer's heartbeat does not name
-   *  its consumer, so only this tells which deliveries it must not pass. */
+  /** The last message to each subject, except for clients' messages and API responses. A consumer's heartbeat
+   *  does not name its consumer, so only the subject shows which deliveries it must not overtake. */
   readonly #subjects = new Map<number, { flow: Flow; number: number }>();
-  /** Subjects that were added or refused since sent ones were last removed. */
+  /** The number of subjects that were added or refused since #subjects was last swept. */
   #newSubjects = 0;
-  /** By the backlog of another account: the last message of `clients` that may be a call by that account. */
+  /** For each claimed caller, the sequence number of the last message in `clients` that may be its call. See
+   *  claim(). */
   readonly #claims = new Map<Backlog, number>();
 
   constructor(
@@ -51,16 +56,18 @@ export class Backlog {
     );
   }
 
-  /** Returns the arrival time of the oldest message; `now` if there is none. */
+  /** Returns the arrival time of the oldest message, or `now` if there is none. */
   oldestSince(now: Millis): Millis {
     return this.flows.reduce((since, flow) => Math.min(since, flow.nextSince), now);
   }
 
-  /** Returns the flow for the message with this sequence number. */
+  /** Chooses the flow for the message that the Publisher has just read, which has the sequence number
+   *  `number`. That flow is made to follow any other flow that holds messages which this message must not
+   *  overtake. */
   flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
     if (kind === FlowKind.Clients) return this.clients;
     if (kind === FlowKind.MetaLog) return this.metaLog;
-    // Each response has a subject of its own, so one tenant's requests could fill the table of subjects.
+    // Responses are not tracked by subject. Each has its own, so one tenant's requests could fill the table.
     if (kind === FlowKind.Responses || kind === FlowKind.UnknownCaller) return this.#flowWithKey(flowKey);
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
@@ -81,12 +88,12 @@ export class Backlog {
     return flow;
   }
 
-  /** Returns the flow with this key, if there is one. */
   find(key: number): Flow | undefined {
     return this.#flows.get(key);
   }
 
-  /** Earlier messages with this key may wait in `overflow`, so the flow follows it. */
+  /** Finds or creates a flow. Earlier messages with this key may be in `overflow`, so the flow follows
+   *  `overflow`. */
   #flowWithKey(key: number): Flow {
     if (!this.#flows.has(key) && this.#flows.size < FLOWS_MAX) {
       this.#flows.set(key, new Flow(this, key));
@@ -113,7 +120,7 @@ export class Backlog {
     }
   }
 
-  /** Forgets an empty flow once it has left the round robins of both classes. */
+  /** Forgets an empty flow once it has left the round robins of both bands. */
   forget(flow: Flow): void {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
     if (this.#flows.get(flow.key) === flow) {
@@ -124,10 +131,11 @@ export class Backlog {
     if (this.bytes === 0 && this.account.inFlightBytes === 0) this.#forgetSentSubjects();
   }
 
-  /** The last message of `clients` names the account of `caller` without proof. It is that account's call
-   *  of an imported service, or another account's client has written the header: the two look the same. So it
-   *  stays in this account's flow and share, and passes none of the caller's messages. The caller's later
-   *  messages wait for it only if that costs them little, or else a forged header could hold them up. */
+  /** Records a claim: the last message in `clients` names `caller`'s account in its headers, without proof.
+   *  It may be that account's call to an imported service, or a client may have forged the header, and the
+   *  two look the same. So the message stays in this account's flow and share, but does not overtake the
+   *  caller's earlier messages. The caller's later messages wait for it only if little is queued ahead of it,
+   *  because otherwise a forged header could hold them up. */
   claim(caller: Backlog, number: number): void {
     const { clients } = this;
     clients.followNextOf(caller.clients, number);
@@ -141,8 +149,9 @@ export class Backlog {
     return this.#claims.has(caller);
   }
 
-  /** A proven call by the account of `caller` waits there. That account does import a service of this one, so
-   *  the call must not pass its earlier unproven ones. */
+  /** Must be called when a proven call to one of this account's services enters `caller`. It shows that the
+   *  caller really imports a service from this account, so it must not overtake the caller's earlier,
+   *  unproven calls. */
   confirmClaims(caller: Backlog): void {
     const last = this.#claims.get(caller);
     if (last !== undefined) caller.clients.follow(this.clients, last);

@@ -1,7 +1,9 @@
-// Decides what happens when a message goes to a link whose backlog is at its limit. Normally we stop reading
-// from the message's source until the backlog has shrunk. The message is dropped only if such a pause would
-// delay other traffic, or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
-// A tunnel needs none of this: each of its sockets feeds one link, whose queue pauses it or sheds load.
+// Decides what a router does with a message for a link whose backlog is at its limit. Normally it stops
+// reading from the message's source until the backlog has shrunk. It drops the message only if a pause would
+// delay other traffic or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
+//
+// A tunnel does not use this file. Each of its sockets feeds a single link, whose queue pauses that socket or
+// sheds load.
 
 import { SURPLUS } from "./constants.ts";
 import type { Flow } from "./flow.ts";
@@ -20,11 +22,11 @@ export interface LinkReceiver extends Receiver {
 }
 
 export class Backpressure {
-  /** The connection whose message is being delivered; null for a message that this server has made. */
+  /** The connection whose message is being delivered, or null for a message that this server has created. */
   source: MessageSource | null = null;
 
-  /** @hot Call it after each message that the slow path has written for another server. The fast path writes
-   *  nothing to a full output. */
+  /** @hot Must be called after each message that the slow path writes for another server. The fast path never
+   *  writes to a full output. */
   written(receiver: LinkReceiver): void {
     this.source?.deliveredTo(receiver);
     const { egress } = receiver;
@@ -46,23 +48,24 @@ export class Backpressure {
     if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
     const isPausable = source?.isPausable === true;
     if (isUntrusted || (isPausable && queue.isStalled)) return refuseOver(queue, flow, egress.pendingMax);
-    // The source of a call is the connection of the exporting account, which has not caused the backlog.
+    // A service call arrives on the exporting account's connection, which did not cause the backlog.
     const pendingMax = queue.isLastImported ? Number.POSITIVE_INFINITY : egress.pendingMax;
     const isPaused = isPausable && pauses(queue, account.name, pendingMax);
     if (isPaused) source.pauseFor(queue, account.name, pendingMax);
     if (!isPausable) queue.unpausedBytes += flow.newestBytes;
     // ClusterBacklog pauses a region whose messages wait for our own cluster.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
-    // Each source adds one message before it is paused, and there may be thousands.
+    // Each source adds one more message before it is paused, and there may be thousands of sources.
     const { usedBytes, bytesMax } = queue.host.backlogBound;
     if (!isHeldBack || usedBytes > bytesMax * (1 + SURPLUS))
       refuseOver(queue, flow, Number.POSITIVE_INFINITY);
   }
 }
 
-/** Drops the newest message of the flow from the moment at which the link exceeds `pendingMax`, or its part
- *  of `max_backlog`, by the fraction `surplus`, until it is within that limit again. So the receiver sees one
- *  gap instead of many, and a small message cannot slip through after larger ones before it were dropped. */
+/** Drops the flow's newest message if the link exceeds its limit by the fraction `surplus`. The limit is
+ *  `pendingMax` or the link's share of `max_backlog`, whichever is lower. With a surplus, the account's
+ *  messages then continue to be dropped until the link is within the limit. The receiver therefore sees one
+ *  gap instead of many, and a small message cannot slip through after larger ones were dropped. */
 function refuseOver(queue: FlowQueue, flow: Flow, pendingMax: number, surplus = SURPLUS): void {
   const { account } = flow.backlog;
   const { backlogBound } = queue.host;

@@ -1,6 +1,7 @@
-// Batching by the round trip: a busy link to another region gathers messages for a short window, and sends
-// them in one write. Each write wakes the remote Isthmus and its nats-server, which costs more than the
-// bytes. A token bucket tells busy from quiet, so a message on a quiet link does not wait. See decision 65.
+// Batches the writes of a busy link to another region. Messages are gathered for a short window, a fraction
+// of the round trip, and then sent in one write. Each write wakes the remote Isthmus and its nats-server,
+// which costs more than the bytes do. A token bucket distinguishes a busy link from a quiet one, on which
+// messages never wait. See decision 65.
 
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import {
@@ -13,7 +14,7 @@ import {
 } from "./constants.ts";
 import type { Egress } from "./egress.ts";
 
-/** What the window reads of its session. */
+/** What the window needs to know about its session. */
 interface Sender {
   readonly egress: Egress;
   readonly keepalive: { readonly shortestMillis: Millis };
@@ -23,12 +24,12 @@ interface Sender {
 }
 
 export class BatchWindow {
-  /** When the token bucket is full again. */
+  /** When the token bucket will be full again. */
   #refilledAt: Millis = 0;
-  /** When the gathered messages are sent; NEVER while none are gathered. */
+  /** When the open window ends, or NEVER if no window is open. */
   #endsAt: Millis = NEVER;
   #cancel = (): void => {};
-  /** The next messages have waited in the socket of their source. */
+  /** True if the next messages have already waited in their source's socket, and so must not wait again. */
   #hasWaited = false;
 
   constructor(
@@ -37,8 +38,8 @@ export class BatchWindow {
     private readonly driver: { planTurn(): void },
   ) {}
 
-  /** Call it at the end of each turn in which the session has output. Returns true if that output waits for
-   *  more; otherwise the caller must flush it. */
+  /** Must be called at the end of each turn in which the session has output. Returns true if the output
+   *  should wait for more messages. Otherwise the caller must flush it. */
   gathers(now: Millis): boolean {
     const { session } = this;
     const windowMillis = windowMillisOf(session);
@@ -61,7 +62,8 @@ export class BatchWindow {
     return Math.floor(Math.min(tokenAt - now, windowMillis));
   }
 
-  /** If all messages come from one socket, the next ones gather there, and this process sleeps meanwhile. */
+  /** If all messages come from one socket, leaves that socket unread. The next messages then gather in the
+   *  kernel while this process sleeps. */
   #pauseSource(millis: Millis): void {
     if (millis >= WAIT_MILLIS_MIN) this.session.egress.soleSource?.rest(millis, this.#rested);
   }
@@ -70,7 +72,8 @@ export class BatchWindow {
     this.#hasWaited = true;
   };
 
-  /** Opens the window until the next token, unless the bucket has one. */
+  /** Opens a window that lasts until the next token is available. Does nothing if the bucket has a token
+   *  now. */
   #begin(windowMillis: Millis, now: Millis): void {
     const millis = this.#waitMillis(windowMillis, now);
     if (millis < WAIT_MILLIS_MIN) return;
@@ -92,14 +95,16 @@ export class BatchWindow {
   }
 }
 
-/** Returns 0 until a PING is answered. A backlog can delay even the first PING, and the kernel forgets its
- *  shortest round trip after minutes, so the smaller of the two counts. */
+/** Returns the window's length, which is 0 until a PING has been answered. It uses the smaller of two
+ *  measurements, because a backlog can delay even the first PING, and the kernel forgets its shortest round
+ *  trip after a few minutes. */
 function windowMillisOf({ keepalive, progress }: Sender): Millis {
   const rttMillis = Math.min(keepalive.shortestMillis, progress.tcp?.shortestRttMillis ?? NEVER);
   return Math.min(rttMillis * WINDOW_SHARE, WINDOW_MILLIS_MAX);
 }
 
-/** Protocol lines and a close never wait. Neither does a backlog, which has waited for the link already. */
+/** Protocol lines and a closing connection never wait. Neither does a backlog, which has already waited for
+ *  the link. */
 function hasOnlyMessages({ egress, closing, blockedSince }: Sender): boolean {
   const hasBacklog = blockedSince !== NEVER || (egress.queue?.bytes ?? 0) > 0;
   return egress.pendingBytes > 0 && egress.areLinesSent && closing === null && !hasBacklog;

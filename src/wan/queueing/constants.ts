@@ -1,4 +1,4 @@
-// The figures that decide when a message is sent, in the order of the steps in README.md.
+// The constants that decide when a message is sent, in the order of the steps in README.md.
 
 import type { Millis } from "../../lib/clock.ts";
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
@@ -8,8 +8,8 @@ import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
 export const LARGE_OUTPUT_BYTES = 256 * 1024;
-/** The time that one turn may spend on slow flushes. Postponed ones have a separate budget of the same size
- *  in each turn, so that neither kind starves the other. */
+/** The time that one turn may spend on slow flushes. Postponed flushes have a separate budget of the same
+ *  size in each turn, so that neither kind starves the other. */
 export const OUTPUT_MILLIS: Millis = 2;
 /** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
  *  limit is for compressed output and resumable links, the second for all other output. */
@@ -26,17 +26,19 @@ export const QUICK_MILLIS: Millis = 30;
 
 // ---- 2. How long a busy link gathers messages (batch-window.ts) ----
 
-/** The window is this part of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
+/** The window is this fraction of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
 export const WINDOW_SHARE = 1 / 20;
 export const WINDOW_MILLIS_MAX: Millis = 4;
-/** The resolution of timers. A shorter wait is left out, so a round trip below 20 ms has no window. */
+/** The resolution of timers. Shorter waits are skipped, so a link with a round trip below 20 ms has no
+ *  window. */
 export const WAIT_MILLIS_MIN: Millis = 1;
-/** The size of the token bucket: a quiet link makes this many writes at once, and gains one in each window.
- *  So a request does not wait because another message has just left. */
+/** The size of the token bucket. A quiet link may make this many writes in a row, and regains one per window,
+ *  so a request does not wait merely because another message has just left. */
 export const BURST_WRITES = 8;
-/** This many bytes are sent at once, because a larger write saves nothing more. */
+/** A batch of this size is sent without waiting, because a larger write saves nothing more. */
 export const BATCH_BYTES = 64 * 1024;
-/** A source that has brought this many at once is not paused, because its socket might fill. */
+/** A source that has delivered this many bytes at once is not paused, because its socket buffer might fill
+ *  up. */
 export const UNREAD_BYTES_MAX = 128 * 1024;
 
 // ---- 3. How much the socket takes (unsent-limit.ts, rate-shares.ts) ----
@@ -49,53 +51,58 @@ export const UNSENT_MILLIS = 20;
 export const UNSENT_BYTES_MIN = 12 * 1024;
 /** The largest limit: the kernel's default maximum for a send buffer. */
 export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
-/** For its share of `max_rate`, a connection is expected to need this multiple of its recent rate. */
+/** When `max_rate` is divided, a connection is assumed to need this multiple of its recent rate. */
 export const RATE_HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */
 export const RATE_AVERAGE_MILLIS: Millis = 1_000;
-/** After this time, the connections of other tunnels still count for the equal share, but lend nothing. */
+/** Once the other tunnels' demands are this old, their connections still count towards the equal share, but
+ *  their unused rate can no longer be borrowed. */
 export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 
 // ---- 4. Which waiting message goes next (egress.ts, flow-queue.ts) ----
 
-/** Messages that wait longer than this move to the queue. So a link that keeps up seldom pays its cost. */
+/** Output that has waited this long moves to the fair queue, so a link that keeps up seldom pays for
+ *  queueing. */
 export const UNSORTED_MILLIS = 20;
-/** A larger message moves to the queue at once if it can cross in fragments. Once begun, it would hold the
+/** A larger message moves to the fair queue at once if it can be fragmented. Sent whole, it would block the
  *  link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
-/** While both wait, live traffic sends this many bytes for each byte of catch-up traffic. So live traffic can
- *  use seven eighths of the link, and catch-up traffic is guaranteed one eighth. */
+/** While both bands have a backlog, live traffic sends this many bytes for each byte of catch-up traffic.
+ *  Catch-up traffic is therefore guaranteed one eighth of the link. */
 export const LIVE_WEIGHT = 7;
 /** A consumer is catching up if its stream has more messages for it, and it delivers one that was stored
  *  longer ago than this. */
 export const CATCH_UP_MILLIS: Millis = 1_000;
-/** The queue gives out as many bytes at once as the link sends in this time, within these bounds. An urgent
- *  message waits behind them. With less, a fast link would make a system call for every few messages. */
+/** The queue releases as many bytes at a time as the link sends in DEQUEUE_MILLIS, within the two bounds. A
+ *  larger batch would delay urgent messages, and a smaller one would cost a fast link a system call for every
+ *  few messages. */
 export const DEQUEUE_MILLIS: Millis = 5;
 export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
-/** A larger message in the queue crosses in fragments, if the peer takes fragments and the link needs more
- *  than UNSORTED_MILLIS for it. */
+/** A larger message in the queue is fragmented, provided that the peer accepts fragments and the link needs
+ *  more than UNSORTED_MILLIS to send it. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
-/** An account begins a further large message only while its in-flight ones take at most this part of what the
- *  peer holds. */
+/** An account may have several fragmented messages in flight only if together they take at most this fraction
+ *  of the peer's limit. */
 export const ACCOUNT_PART = 1 / 4;
 /** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few
- *  milliseconds. A message takes one step for each STEP_BYTES that it has begun. */
+ *  milliseconds each. A message costs one step per STEP_BYTES, rounded up. */
 export const SLICE_STEPS = 8_192;
 export const STEP_BYTES = 512;
-/** Meanwhile, each byte that arrives causes this many further steps, so that sorting outruns any sender. */
+/** While the backlog is being sorted, each new byte adds this many steps, so that sorting outruns any
+ *  sender. */
 export const STEPS_PER_NEW_BYTE = 1 / 8;
-/** For each account and traffic class: the most flows, and subjects whose order is tracked. Further messages
- *  share one flow. */
+/** The maximum numbers of flows and of tracked subjects per account and traffic class. Further messages share
+ *  an overflow flow. */
 export const FLOWS_MAX = 1_024;
 export const SUBJECTS_MAX = 4_096;
-/** An account waits behind an unproven call in its name only if at most this much, and its own backlog, is
- *  ahead: a tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */
+/** An account waits for an unproven call in its name only if the bytes ahead of that call exceed the
+ *  account's own backlog by at most this much. That is a tenth of a second at 20 Mbit/s. See claim() in
+ *  backlog.ts. */
 export const CLAIMED_BYTES_MAX = 256 * 1024;
-/** The most flows that are visited to add up what is ahead. */
+/** The maximum number of flows that are visited to add up the bytes ahead of such a call. */
 export const CLAIM_STEPS_MAX = 256;
 /** The meta group's log does not wait for a backlog that is older than this. A gateway would have closed the
  *  connection and lost that backlog, because by default it allows two unanswered PINGs. Source:
@@ -104,25 +111,26 @@ export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
 
 // ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
 
-/** A link may hold this multiple of what is still free of `max_backlog`. So one link gets four fifths of it,
- *  and several full ones get equal parts. Source: Choudhury and Hahne, "Dynamic
- *  queue length thresholds for shared-memory packet switches", 1998. */
+/** A link may hold this multiple of the unused part of `max_backlog`. A single congested link therefore gets
+ *  four fifths of `max_backlog`, and several get equal shares. Source: Choudhury and Hahne, "Dynamic queue
+ *  length thresholds for shared-memory packet switches", 1998. */
 export const FREE_MULTIPLE = 4;
 /** A link may always hold this much, so that an ordinary burst passes while other links are congested. */
 export const LINK_BYTES_MIN = 256 * 1024;
-/** A tunnel pauses its nats-server only if the link sends this much within that server's write deadline,
- *  which is 6.7 MB per second by default. A paused server still reads up to 64 KB from each publisher every
- *  10 ms, so on a slower link even one publisher makes its buffer grow until its PINGs or a write time out.
- *  This is also the most that it writes under one deadline: 1,024 buffers, which hold far less if messages
- *  are small. Source: stalledWait and flushOutbound in client.go of nats-server. */
+/** A tunnel pauses its nats-server only if the link can send this much within that server's write deadline,
+ *  which by default means 6.7 MB per second. A paused server still reads up to 64 KB from each publisher
+ *  every 10 ms, so on a slower link even one publisher makes its buffer grow until a PING or a write times
+ *  out. This is also the most that the server writes under one deadline: 1,024 buffers, which hold far less
+ *  if the messages are small. Source: stalledWait and flushOutbound in client.go of nats-server. */
 export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
-/** The rate of a link is an average over about the first of these times, and is known after the second. */
+/** A link's rate is averaged over about DRAIN_AVERAGE_MILLIS, and is unknown until it has been measured for
+ *  DRAIN_MEASURED_MILLIS_MIN. */
 export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;
 export const DRAIN_MEASURED_MILLIS_MIN: Millis = 3_000;
-/** A longer time in which the transport takes nothing is a stall. */
+/** If the transport accepts nothing for longer than this, the gap counts as a stall. */
 export const STALL_MILLIS: Millis = 2_000;
-/** A router begins to drop this far above the limit, and ends at the limit. Below it, queue groups choose
- *  other members and sources are paused. */
+/** A router starts dropping when a link exceeds its limit by this fraction, and stops when the link is back
+ *  at the limit. Before it drops, it pauses sources and sends queue messages to other members. */
 export const SURPLUS = 0.25;
 /** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
  *  is over the limit. */
@@ -131,12 +139,12 @@ export const SMALL_PART = 1 / 16;
  *  sending only if its backlog is also below SMALL_BYTES. */
 export const CROWDED = 1.5;
 export const SMALL_BYTES = 64 * 1024;
-/** While more bytes than this wait outside the queue of its dialed socket, a tunnel does not read the
- *  accepted one, except in a failover. Messages then wait at their sender, which can still prioritize
- *  them. */
+/** A tunnel stops reading its accepted socket while the dialed socket has more than this many bytes pending
+ *  outside the fair queue, except during a failover. Messages then wait at their sender, which can still
+ *  prioritize them. */
 export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
-/** When one socket of a tunnel's connection has closed, the other has this time to send its output. Inbound,
- *  only a few MiB can wait for our server. Outbound, it is as long as a stopping nats-server flushes a
- *  gateway: its clients go on at another server, so a longer backlog would arrive far behind their newer
- *  messages. */
+/** When one of a tunnel connection's two sockets has closed, the other has this long to send its output.
+ *  Inbound, only a few MiB can be waiting for the local server. Outbound, the time matches how long a
+ *  stopping nats-server flushes a gateway. That server's clients reconnect elsewhere, so a longer backlog
+ *  would arrive far behind their newer messages. */
 export const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;

@@ -9,13 +9,14 @@ const RATE_MILLIS: Millis = 20;
 
 export class DequeueBuffer {
   buf = new Uint8Array(0);
-  /** The usual size of the buffer, and that of a fragment of a large message. */
+  /** The usual size of the buffer, which is also the size of a large message's fragments. */
   bytes = DEQUEUE_BYTES_MIN;
   /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;
   #rateSince: Millis = 0;
 
-  /** Whether `size` more bytes fit behind `to`. A message that is larger than the buffer is sent alone. */
+  /** Whether `size` more bytes fit after `to`. An empty buffer is resized first, so a message that is larger
+   *  than the usual size is sent alone. */
   hasRoom(to: number, size: number): boolean {
     const wanted = Math.max(this.bytes, size);
     if (to === 0 && this.buf.length !== wanted) {
@@ -25,7 +26,7 @@ export class DequeueBuffer {
     return to + size <= this.buf.length;
   }
 
-  /** Records that the transport gets this many bytes, and adjusts the size to the rate. */
+  /** Records that `bytes` were passed to the transport, and adjusts the buffer's size to the link's rate. */
   followRate(bytes: number, now: Millis): void {
     const millis = now - this.#rateSince;
     if (millis >= RATE_MILLIS) {

@@ -1,11 +1,11 @@
-// The rate at which a link sends its backlog. Outages and stalls are left out, so that a fast link does not
-// look slow because of one.
+// Measures the rate at which a link sends its backlog. Outages and stalls are left out, so that they do not
+// make a fast link look slow.
 
 import type { Millis } from "../../lib/clock.ts";
 import { DRAIN_AVERAGE_MILLIS, DRAIN_MEASURED_MILLIS_MIN, STALL_MILLIS } from "./constants.ts";
 
 export class DrainRate {
-  /** Sums in which older samples count less. */
+  /** Decaying sums, in which older samples count less. */
   #bytes = 0;
   #millis: Millis = 0;
   #lastAt: Millis = Number.NEGATIVE_INFINITY;
@@ -20,7 +20,8 @@ export class DrainRate {
     this.#millis = this.#millis * kept + millis;
   }
 
-  /** Returns how many bytes the link sends in this time; Infinity until it has been measured long enough. */
+  /** Returns how many bytes the link sends in `millis`, or Infinity until it has been measured for long
+   *  enough. */
   bytesIn(millis: Millis): number {
     if (this.#millis < DRAIN_MEASURED_MILLIS_MIN) return Number.POSITIVE_INFINITY;
     return (this.#bytes / this.#millis) * millis;

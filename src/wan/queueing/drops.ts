@@ -1,5 +1,5 @@
-// Removes messages from the queue of a link without sending them, and counts them: as losses of the link, in
-// the counters of its connection, and for a link to another region by subject in the traffic meter.
+// Removes messages from a link's queue without sending them, and counts them in three places: the link's
+// losses, the connection's counters and, for a link to another region, the traffic meter.
 
 import { Crossing, MessageRanges, type MeteredMessage } from "../../access/border/traffic-meter.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
@@ -20,11 +20,12 @@ export class Drops {
   deniedMessages = 0;
   /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
   redundantMessages = 0;
-  /** How many of `losses` were sent and may have arrived. The connection does not count them as dropped. */
+  /** How many of the lost messages were sent and may have arrived. The connection does not count them as
+   *  dropped. */
   unconfirmedMessages = 0;
-  /** The counters of the connection. */
+  /** The connection's counters. */
   counters = makeCounters();
-  /** The gateway to which the link leads; "" for a link to a leaf node or a route, which is not metered. */
+  /** The name of the remote gateway. It is "" for a leaf node or route connection, which is not metered. */
   gateway = "";
   readonly #line = new WrittenLine();
   readonly #message = new MessageRanges();
@@ -36,7 +37,7 @@ export class Drops {
     return this.losses.messages + this.deniedMessages + this.redundantMessages;
   }
 
-  /** Drops one message of the flow, and returns its bytes. */
+  /** Drops the flow's oldest or newest message, and returns its size in bytes. */
   one(flow: Flow, which: "oldest" | "newest", cause: LossCause): number {
     const { buf, at } = flow.locate(which);
     const bytes = which === "oldest" ? flow.nextBytes : flow.newestBytes;
@@ -62,7 +63,7 @@ export class Drops {
     this.#count(flow.backlog, "closed", 1, message.length - sentBytes);
   }
 
-  /** Counts messages that were sent, but not yet acknowledged when their peer was given up. Their traffic
+  /** Counts messages that were sent but still unacknowledged when we gave up on the peer. Their traffic
    *  classes, accounts and sizes are no longer known. */
   unconfirmed(messages: number): void {
     if (messages <= 0) return;

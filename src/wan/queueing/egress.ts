@@ -1,7 +1,10 @@
-// The output buffer of one peer: messages are written once, in order, into blocks of the arena. The socket
-// gets them in as few and as large chunks as possible. Between servers, the backlog of a slow link moves to
-// a fair queue (flow-queue.ts), which sends protocol lines first. Otherwise a PONG would wait
-// behind the backlog, and the peer would close the connection as stale.
+// The output buffer of one connection. Messages are written once, in order, into blocks from the arena, and
+// the socket receives them in chunks that are as large as possible.
+//
+// Output normally leaves in the order in which it was written. When a link between servers falls behind,
+// #useQueue() moves its backlog to the fair queue (flow-queue.ts), and this is called sorting. That queue
+// sends protocol lines first. Otherwise a PONG would wait behind the backlog, and the peer would close the
+// connection as stale.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -20,10 +23,10 @@ const GROWTH = 8;
  *  The next write must offer it the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
 
-/** The rate of a link is measured over at least this time. */
+/** A link's rate is measured over at least this time. */
 const RATE_MILLIS: Millis = 200;
 
-/** The peers that have bytes to flush in this turn, without duplicates. */
+/** The outputs that have bytes to flush in this turn, without duplicates. */
 export class DirtyList {
   readonly list: Egress[] = [];
 }
@@ -37,10 +40,11 @@ export class Egress implements ArenaBlock {
   to = 0;
   limit = 0;
 
-  /** Bytes in closed blocks. */
+  /** The pending bytes in sealed blocks, which are the blocks that can no longer be written to. */
   #sealedBytes = 0;
   readonly #sealed: ArenaBlock[] = [];
-  /** The first closed block must stay as it is: the transport may have taken a part of it. */
+  /** True if the first sealed block must not move to the queue, because the transport may have taken some of
+   *  it. */
   #isFirstFixed = false;
   /** How many bytes after a partial write must be offered to the transport again; see OFFERED_BYTES_MAX. */
   inFlightBytesMax = OFFERED_BYTES_MAX;
@@ -52,20 +56,21 @@ export class Egress implements ArenaBlock {
   #unconfirmedBytes = 0;
   /** The size of the largest message that was written since the queue was last considered. */
   #largestBytes = 0;
-  /** What the link has recently sent in UNSORTED_MILLIS. So much may be given to it at once without holding
-   *  up an urgent message. It is counted on the wire, because the next bytes may not compress. */
+  /** The bytes that the link has recently sent per UNSORTED_MILLIS. It can be given this much at once without
+   *  delaying an urgent message. They are counted on the wire, because the next bytes may be
+   *  incompressible. */
   promptBytes = 0;
   #measuredAt: Millis = 0;
   #measuredWireBytes = 0;
-  /** Bytes that the transport has taken, before encoding. */
+  /** The bytes that the transport has taken, counted before encoding. */
   sentBytes = 0;
-  /** Bytes that the transport has taken, as they were on the wire. */
+  /** The bytes that the transport has taken, counted on the wire. */
   wireBytes = 0;
   dirty = false;
-  /** The connection from which all messages come, if it has no other receiver. */
+  /** The connection from which all messages come, provided that it feeds no other output. */
   soleSource: MessageSource | null = null;
-  /** True if more than `pendingMax` bytes are pending, or more than the link's part of `max_backlog`. The
-   *  session decides what to do then. */
+  /** True if the pending bytes exceed `pendingMax` or the link's share of `max_backlog`. The session decides
+   *  what to do then. */
   full = false;
   /** Size of the largest block so far. Pending bytes may exceed `pendingMax` by two blocks: the block that
    *  crosses the limit, and the block that is opened when the excess is noticed. */
@@ -75,10 +80,10 @@ export class Egress implements ArenaBlock {
   #quietAt = 0;
   #burstBytes = 0;
 
-  /** null without an encoder. */
+  /** This is null unless encodeWith() was called. */
   #encoded: EncodedOutput | null = null;
 
-  /** Gets whole lines with their payloads as they are written, before encoding; null for none. */
+  /** Receives whole lines with their payloads as they are written, before encoding. */
   #observer: ((lines: Uint8Array) => void) | null = null;
   /** The observer has seen the lines in `buf` up to this position. */
   #observedTo = 0;
@@ -87,13 +92,13 @@ export class Egress implements ArenaBlock {
     private readonly arena: Arena,
     private readonly dirties: DirtyList,
     public pendingMax: number,
-    /** Where messages wait for a slow link; null: they are sent in the order in which they were written. Only
-     *  for connections between servers: clients use PING and PONG to learn that they have received all
-     *  earlier messages. */
+    /** The fair queue, or null if output must leave in the order in which it was written. Only connections
+     *  between servers have one, because clients rely on a PONG arriving after all earlier messages. */
     readonly queue: FlowQueue | null = null,
   ) {}
 
-  /** Whether new messages are dropped instead of written. Never with a queue: backpressure decides then. */
+  /** Whether new messages are dropped instead of written. With a queue, backpressure.ts decides that
+   *  instead. */
   get refuses(): boolean {
     return this.full && this.queue === null;
   }
@@ -107,12 +112,13 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
-  /** The pending bytes, without the messages that are held. */
+  /** The pending bytes, excluding messages that are being held. */
   get sendableBytes(): number {
     return this.queue?.isHeld ? this.bytesBeforeLines : this.pendingBytes;
   }
 
-  /** While messages are held, only protocol lines are sent, and what the transport may have begun. */
+  /** Starts or stops holding messages. While they are held, only protocol lines are sent, along with any
+   *  bytes that the transport may already have started to send. */
   holdMessages(isHeld: boolean): void {
     this.sort(this.queue!);
     this.queue!.hold(isHeld);
@@ -125,8 +131,8 @@ export class Egress implements ArenaBlock {
     this.queue!.close();
   }
 
-  /** Removes the output that is not in the queue, and returns it from the start of a line. The transport has
-   *  taken or may have taken its first `inFlightBytes`. Not for encoded output. */
+  /** Removes and returns the output that is not in the queue, beginning at the start of a line. The transport
+   *  may already have taken the first `inFlightBytes` of it. This must not be used on encoded output. */
   takeUnsorted(): { readonly lines: Uint8Array; readonly inFlightBytes: number } {
     this.#seal();
     const blocks = this.#sealed.splice(0);
@@ -152,7 +158,7 @@ export class Egress implements ArenaBlock {
     return this.sentBytes + this.pendingBytes;
   }
 
-  /** @hot Makes room for `size` bytes at `to`. */
+  /** @hot Makes room for `size` bytes, and returns the offset in `buf` at which to write them. */
   reserve(size: number): number {
     if (this.limit - this.to < size) this.#grow(size);
     if (size > this.#largestBytes) this.#largestBytes = size;
@@ -168,8 +174,8 @@ export class Egress implements ArenaBlock {
     }
   }
 
-  /** Passes everything that is written from now on to `observer`; null ends it. The bytes are valid only
-   *  until the observer returns. */
+  /** Passes everything that is written from now on to `observer`, or stops doing so if it is null. The bytes
+   *  are valid only until the observer returns. */
   observe(observer: ((lines: Uint8Array) => void) | null): void {
     this.#observer = observer;
     this.#observedTo = this.to;
@@ -181,12 +187,12 @@ export class Egress implements ArenaBlock {
     if (lines.length > 0) observer(lines);
   }
 
-  /** Writes protocol lines, as UTF-8 text. Not for the data path. */
+  /** Writes protocol lines as UTF-8 text. It is too slow for the data path. */
   text(line: string): void {
     this.bytes(bytesOf(line));
   }
 
-  /** Writes whole protocol lines. Not for the data path. */
+  /** Writes whole protocol lines. It must not be used for messages on the data path. */
   bytes(chunk: Uint8Array): void {
     const at = this.reserve(chunk.length);
     this.buf.set(chunk, at);
@@ -216,8 +222,8 @@ export class Egress implements ArenaBlock {
     this.#sealedBytes = 0;
   }
 
-  /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
-   *  (`isReady`), nothing is taken from the queue, because a more urgent message may still arrive. */
+  /** Returns the next bytes for the transport, or null if there are none. Unless the transport `isReady` for
+   *  more, nothing is taken from the queue, because a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
     if (this.queue !== null) this.#useQueue(this.queue, isReady);
     if (this.#encoded !== null) return this.#encodedHead(this.#encoded);
@@ -226,7 +232,7 @@ export class Egress implements ArenaBlock {
     return this.to > this.from ? this : null;
   }
 
-  /** The transport took `count` bytes of the head. */
+  /** Records that the transport took `count` bytes of the block that head() returned. */
   consumed(count: number): void {
     this.wireBytes += count;
     if (this.queue !== null && this.queue.bytes > 0) this.queue.moves(count);
@@ -247,8 +253,8 @@ export class Egress implements ArenaBlock {
     this.#updateFull();
   }
 
-  /** Sends the next fragment of a large message; returns false if none is due. Call it only when head() has
-   *  just returned null for a transport that is ready. */
+  /** Sends the next fragment of a large message, and returns false if none is due. It may be called only when
+   *  head() has just returned null for a transport that is ready. */
   sendFragment(transport: FragmentWriter): boolean {
     const bytes = this.queue?.sendFragment(transport) ?? 0;
     this.sentBytes += bytes;
@@ -256,7 +262,7 @@ export class Egress implements ArenaBlock {
     return bytes > 0;
   }
 
-  /** Updates `full` and the size of bursts after bytes were taken. */
+  /** Updates `full`, and records the size of a burst once it has been sent. */
   #updateFull(): void {
     const { queue, pendingBytes: waiting } = this;
     this.full = waiting > this.pendingMax || queue?.isFull(this.#unsortedBytes, this.pendingMax) === true;
@@ -288,8 +294,9 @@ export class Egress implements ArenaBlock {
     this.from = this.to = this.limit = 0;
   }
 
-  /** Takes the next bytes from the queue. Once any output has waited for UNSORTED_MILLIS, all messages go
-   *  through the queue until it is empty again. */
+  /** Decides whether the fair queue is needed, and if so takes the next bytes from it. Once any output has
+   *  waited for UNSORTED_MILLIS, or a message must be fragmented, all messages go through the queue until it
+   *  is empty again. */
   #useQueue(queue: FlowQueue, isReady: boolean): void {
     const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.inFlight.isLarge(this.#largestBytes);
     this.#largestBytes = 0;
@@ -314,8 +321,9 @@ export class Egress implements ArenaBlock {
     this.#isFirstFixed = true;
   }
 
-  /** Expires old messages even while nothing is written or flushed. Call it at each tick with the bytes that
-   *  the peer has not acknowledged: if they decrease, the link makes progress although the socket is full. */
+  /** Expires old messages even while nothing is written or flushed. It must be called at each tick with the
+   *  number of bytes that the peer has not acknowledged. If that number falls, the link is making progress
+   *  although the socket is full. */
   age(now: Millis, unconfirmedBytes: number): void {
     if (this.queue === null) return;
     this.#measureRate(this.queue, now);
@@ -373,7 +381,7 @@ export class Egress implements ArenaBlock {
     first.to = end;
   }
 
-  /** Closes the open block and queues it for sending. */
+  /** Seals the open block, which appends it to the blocks that wait for the transport. */
   #seal(): void {
     if (this.#observer !== null) this.#observe(this.#observer);
     const { buf, base, from, to, limit } = this;
@@ -383,7 +391,7 @@ export class Egress implements ArenaBlock {
     this.#close();
   }
 
-  /** Removes the first closed block. */
+  /** Removes the first sealed block. */
   #unseal(): ArenaBlock {
     this.#isFirstFixed = false;
     return this.#sealed.shift()!;
@@ -407,7 +415,7 @@ export class Egress implements ArenaBlock {
   }
 
   #grow(size: number): void {
-    // Output that fills one block will probably fill more: size the next for this burst or the last one.
+    // Output that fills one block will probably fill more, so size the next block for this burst or the last.
     const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH);
     if (this.to > this.from) {
       this.#seal();
@@ -420,7 +428,7 @@ export class Egress implements ArenaBlock {
   }
 }
 
-/** Where the first line of a block begins. */
+/** Returns the offset at which a block's first line begins. */
 function startOf({ base }: ArenaBlock): number {
   return Math.max(base, 0);
 }

@@ -1,4 +1,4 @@
-// The output of a compressed connection after its encoder, until the transport has taken it.
+// Holds a compressed connection's encoded output until the transport has taken it.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import type { Encoder } from "../../lib/encoder.ts";
@@ -6,8 +6,8 @@ import type { Encoder } from "../../lib/encoder.ts";
 const NOTHING = new Uint8Array(0);
 
 export class EncodedOutput {
-  /** `blocks`: those that were pending when the encoding began; they are sent unchanged. `plainBytes`: the
-   *  size that the blocks had before encoding. */
+  /** The initial `blocks` are those that were pending when encoding began, and they are sent unchanged.
+   *  `plainBytes` is the size that the current blocks had before encoding. */
   constructor(
     private readonly arena: Arena,
     private readonly encoder: Encoder,
@@ -15,7 +15,7 @@ export class EncodedOutput {
     public plainBytes: number,
   ) {}
 
-  /** Encodes one chunk from the front of `block`, and advances its `from`. No encoded block may wait. */
+  /** Encodes one chunk from the front of `block`, and advances its `from`. `blocks` must be empty. */
   encode(block: ArenaBlock): ArenaBlock {
     const { encoder } = this;
     const out: ArenaBlock = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
@@ -28,7 +28,8 @@ export class EncodedOutput {
     return out;
   }
 
-  /** The transport took `count` bytes of the first block. Returns the plain bytes that are now sent. */
+  /** Records that the transport took `count` bytes of the first block. Returns the blocks' size before
+   *  encoding once all of them are sent, and 0 until then. */
   consumed(count: number): number {
     const block = this.blocks[0]!;
     block.from += count;

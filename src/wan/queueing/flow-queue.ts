@@ -1,7 +1,12 @@
-// The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
-// link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
-// queue drops a message only by the keys of a configured traffic class, at the limit of the link if pausing
-// its source would not help, or if it is a redundant copy of a delivery (redeliveries.ts).
+// The fair queue, which holds the backlog of a congested link. The order in which it sends is decided in
+// three places:
+//
+//   1. publisher.ts and sorted-messages.ts put each message into a flow, within which order never changes.
+//   2. next() in this file sends protocol lines before any message.
+//   3. scheduler.ts chooses the flow that sends the next message.
+//
+// The queue drops a message only at a traffic class's `max_age` or `max_pending`, at the link's limit if
+// pausing the source would not help, or as a redundant copy of a delivery (redeliveries.ts).
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
@@ -36,23 +41,25 @@ import { WrittenLine } from "./written-line.ts";
 export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
-  /** The memory of the messages and of their tables, as `max_backlog` counts it. */
+  /** The memory of the messages and their bookkeeping, as `max_backlog` counts it. */
   heldBytes = 0;
   /** Bytes added by sources that cannot be paused, since the link went over its limit. */
   unpausedBytes = 0;
-  /** The flow of the message that was added last, and whether it travels in another account. */
+  /** The flow of the most recently added message, and whether that message travels in an account other than
+   *  its publisher's, as a call to an imported service does. */
   lastFlow: Flow | null = null;
   isLastImported = false;
   readonly drops: Drops;
   readonly inFlight = new InFlightMessages();
-  /** The account of all messages on a link whose lines name no account; 0: unknown. */
+  /** The account id for a link whose lines name no account, or 0 if it is unknown. */
   account = 0;
-  /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
+  /** If set, protocol lines are sent after the messages, because the last line is the error that closes the
+   *  connection. */
   linesLast = false;
   #isHeld = false;
-  /** Bytes per second that the driver lets the socket send; 0: no limit. */
+  /** The bytes per second at which the driver paces the socket, or 0 for no limit. */
   rateMax = 0;
-  /** Writes a warning to the log, with the name of the peer. */
+  /** Logs a warning that names the peer. */
   warn: (text: string) => void = () => {};
   readonly #warned = new Set<string>();
   #trafficClasses: readonly TrafficClass[] = [];
@@ -60,11 +67,11 @@ export class FlowQueue {
   #unsorted = new UnsortedMessages();
   /** Messages that the peer has returned. They are not sent before putBack(). */
   #returned = new WaitingMessages();
-  /** In-flight messages whose flows a reload has replaced. They go first, so that no later message passes
-   *  them. */
+  /** In-flight messages whose flows a reload has replaced. They are finished first, so that no later message
+   *  overtakes them. */
   #leftOver: InFlightMessage[] = [];
   #messages = 0;
-  /** The part of `heldBytes` that is for tables. */
+  /** The part of `heldBytes` that is bookkeeping. */
   #tableBytes = 0;
   readonly #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
@@ -79,7 +86,7 @@ export class FlowQueue {
   constructor(
     readonly host: FlowHost,
     public options: LinkOptions,
-    /** Messages name their account, as between gateways. */
+    /** True if messages name their account, as they do between gateways. */
     private readonly namesAccounts: boolean,
   ) {
     this.drops = new Drops(host);
@@ -91,12 +98,12 @@ export class FlowQueue {
     return this.#trafficClasses;
   }
 
-  /** Whether messages wait, whatever room the transport has. */
+  /** Whether messages are held back even if the transport has room. */
   get isHeld(): boolean {
     return this.#isHeld;
   }
 
-  /** Begins or ends an outage, in which messages are held. */
+  /** Starts or stops holding messages for an outage. */
   hold(isHeld: boolean): void {
     if (isHeld !== this.#isHeld) this.#publisher.noteOutage(isHeld, this.host.now());
     this.#isHeld = isHeld;
@@ -121,12 +128,12 @@ export class FlowQueue {
     return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
   }
 
-  /** Whether the link holds more than its part of `max_backlog`. */
+  /** Whether the link holds more than its share of `max_backlog`. */
   get isOverBound(): boolean {
     return this.heldBytes > this.host.backlogBound.linkBytesMax();
   }
 
-  /** Whether the link would hold more than that, or than `pendingMax`, with `moreBytes` added. */
+  /** Whether adding `moreBytes` would exceed `pendingMax` or the link's share of `max_backlog`. */
   isFull(moreBytes: number, pendingMax: number): boolean {
     return this.heldBytes + moreBytes > Math.min(pendingMax, this.host.backlogBound.linkBytesMax(moreBytes));
   }
@@ -148,12 +155,13 @@ export class FlowQueue {
     );
   }
 
-  /** How long a message added at `since` has waited since the link last stalled. */
+  /** Returns how long a message that was added at `since` has waited, counting only the time after the last
+   *  stall in which the link was sending. */
   waitedMillis(since: Millis): Millis {
     return this.#movedAt - Math.max(since, this.#stallEndedAt);
   }
 
-  /** Names a flow in which messages wait, for an operator. */
+  /** Describes a non-empty flow for an operator. */
   describe(flow: Flow): string {
     const buf = this.#publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
     return this.#publisher.describe(buf, this.#line);
@@ -164,8 +172,8 @@ export class FlowQueue {
     return this.#unsorted.count > 0;
   }
 
-  /** Applies new options and begins to sort the waiting messages again. Those that `isDenied` selects are
-   *  removed then, and none of them is sent meanwhile. */
+  /** Applies new options, and starts to sort the queued messages again if necessary. Messages that `isDenied`
+   *  selects are removed during that sort, and none of them is sent in the meantime. */
   configure(options: LinkOptions, isDenied?: IsDenied): void {
     const before = this.options;
     this.options = options;
@@ -178,14 +186,14 @@ export class FlowQueue {
     this.sortOn();
   }
 
-  /** Keeps a message that the peer has sent back, until putBack(). */
+  /** Stores a message that the peer has returned, until putBack() is called. */
   keepReturned(message: Uint8Array): void {
     this.#returned.push(message, this.host.now());
     this.#hold(memoryOf(message.length, 1));
   }
 
-  /** Prepares for a new peer: drops the protocol lines, and puts the returned messages, then `unsent`, and
-   *  then those in flight before those that wait. */
+  /** Prepares the queue for a new peer after a failover. It drops the protocol lines, and puts these messages
+   *  at the front, in this order: the returned messages, `unsent`, and the partly sent messages. */
   putBack(unsent: readonly Uint8Array[]): void {
     this.bytes -= this.#lines.bytes;
     this.#lines.dropAll();
@@ -220,7 +228,7 @@ export class FlowQueue {
     this.#reset();
   }
 
-  /** Sorts the next slice of the backlog. Call it in each turn while `isSorting`. */
+  /** Sorts the next slice of the backlog. It must be called in each turn while `isSorting` is true. */
   sortOn(steps = SLICE_STEPS): void {
     if (!this.isSorting) return;
     for (let left = steps; left > 0 && this.isSorting; )
@@ -298,7 +306,7 @@ export class FlowQueue {
     return this.isSorting ? this.#unsorted.append(size, since) : this.#addToFlow(buf, size, since);
   }
 
-  /** For the message that `#line` has just read. */
+  /** Records the message that `#line` has just read in its flow. The caller must copy the bytes. */
   #addToFlow(buf: Uint8Array, size: number, since: Millis): Flow {
     const publisher = this.#publisher;
     if (this.isFair) publisher.read(buf, this.#line, this.account);
@@ -327,7 +335,8 @@ export class FlowQueue {
 
   // ---- sending ----
 
-  /** Call it when the transport takes bytes, whether from the queue or from the output ahead of it. */
+  /** Must be called whenever the transport takes bytes, whether from the queue or from the output ahead of
+   *  it. */
   moves(bytes = 0): void {
     const now = this.host.now();
     if (!this.isHeld) this.#drainRate.sent(bytes, now);
@@ -378,8 +387,8 @@ export class FlowQueue {
     return to;
   }
 
-  /** Sends the next fragment of a large message, and returns its bytes; 0 if no message waits. Call it only
-   *  when next() has just returned null. */
+  /** Sends the next fragment of a large message and returns its size, or 0 if there is nothing to send. It
+   *  may be called only when next() has just returned null. */
   sendFragment(transport: FragmentWriter): number {
     if (!this.#hasSorted || this.isHeld) return 0;
     const isLeftOver = this.#leftOver.length > 0;
@@ -397,13 +406,14 @@ export class FlowQueue {
     if (isLeftOver) this.#leftOver.shift();
     else this.#sorted.scheduler.update(flow);
     flow.forgetRedeliveriesIfEmpty();
-    // Its memory was held until now.
+    // The whole message's memory was held until now, and #finished() subtracts its size from `bytes` too.
     this.bytes += to;
     this.#finished(to);
     return to - from;
   }
 
-  /** Returns the message of which a fragment is sent for this flow, whose next message is large. */
+  /** Returns the message whose fragment is sent in this flow's turn. That is the flow's own large message, or
+   *  another message that must finish first to make room at the peer. */
   #inFlightOf(flow: Flow): InFlightMessage {
     const inFlight = flow.inFlight ?? this.inFlight.obstacleFor(flow);
     if (inFlight !== null) return inFlight;
@@ -430,7 +440,7 @@ export class FlowQueue {
 
   // ---- dropping ----
 
-  /** Drops the messages that are older than the `max_age` of their traffic class, also while the link sends
+  /** Drops the messages that are older than their traffic class's `max_age`, even while the link sends
    *  nothing. */
   expire(now: Millis): void {
     for (const { options, backlogs } of this.#trafficClasses) {
@@ -447,9 +457,10 @@ export class FlowQueue {
     return isTooOld;
   }
 
-  /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it was. That begins
-   *  only after a wait that a gateway does not allow either, because a pull consumer counts every copy
-   *  towards its batch. After the drop numbered `lastDrop`, a copy is sent, which ends a long turn. */
+  /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it did. A pull
+   *  consumer counts every copy towards its batch, so dropping starts only after a wait that a plain gateway
+   *  would not survive either. Once the count of drops reaches `lastDrop`, a copy is sent, to keep the turn
+   *  short. */
   #dropRedundant(flow: Flow, redeliveries: Redeliveries, lastDrop: number): boolean {
     const publisher = this.#publisher;
     const buf = publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
@@ -484,16 +495,17 @@ export class FlowQueue {
     }
   }
 
-  /** Whether the link drops messages at its part of `max_backlog`, because it is too slow for a pause. That
-   *  would hold up all accounts while the nats-server's buffer grows, and lose all their backlogs when its
-   *  PINGs or a write time out. */
+  /** Whether a tunnel's link is too slow for pausing the nats-server, and so drops messages at its share of
+   *  `max_backlog`. A pause would hold up all accounts while the server's buffer grows, and all their
+   *  backlogs would be lost when a PING or a write times out. */
   get sheds(): boolean {
     const { sourceDeadlineMillis } = this.options;
     if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting) return false;
     return this.#drainRate.bytesIn(sourceDeadlineMillis) < Math.min(this.bytes, SERVER_PENDING_BYTES);
   }
 
-  /** Keeps such a link within its part, by dropping from the longest queue. Source: RFC 8290 §4.1. */
+  /** Keeps a link that `sheds` within its share, by dropping from the largest backlog. Source: RFC 8290
+   *  §4.1. */
   shed(): void {
     if (!this.isOverBound || !this.sheds) return;
     // A reload can lower the limit by millions of messages.
@@ -503,13 +515,13 @@ export class FlowQueue {
   }
 
   drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
-    // The oldest message may be recorded as sent already.
+    // The oldest message may already be recorded as sent.
     if (which === "oldest") flow.redeliveries?.clear();
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
-  /** Drops the newest messages of the largest account's largest flow for as long as `isNeeded`. Size is
-   *  measured in memory, as the limit is. Returns false if no message waits. */
+  /** Drops the newest messages from the largest account's largest flow for as long as `isNeeded` returns
+   *  true. Sizes are measured as memory, like the limit. Returns false if there is nothing to drop. */
   shorten(isNeeded: () => boolean): boolean {
     if (this.accounts.size === 0) return false;
     const [{ backlogs }] = largestOf(this.accounts.values(), ({ bytes, messages }) =>
@@ -522,7 +534,7 @@ export class FlowQueue {
     return true;
   }
 
-  /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
+  /** Drops all queued messages and counts them as lost, because the connection has closed. */
   close(): void {
     for (const list of [...this.#flows, ...this.#unsorted.all]) this.drops.all(list);
     this.#unsorted = new UnsortedMessages();
@@ -549,7 +561,7 @@ function redundantCopies(account: string, consumer: string): string {
   );
 }
 
-/** The options that decide where a message waits. */
+/** Returns the options that decide how messages are sorted. */
 function sortingOf({ trafficClasses, weights, isFair = true }: LinkOptions): unknown {
   return { trafficClasses, weights, isFair };
 }

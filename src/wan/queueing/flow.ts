@@ -1,4 +1,8 @@
-// A flow: waiting messages that are sent in the order of their arrival.
+// A flow is a sequence of queued messages that are always sent in their order of arrival. Each message has a
+// sequence number that is unique within its queue.
+//
+// A flow can also follow other flows, its leaders, which means that it must not overtake certain of their
+// messages. When the scheduler chooses such a flow, the leader sends in its place.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
@@ -8,7 +12,8 @@ import type { Redeliveries } from "./redeliveries.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
-/** A large message that crosses in fragments. It has left its flow's messages, so nothing can drop it. */
+/** A large message that is being sent in fragments. It is no longer in its flow's list, so no limit can drop
+ *  it. */
 export interface InFlightMessage {
   readonly flow: Flow;
   readonly channel: number;
@@ -19,16 +24,16 @@ export interface InFlightMessage {
 }
 
 export class Flow extends WaitingMessages {
-  /** The flow's oldest message, if a fragment of it was sent. */
+  /** The flow's oldest message, while it is being sent in fragments. */
   inFlight: InFlightMessage | null = null;
-  /** The share in which the flow waits; null while it is empty. Only the scheduler sets it. */
+  /** The share in which the flow is scheduled, or null while it is empty. Only the scheduler sets it. */
   share: Share | null = null;
-  /** The number of the last message that is catch-up traffic. */
+  /** The sequence number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
   /** Null unless a consumer has repeated a delivery in this flow. */
   redeliveries: Redeliveries | null = null;
-  /** The flows that this flow follows. Its messages from the number `first` on must not pass those of the
-   *  leader up to the number `last`. */
+  /** The flows that this flow follows. This flow's messages from sequence number `first` on must not overtake
+   *  the leader's messages up to `last`. */
   #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
 
   constructor(
@@ -47,13 +52,13 @@ export class Flow extends WaitingMessages {
     return this.oldestNumber <= this.lastCatchUp;
   }
 
-  /** The sequence number of the oldest message; Infinity without one. */
+  /** The oldest message's sequence number, or Infinity if the flow is empty. */
   get oldestNumber(): number {
     return this.inFlight?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
   }
 
-  /** Keeps this flow's messages from `first` on behind the older ones of `leader` up to `last`. It is for
-   *  messages that may have one publisher, although they wait in two flows. */
+  /** Keeps this flow's messages from `first` on behind the leader's older messages up to `last`. This
+   *  preserves the order of messages that may come from one publisher but are in different flows. */
   follow(leader: Flow, last = leader.lastNumber, first = 0): void {
     if (leader === this || leader.oldestNumber > last) return;
     this.#leaders ??= new Map();
@@ -64,15 +69,16 @@ export class Flow extends WaitingMessages {
       this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
   }
 
-  /** Keeps this flow's messages from `first` on behind all that a new message of `other` would wait for. */
+  /** Keeps this flow's messages from `first` on behind everything that a new message in `other` would wait
+   *  for. */
   followNextOf(other: Flow, first: number): void {
     this.follow(other, other.lastNumber, first);
     for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
   }
 
-  /** The flow with the oldest message that must be sent before this flow's next one; null if there is none.
-   *  It sends in this flow's place, so no flow is ever blocked. Its message is older, so there is no
-   *  cycle. */
+  /** The leader with the oldest message that must be sent before this flow's next message, or null if there
+   *  is none. The leader sends in this flow's place, so no flow is ever blocked. Its message is always older,
+   *  so there can be no cycle. */
   get leader(): Flow | null {
     if (this.#leaders === null) return null;
     const own = this.oldestNumber;
@@ -85,14 +91,14 @@ export class Flow extends WaitingMessages {
     return oldest === this ? null : oldest;
   }
 
-  /** Call it when a message has left. An empty flow has caught up, and holds no redundant copy. */
+  /** Must be called after a message has left. An empty flow has caught up and holds no redundant copies. */
   forgetRedeliveriesIfEmpty(): void {
     if (this.redeliveries === null || !this.isEmpty) return;
     this.redeliveries.clear();
     this.redeliveries = null;
   }
 
-  /** Call it for a flow that gets no further messages. */
+  /** Must be called when the flow is discarded, to release its bookkeeping memory. */
   forgetLeaders(): void {
     for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
   }
@@ -108,8 +114,9 @@ export class Flow extends WaitingMessages {
     this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
-  /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`.
-   *  Tenants decide how many those are, so the answer is also yes if there are too many to visit. */
+  /** Whether this flow and its direct and indirect leaders together hold more than `bytesMax`. The flow
+   *  `except` is not visited. Tenants control the number of leaders, so the result is also true if there are
+   *  too many to visit. */
   exceeds(bytesMax: number, except: Flow): boolean {
     const flows = new Set<Flow>([this]);
     let sum = 0;

@@ -1,4 +1,4 @@
-// What the queue of a link uses of its server.
+// What a link's queue needs from its server.
 
 import type { TrafficMeter } from "../../access/border/traffic-meter.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -11,6 +11,6 @@ export interface FlowHost {
   readonly meter: TrafficMeter | null;
   isSystem(account: number): boolean;
   now(): Millis;
-  /** Converts a time of now() to milliseconds since 1970. */
+  /** Converts a value of now() to milliseconds since 1970. */
   dateOf(at: Millis): Millis;
 }

@@ -1,5 +1,5 @@
-// The large messages of a link that cross in fragments now. The peer holds each one until it is complete, so
-// their sizes together must stay within the limit that the peer has announced.
+// Tracks the large messages that a link is currently sending in fragments. The peer buffers each message
+// until it is complete, so their total size must stay within the limit that the peer has announced.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { ACCOUNT_PART, WHOLE_BYTES_MAX } from "./constants.ts";
@@ -9,20 +9,21 @@ import { CHANNELS_MAX } from "./fragment.ts";
 export class InFlightMessages {
   /** The oldest first. */
   readonly all = new Set<InFlightMessage>();
-  /** The peer's limit in bytes; 0: it takes no fragments. Set by the driver. */
+  /** The peer's limit in bytes, or 0 if it accepts no fragments. The driver sets it. */
   bytesMax = 0;
   /** See Egress.promptBytes. */
   promptBytes = 0;
   #bytes = 0;
-  /** Channels that were used before. All higher ones are free too. */
+  /** Released channels. Once this list is empty, `all.size` is the lowest free channel. */
   readonly #freeChannels: number[] = [];
 
-  /** @hot Whether a message of this size crosses in fragments. */
+  /** @hot Whether a message of this size is sent in fragments. */
   isLarge(size: number): boolean {
     return size > WHOLE_BYTES_MAX && size > this.promptBytes && size <= this.bytesMax;
   }
 
-  /** Returns the message that must be finished before the flow can begin its next one; null if it can. */
+  /** Returns the message that must be finished before the flow can start its next one, or null if it can
+   *  start now. */
   obstacleFor({ backlog: { account }, nextBytes }: Flow): InFlightMessage | null {
     const own = this.all.values().find(({ flow }) => flow.backlog.account === account);
     if (own !== undefined && account.inFlightBytes + nextBytes > this.bytesMax * ACCOUNT_PART) return own;
@@ -30,7 +31,7 @@ export class InFlightMessages {
     return hasRoom ? null : (own ?? this.all.values().next().value!);
   }
 
-  /** Takes the flow's oldest message, and gives it a channel. */
+  /** Removes the flow's oldest message from its list and assigns it a channel. */
   begin(flow: Flow): InFlightMessage {
     const { nextNumber: number, nextSince: since } = flow;
     const message = new Uint8Array(flow.nextBytes);
@@ -42,7 +43,7 @@ export class InFlightMessages {
     return flow.inFlight;
   }
 
-  /** Call it after the last fragment, or when the connection has closed. */
+  /** Must be called after the last fragment, or when the message is abandoned. */
   end(inFlight: InFlightMessage): void {
     const { flow, channel, message } = inFlight;
     this.all.delete(inFlight);

@@ -1,10 +1,10 @@
-// When the backlog of a link is too large, and which accounts must add no more to it.
+// Decides when a router's link has too large a backlog, and which accounts must stop adding to it.
 
 import { CROWDED, SMALL_BYTES, SMALL_PART, SURPLUS } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
-/** Whether the link holds more than `pendingMax` bytes, or than its part of `max_backlog`, and the account is
- *  one of the causes. */
+/** Whether the link exceeds `pendingMax` or its share of `max_backlog`, and the account contributes
+ *  substantially to that. */
 export function isOverLimit(queue: FlowQueue, account: string, pendingMax: number): boolean {
   const { heldBytes, accounts, host } = queue;
   const limit = Math.min(pendingMax, host.backlogBound.linkBytesMax());
@@ -13,8 +13,8 @@ export function isOverLimit(queue: FlowQueue, account: string, pendingMax: numbe
   return heldBytes > limit && ownBytes > (heldBytes > limit * CROWDED ? Math.min(small, SMALL_BYTES) : small);
 }
 
-/** Whether to pause the account's sources. Never if the pause would not end: because the link is stalled, or
- *  because sources that cannot be paused keep it over its limit. */
+/** Whether to pause the account's sources. They are not paused if the pause would never end, either because
+ *  the link is stalled or because sources that cannot be paused keep it over its limit. */
 export function pauses(queue: FlowQueue, account: string, pendingMax: number): boolean {
   return (
     isOverLimit(queue, account, pendingMax) && queue.unpausedBytes <= pendingMax * SURPLUS && !queue.isStalled

@@ -3,8 +3,12 @@
 
 import type { Millis } from "../../lib/clock.ts";
 
-/** max_age: waited too long. max_pending: too many bytes waited. closed: still waited when the connection
- *  ended. unconfirmed: sent, but not acknowledged when the peer was given up; some may have arrived. */
+/** Why a message was lost:
+ *  - `max_age`: it waited too long.
+ *  - `max_pending`: too many bytes were queued.
+ *  - `closed`: it was still queued when the connection ended.
+ *  - `unconfirmed`: it was sent, but still unacknowledged when we gave up on the peer. It may have
+ *  arrived. */
 export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
@@ -23,7 +27,7 @@ export class Losses {
   readonly #counts = new Map<string, Loss>();
   /** Number of dropped messages. */
   messages = 0;
-  /** How many of them were too old, or too many. */
+  /** How many of the messages were dropped for `max_age` or `max_pending`. */
   forSlowness = 0;
   /** When the last message was dropped. */
   lastAt: Millis = Number.NEGATIVE_INFINITY;
@@ -70,7 +74,7 @@ const OVER_MILLIS: Millis = 10_000;
 
 /** Notices when a link begins to drop messages, and when it keeps up again. */
 export class LossPeriod {
-  /** When the current period began; null: nothing is being lost. */
+  /** When the current period began, or null while nothing is being lost. */
   since: Millis | null = null;
   /** The total of lost messages when this period began, and at the last call of update(). */
   #before = 0;
@@ -84,7 +88,8 @@ export class LossPeriod {
     return this.since === null ? 0 : this.losses.forSlowness - this.#before;
   }
 
-  /** Must be called several times a second. Returns a log line when a period begins or ends, else null. */
+  /** Must be called several times per second. Returns a log line when a period begins or ends, and otherwise
+   *  null. */
   update(now: Millis): string | null {
     const messages = this.losses.forSlowness;
     if (messages > this.#seen) {

@@ -1,17 +1,17 @@
-// Options of the queue in which messages wait for a slow link, as plain values.
+// The options of a link's fair queue.
 
 import type { Millis } from "../../lib/clock.ts";
 
 export interface TrafficClassOptions {
   readonly name: string;
-  /** Only messages of these accounts and subjects; null: all. */
+  /** The class takes only messages that match these accounts and subjects. A null list matches everything. */
   readonly accounts: readonly string[] | null;
   readonly subjects: readonly string[] | null;
   /** Traffic classes with a higher priority are sent first. */
   readonly priority: number;
-  /** A message that waited longer is dropped; 0: no limit. */
+  /** A message that has waited longer than this is dropped. 0 means no limit. */
   readonly maxAgeMillis: Millis;
-  /** Bytes of all messages that may wait in this traffic class; 0: only the limit of the link applies. */
+  /** The maximum queued bytes in this traffic class. With 0, only the link's limit applies. */
   readonly pendingMax: number;
   /** Which messages to drop when the traffic class is full. */
   readonly drops: "oldest" | "newest";
@@ -21,21 +21,21 @@ export interface LinkOptions {
   /** A message belongs to the first traffic class that matches. The last one has neither accounts nor
    *  subjects. */
   readonly trafficClasses: readonly TrafficClassOptions[];
-  /** Each account's share of the link while other accounts have a backlog too, by name. The default is 1. */
+  /** The weights by account name, which divide a congested link among the accounts. The default is 1. */
   readonly weights: ReadonlyMap<string, number>;
-  /** False: all messages wait in the order of their arrival, and neither traffic classes nor weights
+  /** If false, all messages are sent in their order of arrival, and neither traffic classes nor weights
    *  apply. */
   readonly isFair?: boolean | undefined;
-  /** Bytes per second that the connection may send; absent: no limit. */
+  /** The bytes per second that the connection may send. There is no limit if it is absent. */
   readonly rateMax?: number | undefined;
-  /** For a tunnel, whose only source is its nats-server: that server closes the connection if a write blocks
-   *  for this long. See `sheds` in flow-queue.ts. */
+  /** The write deadline of a tunnel's nats-server, which closes the connection if a write blocks for this
+   *  long. A router leaves it unset. See `sheds` in flow-queue.ts. */
   readonly sourceDeadlineMillis?: Millis;
-  /** Price of 10^9 bytes on the wire; 0: unknown. */
+  /** The price of 10^9 bytes on the wire, or 0 if it is unknown. */
   readonly pricePerGb: number;
 }
 
-/** The traffic class of all messages that belong to no other. It drops nothing. */
+/** The traffic class for messages that match no other. It has no limits of its own. */
 export const DEFAULT_TRAFFIC_CLASS: TrafficClassOptions = {
   name: "default",
   accounts: null,

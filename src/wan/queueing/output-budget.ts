@@ -1,7 +1,6 @@
-// Limits the time that a turn spends on slow output, for all connections together: compression, snapshots of
-// interest, large backlogs, and answers to handshakes. Each piece of such work, usually the flush of one
-// link, is a *job*. When the turn's time is used up, further jobs wait in a queue for later turns.
-// README.md explains turns.
+// Limits the time that one turn of the event loop spends on slow output, across all connections: compression,
+// interest snapshots, large backlogs and handshake responses. Each piece of such work, usually one link's
+// flush, is a job. Once the turn's time is used up, further jobs are queued for later turns.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import {
@@ -22,7 +21,7 @@ export class OutputBudget {
   /** The waiting jobs. Each is queued only once, however often run() is called for it. */
   readonly #queue = new TurnQueue<() => void>();
   #leftMillis = OUTPUT_MILLIS;
-  /** When the time of the running job ends; NEVER between jobs. */
+  /** When the running job's time is up, or NEVER between jobs. */
   #until = NEVER;
 
   constructor(private readonly clock: Clock) {}
@@ -36,17 +35,18 @@ export class OutputBudget {
     return this.#until !== NEVER && this.clock.now() >= this.#until;
   }
 
-  /** Whether even a small flush is charged: that of number `index` of `count`, in a turn that began then. */
+  /** Whether even a small flush must be charged to the budget. The flush is number `index` of the `count`
+   *  flushes in a turn that started at `startedAt`. */
   isCrowded(index: number, count: number, begunAt: Millis): boolean {
     return count > QUICK_LINKS_MAX || (index > 0 && this.clock.now() - begunAt > QUICK_MILLIS);
   }
 
-  /** Runs the job now if this turn has time left or the job `isUrgent`; otherwise in a later turn. `region`
-   *  is the region of the job's session. */
+  /** Runs the job now if this turn has time left or the job `isUrgent`, and otherwise in a later turn.
+   *  `region` names the remote region of the job's session. */
   run(job: () => void, isUrgent = false, region: string | null = null): void {
     if (this.#leftMillis <= 0 && !isUrgent) return this.queue(job, region);
     this.#queue.served(job);
-    // A job within a job uses the time of the outer one.
+    // A nested job is charged to the outer job.
     if (this.#until !== NEVER) return job();
     this.#until = this.clock.now() + this.#leftMillis;
     try {

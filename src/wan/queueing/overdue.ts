@@ -1,4 +1,4 @@
-// Finds messages that wait in a queue for longer than their senders do.
+// Finds queued messages that have waited so long that their senders have probably timed out, for monitoring.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -8,21 +8,21 @@ import type { FlowQueue } from "./flow-queue.ts";
 import { FlowKind, Publisher } from "./publisher.ts";
 import { WrittenLine } from "./written-line.ts";
 
-/** Many clients give up a request after this time. Even over a satellite, a round trip takes only a third of
- *  it. */
+/** Many clients time out a request after this long. Even a satellite round trip takes only a third of it. */
 export const LATE_MILLIS: Millis = 2_000;
 
-/** A consumer that works off a stream asks for seconds of messages at once. */
+/** The threshold for deliveries is higher, because a consumer that works through a stream requests several
+ *  seconds' worth of messages at once. */
 const CONSUMER_MILLIS: Millis = 10_000;
 
 export interface Overdue {
   readonly account: string;
-  /** In words, such as "its clients' messages". */
+  /** A description such as "its clients' messages". */
   readonly flow: string;
   readonly waitedMillis: Millis;
 }
 
-/** Returns the overdue flow of a gateway's queue that has waited longest; null if there is none. The time
+/** Returns the overdue flow that has waited longest in a gateway's queue, or null if none is overdue. Time
  *  before `since` does not count. */
 export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue | null {
   const waitOf = ({ nextSince }: Flow): Millis => now - Math.max(nextSince, since);
@@ -41,7 +41,8 @@ export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue
   return null;
 }
 
-/** Nobody waits for a mirror, a source or a replica that catches up, and each limits its own backlog. */
+/** Returns how long a message may wait. Mirrors, sources and replicas that catch up are never overdue,
+ *  because nobody waits for them and each limits its own backlog. */
 function allowedMillis(publisher: Publisher, buf: Uint8Array): Millis {
   const { kind, subjectFrom, subjectTo } = publisher;
   if (kind === FlowKind.CatchUp) return NEVER;

@@ -1,14 +1,14 @@
-// The age of the oldest pending byte for one peer. Stream positions are recorded from time to time while
-// bytes are pending, so that bytes need no timestamps.
+// Estimates the age of a connection's oldest pending byte. It samples the stream position from time to time,
+// so that the bytes themselves need no timestamps.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
-/** Maximum number of recorded positions. With this many, the error of an age is about a sixteenth of the
- *  oldest age. */
+/** The maximum number of samples. With this many, an age is accurate to about a sixteenth of the oldest
+ *  age. */
 const MARKS_MAX = 32;
 
-/** The byte counts of an output buffer: sent, and written. */
+/** How many bytes an output buffer has sent, and how many were written to it. */
 interface Stream {
   readonly sentBytes: number;
   readonly position: number;
@@ -39,8 +39,8 @@ export class PendingAge {
     this.#marks = marks;
   }
 
-  /** Returns the age in milliseconds; 0 if nothing is pending, or if nothing was pending at the last call of
-   *  record(). */
+  /** Returns the age in milliseconds. It is 0 if nothing is pending, or if nothing was pending at the last
+   *  call to record(). */
   millis({ sentBytes, queue = null }: Omit<Stream, "position">, now: Millis): Millis {
     if (queue !== null && queue.bytes > 0) return queue.ageMillis();
     const oldest = this.#marks.find(({ position }) => position > sentBytes);
@@ -48,7 +48,7 @@ export class PendingAge {
   }
 }
 
-/** Returns the mark, neither first nor last, whose neighbours are closest to each other in time. */
+/** Returns the index of the inner mark whose two neighbors are closest together in time. */
 function leastUseful(marks: readonly Mark[]): number {
   let least = 1;
   let shortest = Number.POSITIVE_INFINITY;

@@ -1,17 +1,18 @@
-// Tells from a written message who has published it. NATS promises order for each publisher and for nothing
-// else, so the publisher decides in which flow the message waits:
+// Works out who published an outgoing message. NATS guarantees order only per publisher, so this decides the
+// account whose share of the link the message uses, and the flow in which it waits:
 //
-//   message                                            account      flow
-//   what clients publish, request and acknowledge      their own    one for all: they cannot be told apart
-//   a call of JetStream's API or an imported service   the caller   that of its clients
-//   a call that names no known account                 nobody's     one for each name
-//   a call whose caller is not proven                  exporter's   that of its clients; nobody's for the API
-//   a delivery of a consumer, a mirror or a source     its own      that consumer
-//   a consumer's heartbeat or end of a batch           its own      behind the deliveries to its subject
-//   Raft; the messages for a replica that catches up   on the wire  that subject
-//   a response of JetStream's API                      system       by its type, size and requesting server
+//   message                                       account        flow
+//   a client's publish, request or ack            its own        one for all clients, as they look alike
+//   a call to JetStream or an imported service    the caller     the clients' flow
+//   a call that names an unknown account          "(not known)"  one per name
+//   a call whose caller is not proven             the exporter   the clients' flow
+//   the same, in the system account               "(not known)"  the clients' flow
+//   a delivery to a consumer, mirror or source    its own        one per consumer
+//   a consumer's heartbeat or end of batch        its own        that of the deliveries to its subject
+//   Raft, or a replica's catch-up                 its own        one per subject
+//   a JetStream API response                      system         one per type, size and requesting server
 //
-// Raft groups, catch-ups and responses do not name the account for which the servers send them. See
+// Raft messages, catch-ups and responses do not name the tenant on whose behalf the servers send them. See
 // docs/develop/decisions/0060-flows.md.
 
 import { DOT, SP, ZERO } from "../../lib/ascii.ts";
@@ -37,9 +38,10 @@ import type { WrittenLine } from "./written-line.ts";
 export const FlowKind = {
   Clients: 0,
   Consumer: 1,
-  /** A status that only consumers send. */
+  /** A status message that only consumers send, such as an idle heartbeat. */
   Status: 2,
-  /** It is a consumer's if deliveries to its subject wait, and else counts as a client's message. */
+  /** Any other status message. It belongs to a consumer if deliveries to its subject are queued, and
+   *  otherwise counts as a client's message. */
   OtherStatus: 3,
   Raft: 4,
   MetaLog: 5,
@@ -50,7 +52,7 @@ export const FlowKind = {
 } as const;
 export type FlowKind = (typeof FlowKind)[keyof typeof FlowKind];
 
-/** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
+/** The length of `NATS/1.0`, with which headers begin. A status may follow after a space. */
 const VERSION_BYTES = 8;
 /** What a consumer sends while it has nothing to deliver. Source: consumer.go of nats-server. */
 const IDLE_STATUSES = [
@@ -64,62 +66,65 @@ const META_LOG = bytesOf("$NRG.AE._meta_");
 /** A Raft follower gets older entries of the log at this inbox. Source: raft.go of nats-server. */
 const RAFT_CATCH_UP = bytesOf("$NRG.CR.");
 
-/** Responses of up to 2^this bytes share a flow. Each doubling of the size has another one. */
+/** Responses smaller than 2 to this power share a flow. Above that, each doubling of the size has its own
+ *  flow. */
 const SMALL_RESPONSE_BITS = 11;
 /** Length of `_R_.` and the token that names the requester's server. */
 const REQUESTER_BYTES = 10;
 /** A response begins with its type, such as `{"type":"io.nats.jetstream.api.v1.stream_info_response"`. This
- *  many bytes tell the types apart, and hold nothing else. */
+ *  many bytes are enough to distinguish the types, and contain nothing else. */
 const TYPE_BYTES = 49;
 const TYPE_FIELD = bytesOf('{"type":"io.nats.');
 
-/** The account of all calls whose real account is not known. They have one share together. No real
- *  account has a space in its name. */
+/** The pseudo-account in which all calls with an unknown or unproven caller share one share of the link. No
+ *  real account has a space in its name. */
 export const UNKNOWN_ACCOUNT = "(not known)";
 
-/** The one account of a queue that keeps all messages in the order of their arrival. */
+/** The pseudo-account of every message when fair queueing is turned off. */
 export const ALL_ACCOUNTS = "(all accounts)";
 
-/** Returns the key of the flow in which the calls of an account wait while its name is not known. */
+/** Returns the key of the flow that holds an account's calls while this server does not know the account. */
 export function callerKeyOf(name: string): number {
   const bytes = bytesOf(name);
   return hashBytes(0, bytes, 0, bytes.length);
 }
 
-/** The result of the last read(). */
+/** Classifies one message at a time. The fields hold the result of the latest read(). */
 export class Publisher {
-  /** The account in whose share the message waits; "" if its name is not known. */
+  /** The account whose share of the link the message uses, or "" if its name is unknown. */
   account = "";
   isSystem = false;
   /** The account in which the message travels, and whether that is the system account. */
   wireAccount = "";
   isSystemOnWire = false;
-  /** An account that the headers name as the caller, without proof; "" for none. */
+  /** The account that the headers name as the caller without proof, or "" if there is none. */
   claimedCaller = "";
-  /** Whether the message may be a call by `claimedCaller` all the same: one that wants no response, or a
-   *  traced one. */
+  /** Whether the message could nevertheless be a real call by `claimedCaller`, such as a traced call or a
+   *  call that expects no response. */
   mayBeCall = false;
   kind: FlowKind = FlowKind.Clients;
-  /** Identifies the flow within its account. Flows whose keys collide become one, which keeps their order. */
+  /** Identifies the flow within its account. If two keys collide, the flows merge, which still preserves
+   *  order. */
   flowKey = 0;
-  /** Identifies the subject; set unless `kind` is Clients. */
+  /** A hash of the subject. It is not set if `kind` is Clients. */
   subjectKey = 0;
   /** The subject, without its routing prefixes. */
   subjectFrom = 0;
   subjectTo = 0;
   #replyFrom = 0;
-  /** The rest of a delivery's reply, after the name of its consumer. */
+  /** The range of a delivery's reply subject that follows the consumer's name. */
   #numbersFrom = 0;
   #numbersTo = 0;
-  /** The dates at which the link's last outage began, and by which its consumers should have recovered. */
+  /** When the link's last outage began, and when its consumers should have recovered, in milliseconds since
+   *  1970. */
   #outageFrom = Number.POSITIVE_INFINITY;
   #recoveredAt = Number.POSITIVE_INFINITY;
 
   constructor(private readonly host: FlowHost) {}
 
-  /** @hot `linkAccount`: the id of the account of a link that has only one, and whose lines name none.
-   *  Without `readsCaller`, a call counts for the account in which it travels, and the time does not depend
-   *  on the size of the headers. */
+  /** @hot Classifies the message that `line` has just read. `linkAccount` is the account id for a link whose
+   *  lines name no account. If `readsCaller` is false, the headers are not searched, and a call is attributed
+   *  to the account in which it travels. */
   read(buf: Uint8Array, line: WrittenLine, linkAccount: number, readsCaller = true): void {
     const { accounts } = this.host;
     const namesAccount = line.accountTo > line.accountFrom;
@@ -139,7 +144,7 @@ export class Publisher {
     this.#replyFrom = replyFrom;
     this.#numbersFrom = consumerTo;
     this.#numbersTo = replyTo;
-    // The lines of a route have other forms, which WrittenLine does not read. They stay in one order.
+    // A route's lines have other forms, which WrittenLine cannot read, so they all stay in one flow.
     if (!namesAccount && id === 0) this.kind = FlowKind.Clients;
     else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
     if (this.kind === FlowKind.Clients) return;
@@ -148,7 +153,7 @@ export class Publisher {
     else if (this.kind === FlowKind.Responses) this.flowKey = responseKeyOf(buf, line, this.subjectFrom);
   }
 
-  /** In place of read(), puts any message into the one flow of ALL_ACCOUNTS. */
+  /** Replaces read() when fair queueing is off. It assigns the message to the single flow of ALL_ACCOUNTS. */
   readNothing(): void {
     this.account = this.wireAccount = ALL_ACCOUNTS;
     this.isSystem = this.isSystemOnWire = false;
@@ -157,8 +162,8 @@ export class Publisher {
     this.subjectFrom = this.subjectTo = 0;
   }
 
-  /** @hot Whether the message, which has entered the queue at `since`, is catch-up traffic. The sender of
-   *  such traffic slows down when it waits, and the rest of its messages stays in a stream. */
+  /** @hot Whether the message, which was queued at `since`, is catch-up traffic. Such traffic can safely
+   *  wait, because its sender slows down and leaves the remaining messages in the stream. */
   isCatchUp(buf: Uint8Array, since: Millis): boolean {
     const { kind } = this;
     if (kind === FlowKind.Raft) return startsWith(buf, this.subjectFrom, this.subjectTo, RAFT_CATCH_UP);
@@ -175,8 +180,9 @@ export class Publisher {
     return this.kind === FlowKind.Consumer && !(buf[at + 1] === ZERO + 1 && buf[at + 2] === DOT);
   }
 
-  /** Returns a text that is the same for all attempts of one consumer to deliver one stored message to one
-   *  subject; null if the message is no delivery. The time tells apart the messages of a recreated stream. */
+  /** Returns a key that is the same for all of a consumer's attempts to deliver one stored message to one
+   *  subject, or null if the message is not a delivery. The timestamp distinguishes the messages of a
+   *  recreated stream. */
   deliveryKey(buf: Uint8Array): string | null {
     if (this.kind !== FlowKind.Consumer) return null;
     const [, , sequence, , storedAt] = latin1TextOf(buf, this.#numbersFrom, this.#numbersTo).split(".", 5);
@@ -184,16 +190,16 @@ export class Publisher {
     return `${latin1TextOf(buf, this.subjectFrom, this.subjectTo)} ${consumer} ${sequence} ${storedAt}`;
   }
 
-  /** Call it when an outage begins or ends. A consumer that was up to date has fallen behind only because the
-   *  tunnel has stopped it, so its messages are as urgent as the core messages that have waited meanwhile.
-   *  That holds after the outage for as long as the outage has lasted. */
+  /** Must be called when an outage starts or ends. A consumer that was up to date falls behind only because
+   *  the tunnel has stopped it, so its messages remain as urgent as the core NATS messages that have waited
+   *  too. This exemption continues after the outage for about as long as the outage lasted. */
   noteOutage(hasBegun: boolean, now: Millis): void {
     const date = this.host.dateOf(now);
     if (hasBegun) this.#outageFrom = date - CATCH_UP_MILLIS;
     this.#recoveredAt = hasBegun ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
   }
 
-  /** @hot For a message that is no delivery. */
+  /** @hot Classifies a message that is not a consumer's delivery. */
   #kindOf(buf: Uint8Array, line: WrittenLine): FlowKind {
     const { subjectFrom: from, subjectTo: to } = this;
     if (this.account !== this.wireAccount) return FlowKind.Clients;
@@ -211,16 +217,17 @@ export class Publisher {
     return isServiceReply(buf, from, to) ? FlowKind.Responses : FlowKind.Clients;
   }
 
-  /** Any client can write the header that names a caller. It is proven only where a nats-server must have
-   *  written it: as the last header, either in the system account or beside a reply `_R_.`, which servers
-   *  refuse from clients. */
+  /** Reads the caller from the Nats-Request-Info header. Any client can forge that header, so the caller is
+   *  proven only where a nats-server must have written it. It must be the last header, and the message must
+   *  either travel in the system account or have a `_R_.` reply subject, which servers refuse from
+   *  clients. */
   #readCaller(buf: Uint8Array, line: WrittenLine, hasServiceReply: boolean): void {
     // A service may copy the headers of a request into its response.
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === this.account && !(this.isSystem && isFollowed)) return;
     const id = caller ? this.host.accounts.idOf(caller) : 0;
-    // An unknown name is invented, or is that of an account on a leaf node. It gets no share.
+    // An unknown name is either invented or belongs to an account on a leaf node. It gets no share.
     const isTenant = id !== 0 && !this.host.isSystem(id);
     if (caller && isTenant && !isFollowed && (this.isSystem || hasServiceReply)) {
       this.account = caller;
@@ -234,16 +241,16 @@ export class Publisher {
     if (!this.isSystem) return;
     const isCall = caller !== "" || hasServiceReply || isJetStreamApi(buf, this.subjectFrom, line.subjectTo);
     if (!isCall) return;
-    // Invented names must not get shares of their own, and malformed calls not that of the system account.
+    // Invented names must not get their own shares, and malformed calls must not use the system account's.
     this.account = UNKNOWN_ACCOUNT;
     this.isSystem = false;
     this.kind = isTenant ? FlowKind.Clients : FlowKind.UnknownCaller;
-    // An account follows the flow with its key, so an unproven name must not select that flow.
+    // An account later follows the flow that has its key, so an unproven name must not select that flow.
     this.flowKey = callerKeyOf(isFollowed ? "" : (caller ?? ""));
   }
 
-  /** Reads the oldest message of a flow again, for describe(). Monitoring does this several times per second,
-   *  so the headers are not searched. Returns the buffer that holds the message. */
+  /** Classifies a flow's oldest message again, and returns the buffer that holds it. Monitoring does this
+   *  several times per second, so the headers are not searched. */
   readOldest(flow: Flow, line: WrittenLine, linkAccount: number, namesAccounts: boolean): Uint8Array {
     const { buf, at } = flow.locate("oldest");
     const { clients, account } = flow.backlog;
@@ -255,7 +262,7 @@ export class Publisher {
     return buf;
   }
 
-  /** Names the flow of the message for an operator. */
+  /** Describes the flow of the message that was read last, for an operator. */
   describe(buf: Uint8Array, line: WrittenLine): string {
     const subject = textOf(buf, this.subjectFrom, line.subjectTo);
     if (this.kind === FlowKind.Clients || this.kind === FlowKind.OtherStatus)
@@ -277,8 +284,8 @@ export class Publisher {
   }
 }
 
-/** @hot Responses do not name their account. So they are kept apart by all that they do show, and one
- *  tenant's flood delays only responses that look like its own. */
+/** @hot Returns a response's flow key. Responses do not name their account, so they are separated by
+ *  everything that they do reveal. One tenant's flood then delays only responses that look like its own. */
 function responseKeyOf(
   buf: Uint8Array,
   { subjectTo, headersTo, size, end }: WrittenLine,

@@ -1,7 +1,7 @@
-// Divides `link.max_rate` between all connections of our region to another one. The kernel paces each socket
-// by itself. Each may always use an equal share, and those that need more borrow what the others leave
-// unused. All tunnels of the region compute that from the same demands, which src/monitoring/super-cluster
-// exchanges.
+// Divides `link.max_rate` among all connections from our region to another region. The kernel paces each
+// socket separately. Every connection may use an equal share, and connections that need more borrow what the
+// others leave unused. All of the region's tunnels compute this from the same demands, which they exchange
+// through src/monitoring/super-cluster.
 
 import type { Millis } from "../../lib/clock.ts";
 import { DEMAND_FRESH_MILLIS, RATE_AVERAGE_MILLIS, RATE_HEADROOM } from "./constants.ts";
@@ -22,7 +22,7 @@ interface Usage {
 
 export class RateShares {
   readonly #usage = new WeakMap<Egress, Usage>();
-  /** By receiving region: the connections that pass the other tunnels of our region. */
+  /** The demands of the connections through our region's other tunnels, keyed by receiving region. */
   #others: ReadonlyMap<string, readonly Demand[]> = new Map();
   #heardAt: Millis = 0;
 
@@ -31,7 +31,7 @@ export class RateShares {
     this.#heardAt = at;
   }
 
-  /** Sets `rateMax` in the queue of each output. Call it several times a second. */
+  /** Sets `rateMax` in each output's queue. It must be called several times per second. */
   divide(region: string, regionRateMax: number, outputs: readonly Egress[], now: Millis): void {
     const others = this.#others.get(region) ?? [];
     const equal = regionRateMax / (outputs.length + others.length);

@@ -1,7 +1,8 @@
-// JetStream repeats every delivery that waits for longer than the consumer's `ack_wait`. On a congested link
-// the copies then delay the newer messages, which are repeated in turn, and the consumer never recovers. A
-// gateway ends that by closing the connection at its write deadline, which drops the messages of all
-// applications. A tunnel drops only the copies that were made while an earlier one was still waiting.
+// Detects redundant redeliveries. JetStream repeats every delivery that waits longer than the consumer's
+// `ack_wait`. On a congested link the copies delay newer messages, which are repeated in turn, and the
+// consumer never recovers. A plain gateway ends this cycle by closing the connection at its write deadline,
+// which drops every application's messages. A tunnel drops only the copies that were made while an earlier
+// copy was still queued.
 
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 
@@ -18,7 +19,8 @@ class Generation {
   bytes = 0;
 }
 
-/** The deliveries that one flow has sent since a redelivery entered it, for as long as a copy may wait. */
+/** Remembers the deliveries that a flow has sent since a redelivery entered it, for as long as a copy may
+ *  still be queued. */
 export class Redeliveries {
   /** Whether redundant copies are dropped. It stays set until the flow has caught up. */
   isDropping = false;
@@ -27,8 +29,8 @@ export class Redeliveries {
 
   constructor(private readonly tables: Tables) {}
 
-  /** Whether the message `number` was already in the flow when another copy of it was sent. `key` identifies
-   *  the stored message and its receiver. */
+  /** Whether the message with this sequence number was already in the flow when an earlier copy was sent.
+   *  `key` identifies the stored message and its receiver. */
   isRedundant(key: string, number: number): boolean {
     const sent = this.#newer.deliveries.get(key) ?? this.#older.deliveries.get(key);
     return sent !== undefined && sent.number < number && number <= sent.lastWaiting;

@@ -1,12 +1,13 @@
-// Deficit round robin in which members without a backlog go first. The queue uses it on all of its levels:
-// between classes, between accounts, and between the flows of an account. Source: RFC 8290 §4.2.
+// Deficit round robin, in which newly active members go first. The scheduler uses it on all three levels:
+// between bands, between accounts, and between an account's flows. Source: RFC 8290 §4.2.
 
 import { QUANTUM_BYTES } from "./constants.ts";
 
 interface Place<T> {
   readonly member: T;
   readonly quantumBytes: number;
-  /** Bytes that the member may still send in this round. Negative after a message that was larger. */
+  /** The bytes that the member may still send in this round. It is negative after a message that exceeded
+   *  them. */
   creditBytes: number;
 }
 
@@ -16,7 +17,8 @@ export class RoundRobin<T> {
   readonly #recent: Place<T>[] = [];
   readonly #old: Place<T>[] = [];
 
-  /** `isEmpty`: the member has nothing to send. `onLeft` is called when next() removes such a member. */
+  /** `isEmpty` says whether a member has nothing to send. `onLeft` is called when next() removes an empty
+   *  member. */
   constructor(
     private readonly isEmpty: (member: T) => boolean,
     private readonly onLeft: (member: T) => void = () => {},
@@ -26,7 +28,7 @@ export class RoundRobin<T> {
     return this.#places.has(member);
   }
 
-  /** Call it when an empty member gets a message. A member that has not left yet keeps its place. */
+  /** Must be called when an empty member gets a message. A member that has not left yet keeps its place. */
   join(member: T, weight = 1): void {
     if (this.#places.has(member)) return;
     const place = { member, quantumBytes: QUANTUM_BYTES * weight, creditBytes: QUANTUM_BYTES * weight };
@@ -34,9 +36,9 @@ export class RoundRobin<T> {
     this.#recent.push(place);
   }
 
-  /** @hot Returns the member that may send; one must have something to send. An empty member leaves only
-   *  from the old list, and only without debt. Otherwise a member that never has two messages waiting would
-   *  always go first. */
+  /** @hot Returns the member that may send next. At least one member must have something to send. An empty
+   *  member is removed only from the old list, and only once it has no debt. Otherwise a member that never
+   *  has two messages queued would always go first. */
   next(): T {
     for (;;) {
       const list = this.#recent.length > 0 ? this.#recent : this.#old;

@@ -1,7 +1,14 @@
-// The fair queue in three levels. Live traffic goes before catch-up traffic, which gets the rest of the link
-// and a guaranteed minimum. Within each of these two bands, accounts share the link by weight, and the
-// flows of an account divide its share equally. Traffic classes of a higher priority have all three levels of
-// their own, and are served first. The system account takes part in every priority, so none can starve it.
+// Decides the order in which queued messages leave a congested link. Scheduler.next() chooses a flow in four
+// steps, and that flow sends its oldest message:
+//
+//   1. Priority: the highest traffic class priority in which a tenant has messages. The system account takes
+//      part in every priority, so no tenant can starve it.
+//   2. Band: live traffic or catch-up traffic, in the ratio LIVE_WEIGHT to 1.
+//   3. Account: the accounts within that band, by their configured weights.
+//   4. Flow: the account's flows, in equal shares.
+//
+// Steps 2 to 4 use deficit round robin (round-robin.ts). If the chosen flow must not overtake another flow,
+// that leader sends in its place (flow.ts).
 
 import type { Backlog } from "./backlog.ts";
 import { LIVE_WEIGHT } from "./constants.ts";
@@ -20,7 +27,7 @@ export interface WaitingAccount {
   /** The bytes and the messages in all its backlogs. */
   bytes: number;
   messages: number;
-  /** Full size of its messages that cross in fragments now. */
+  /** The total size of its messages that are being sent in fragments. */
   inFlightBytes: number;
   /** After one of its messages was refused, further ones are refused while the link holds more than this many
    *  bytes. Infinity while nothing is refused. */
@@ -42,7 +49,7 @@ class Priority {
   readonly live: Band = new Band(this, LIVE_WEIGHT);
   readonly catchUp: Band = new Band(this, 1);
   readonly bands = new RoundRobin<Band>(({ waitingFlows }) => waitingFlows === 0);
-  /** The flows in which messages wait, without those of the system account. */
+  /** The number of non-empty flows, excluding the system account's. */
   tenantFlows = 0;
 }
 
@@ -54,7 +61,8 @@ export class Share {
   );
   waitingFlows = 0;
 
-  /** `bands` has one entry for a tenant, and one for each priority for the system account. */
+  /** A tenant's share belongs to one band. The system account's share belongs to one band in every
+   *  priority. */
   constructor(
     readonly weight: number,
     private readonly bands: readonly Band[],
@@ -66,7 +74,7 @@ export class Share {
     return this.bands[0]!.accounts.debtOf(this);
   }
 
-  /** Call it when the flow begins to wait in this share. */
+  /** Must be called when a flow enters this share. */
   add(flow: Flow): void {
     this.count(1);
     this.flows.join(flow);
@@ -97,7 +105,8 @@ export class Scheduler {
   #band!: Band;
   #share!: Share;
   #flow!: Flow;
-  /** The account whose unproven call that flow waits for; null if there is none. */
+  /** The share of the account whose unproven call the chosen flow is waiting for, or null. See
+   *  Backlog.claim(). */
   #claimant: Share | null = null;
 
   constructor(private readonly options: LinkOptions) {
@@ -106,7 +115,8 @@ export class Scheduler {
     this.#priorities = [...this.#byNumber.values()];
   }
 
-  /** Returns the shares in which the account's messages of this traffic class wait. */
+  /** Returns the shares for the account's messages in this traffic class. Traffic classes with the same
+   *  priority use the same shares. */
   sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares {
     const known = backlogs
       .values()
@@ -121,7 +131,8 @@ export class Scheduler {
     return { live: shareOf("live"), catchUp: shareOf("catchUp") };
   }
 
-  /** @hot Call it after a message was added to the flow, sent completely, or dropped. */
+  /** @hot Moves the flow to the right band. It must be called after a message was added, sent completely or
+   *  dropped. */
   update(flow: Flow): void {
     const { live, catchUp } = flow.backlog.shares;
     const share = flow.isEmpty ? null : flow.isCatchingUp ? catchUp : live;
@@ -131,7 +142,7 @@ export class Scheduler {
     share?.add(flow);
   }
 
-  /** @hot Returns the flow that sends next. A message must wait. */
+  /** @hot Returns the flow that sends next. At least one message must be queued. */
   next(): Flow {
     let at = 0;
     while (at < this.#priorities.length - 1 && this.#priorities[at]!.tenantFlows === 0) at++;
@@ -145,9 +156,9 @@ export class Scheduler {
     return sender;
   }
 
-  /** @hot Charges the flow that next() has chosen, even if its leader has sent. So no account can use up the
-   *  share of another one by following it. A claimant pays too, or a forged header would enlarge its
-   *  share. */
+  /** @hot Charges the flow that next() chose, even if its leader sent in its place, so that no account can
+   *  use up another account's share by following it. A claimant is charged too, because otherwise a forged
+   *  header would enlarge its share. */
   sent(bytes: number): void {
     const { accounts, priority } = this.#band;
     this.#share.flows.charge(this.#flow, bytes);

@@ -1,5 +1,5 @@
-// The messages that wait for a link, by traffic class, account and flow. The queue starts with a new
-// instance when it gets new options, and whenever it has become empty.
+// Sorts a link's queued messages by account, traffic class and flow, and keeps their counts. The queue
+// creates a new instance when its options change, and whenever it becomes empty.
 
 import { bytesOf, startsWith } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -17,14 +17,14 @@ import type { TrafficClass } from "./traffic-class.ts";
 const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
 const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);
 
-/** Logs a peculiarity of an account's messages. `text` is called only the first time for each `kind`. */
+/** Logs a warning about an account's messages. `text` is called only the first time for each `kind`. */
 export type Warn = (kind: "claim" | "flows" | "redeliveries", text: () => string) => void;
 
 export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
   readonly tables: Tables = { bytes: 0 };
-  /** The meta group's log, once it has followed a caller. */
+  /** The flow of the meta group's log, once it has followed a caller's flow. */
   #heldMetaLog: Flow | null = null;
 
   constructor(
@@ -51,7 +51,8 @@ export class SortedMessages {
     return flow;
   }
 
-  /** Some of what clients cause waits outside their flow. This keeps it in order with that flow. */
+  /** Some messages that clients cause are queued in other flows. This keeps them in order with the clients'
+   *  flow. */
   #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
     const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
     if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
@@ -61,9 +62,10 @@ export class SortedMessages {
       this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.trafficClass)?.confirmClaims(backlog);
   }
 
-  /** If the caller's own nats-server is the meta leader, it decides a call at once, and sends its decision in
-   *  the meta group's log. A deletion or a seal would then destroy the messages that it has passed. So the
-   *  log waits for those, as it does on a gateway. On any other connection there is no such log. */
+  /** Makes the meta group's log wait for a caller's earlier messages, as it does on a plain gateway. If the
+   *  caller's own nats-server is the meta leader, it handles a call at once and sends the outcome in that
+   *  log. If a deletion or a seal overtook the caller's messages, it would destroy them. Only gateway
+   *  connections carry this log. */
   #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
     const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
     if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
@@ -72,13 +74,14 @@ export class SortedMessages {
     this.#heldMetaLog = metaLog;
   }
 
-  /** Call it before messages are sent. The limit applies to the age of a caller's backlog, not to that of its
-   *  call, so further calls cannot renew the wait. */
+  /** Stops the meta group's log from waiting for old backlogs. It must be called before messages are sent.
+   *  The limit applies to the age of the caller's backlog rather than its call, so further calls cannot renew
+   *  the wait. */
   releaseMetaLog(now: Millis): void {
     this.#heldMetaLog?.forgetLeadersOlderThan(now - META_HOLD_MILLIS_MAX);
   }
 
-  /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */
+  /** Counts a message that enters the backlog or, with negative `bytes`, leaves it. */
   count(backlog: Backlog, bytes: number): void {
     const { trafficClass, account } = backlog;
     if (backlog.bytes === 0) trafficClass.backlogs.add(backlog);
@@ -90,7 +93,8 @@ export class SortedMessages {
     if (backlog.bytes === 0) trafficClass.backlogs.delete(backlog);
   }
 
-  /** Returns the backlog of the claimed caller; null if the message cannot be its call. */
+  /** Records an unproven call and returns the claimed caller's backlog, or null if the message cannot be a
+   *  call. */
   #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
     this.warn("claim", () => unprovenCaller(account, claimedCaller));
     if (!mayBeCall) return null;
@@ -130,8 +134,8 @@ export class SortedMessages {
   }
 }
 
-/** @hot Returns the first of an account's traffic classes that takes the message. Raft takes the last one,
- *  the default traffic class, so that no setting can drop it or divide a group. */
+/** @hot Returns the first of an account's traffic classes that matches the message. Raft always uses the
+ *  default class, which is the last, so that no class can drop its messages or split up a group. */
 function trafficClassOf(
   trafficClasses: readonly TrafficClass[],
   publisher: Publisher,

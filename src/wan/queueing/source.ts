@@ -1,4 +1,5 @@
-// A connection in its role as a source of messages. Tracks the congested links for which its input is paused.
+// Represents a connection as a source of messages, and tracks the congested links for which its input is
+// paused.
 
 import type { ClusterBacklog, Output } from "../../access/budgets/cluster-backlog.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -9,7 +10,7 @@ interface LinkOutput extends Output {
   readonly queue: FlowQueue | null;
 }
 
-/** A connection that gets messages. */
+/** A connection to which messages are delivered. */
 export interface Receiver {
   readonly egress: LinkOutput;
   /** False for a client, and for a server of our own cluster. */
@@ -19,8 +20,8 @@ export interface Receiver {
 export class MessageSource {
   /** Whether the transport can stop reading. Set by the driver. */
   canPause = (): boolean => false;
-  /** Leaves the socket unread for this time, and then calls `done`. Does nothing if it is paused already. Set
-   *  by the driver. */
+  /** Leaves the socket unread for this time, and then calls `done`. It does nothing if the socket is already
+   *  paused. The driver sets it. */
   rest = (_millis: Millis, _done: () => void): void => {};
   /** True for a gateway or route, where a pause for one account would hold up all others. */
   isShared = false;
@@ -30,8 +31,8 @@ export class MessageSource {
   isUntrustedRegion = false;
   /** For a gateway: the messages from its region that our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
-  /** The reasons for the pause: each is the queue of a link, and an account of this source that has made it
-   *  exceed its limit. */
+  /** The reasons for the pause. Each names a link's queue and the account that has pushed it over its
+   *  limit. */
   readonly #pauses: { readonly queue: FlowQueue; readonly account: string; readonly pendingMax: number }[] =
     [];
 

@@ -1,4 +1,4 @@
-// Finds the account and the flow that fill a link, for an operator.
+// Finds the account and the flow that use most of a congested link, for monitoring.
 
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -13,25 +13,26 @@ import { WrittenLine } from "./written-line.ts";
 /** The busiest subject is estimated from this many places in a flow, with this many messages at each. */
 const SAMPLE_PLACES = 16;
 const SAMPLE_MESSAGES = 16;
-/** Of a longer subject, only the tokens within this many bytes are shown. */
+/** If a subject is longer than this, only the tokens within this many bytes are shown. */
 const SUBJECT_BYTES_MAX = 64;
 
 export interface TopTalker {
   readonly account: string;
   /** The account's largest flow, in words, such as "a mirror of stream ORDERS". */
   readonly flow: string;
-  /** Estimates the subject or pattern with the most bytes in that flow, for a gateway's queue. Returns null
-   *  unless it is the flow of a tenant's clients, the only one that a traffic class can usefully divide. */
+  /** Estimates the subject or pattern with the most bytes in that flow. It works only on a gateway's queue.
+   *  Returns null unless the flow is a tenant's clients' flow, which is the only kind that a traffic class
+   *  can usefully divide. */
   busiestSubject(): string | null;
-  /** The waiting bytes of the account, and of all accounts. */
+  /** The account's queued bytes, and the total for all accounts. */
   readonly bytes: number;
   readonly linkBytes: number;
   /** How long the account's oldest message has waited while the link was sending. */
   readonly waitedMillis: Millis;
 }
 
-/** Returns the account with the largest backlog in the queues of one link; null if no message waits in a
- *  fair queue. */
+/** Returns the account with the largest backlog across a link's queues, or null if no fair queue holds a
+ *  message. */
 export function topTalkerOf(queues: readonly FlowQueue[]): TopTalker | null {
   const backlogs = queues
     .filter(({ isFair }) => isFair)
@@ -86,7 +87,7 @@ function patternsOf(buf: Uint8Array, { subjectFrom, subjectTo }: WrittenLine): s
   return subjectTo - from <= SUBJECT_BYTES_MAX ? [start, ...patterns] : patterns;
 }
 
-/** The end of a reason that names the top talker; "" if no message waits. */
+/** Returns a clause that names the top talker, for appending to a reason. It is "" if nothing is queued. */
 export function topTalkerText(queues: readonly FlowQueue[]): string {
   const topTalker = topTalkerOf(queues);
   if (topTalker === null) return "";

@@ -1,4 +1,4 @@
-// One traffic class: which messages belong to it, and how many of them wait.
+// A traffic class of one queue. It matches messages by account and subject, and counts those that are queued.
 
 import { SubjectList } from "../../access/permissions/subject-list.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -25,7 +25,7 @@ export class TrafficClass {
     return this.#subjects === null || this.#subjects.has(buf, from, to);
   }
 
-  /** Returns the age of the oldest waiting message; 0 if there is none. */
+  /** Returns the age of the oldest queued message, or 0 if there is none. */
   ageMillis(now: Millis): Millis {
     let since = now;
     for (const backlog of this.backlogs) since = Math.min(since, backlog.oldestSince(now));
@@ -33,7 +33,7 @@ export class TrafficClass {
   }
 }
 
-/** Returns the largest of the items, of which there must be one, and the size of the second largest. */
+/** Returns the largest item and the size of the second largest. `items` must not be empty. */
 export function largestOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): [largest: T, second: number] {
   let [largest, most, second]: [T | null, number, number] = [null, -1, 0];
   for (const item of items) {

@@ -2,8 +2,8 @@
 // position in the queue, called a *place*. Every other connection has a place of its own. So a region gains
 // no time by opening more connections.
 
-/** Takes the place of a region for all gateway connections that have not logged in, so that thousands of them
- *  delay an open link no more than one does. No region has this name. */
+/** The pseudo-region of all gateway connections that have not logged in. They share one place, so thousands
+ *  of them delay an open link no more than one does. No real region has this name. */
 export const UNKNOWN_REGION = "";
 
 export class TurnQueue<Item extends object> {
@@ -40,12 +40,12 @@ export class TurnQueue<Item extends object> {
     if (items.size > 0) this.#places.set(place, items);
   }
 
-  /** The item that is next; undefined if there is none. */
+  /** The next item to serve, or undefined if the queue is empty. */
   get first(): Item | undefined {
     return this.#places.values().next().value?.values().next().value;
   }
 
-  /** Yields all items in order. Those of a region are adjacent. */
+  /** Yields all items in order. A region's items are adjacent. */
   *[Symbol.iterator](): Generator<Item, void> {
     for (const items of this.#places.values()) yield* items;
   }

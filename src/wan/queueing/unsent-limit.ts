@@ -5,17 +5,17 @@
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UNSENT_BYTES_MAX, UNSENT_BYTES_MIN, UNSENT_MILLIS } from "./constants.ts";
 
-/** Lower bound for a measured interval; anything shorter is an error of the clock. */
+/** The lower bound for a measured interval. Anything shorter is a clock artifact. */
 const MEASURED_MILLIS_MIN = 0.01;
 
-/** What can limit the unsent bytes of a socket. */
+/** Sets the kernel's limit on a socket's unsent bytes. */
 export interface UnsentLimiter {
   limitUnsent(fd: number, bytes: number): void;
 }
 
 export class UnsentLimit {
   #bytes = UNSENT_BYTES_MIN;
-  /** Since when the queue is full, and how many bytes it took since then. */
+  /** When the kernel's queue became full, and how many bytes it has accepted since then. */
   #fullSince: Millis = NEVER;
   #taken = 0;
 
@@ -27,7 +27,7 @@ export class UnsentLimit {
     limiter.limitUnsent(fd, UNSENT_BYTES_MIN);
   }
 
-  /** The socket took `taken` of `offered` bytes. */
+  /** Records that the socket accepted `taken` of the `offered` bytes. */
   wrote(taken: number, offered: number): void {
     if (this.#fullSince !== NEVER) {
       this.#taken += Math.max(0, taken);
@@ -38,7 +38,7 @@ export class UnsentLimit {
     this.#taken = 0;
   }
 
-  /** The socket has room again, because half of the queue was sent. */
+  /** Records that the socket has room again, which means that half of the kernel's queue was sent. */
   drained(): void {
     if (this.#fullSince !== NEVER) this.#adapt(this.#taken + this.#bytes / 2);
   }

@@ -1,5 +1,6 @@
-// Messages that must be sorted into flows again, after a reload or a failover. A backlog can hold millions,
-// so the queue takes them from here in slices, in order of arrival. Newer messages wait behind them.
+// Holds the messages that must be sorted into flows again after a reload or a failover. A backlog can hold
+// millions of messages, so the queue takes them from here in slices, in their order of arrival. New messages
+// wait behind them.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
@@ -7,14 +8,14 @@ import { WaitingMessages } from "./waiting-messages.ts";
 /** Whether a new rule denies the message that begins at buf[at]. */
 export type IsDenied = (buf: Uint8Array, at: number) => boolean;
 
-/** Gets a message, whose bytes are valid only during the call. */
+/** Receives a message, whose bytes are valid only during the call. */
 export type Visit = (buf: Uint8Array, at: number, size: number, since: Millis, isDenied: boolean) => void;
 
 /** Messages whose sequence numbers can be compared. */
 interface Batch {
-  /** A binary heap by the number of the oldest message. */
+  /** A binary heap, ordered by the sequence number of each list's oldest message. */
   readonly heap: WaitingMessages[];
-  /** The changes of rules that these messages have not been checked against yet. */
+  /** The rule changes against which these messages have not been checked yet. */
   readonly checks: IsDenied[];
 }
 
@@ -29,12 +30,12 @@ export class UnsortedMessages {
     return [...this.#batches.flatMap(({ heap }) => heap), this.#newest].filter(({ count }) => count > 0);
   }
 
-  /** The arrival time of the oldest message; NEVER without one. */
+  /** The oldest message's arrival time, or NEVER if there is none. */
   get oldestSince(): Millis {
     return this.all.reduce((least, { nextSince }) => Math.min(least, nextSince), NEVER);
   }
 
-  /** Takes over messages that are older than all that wait here. */
+  /** Takes over lists of messages that are older than all the messages here. */
   prepend(lists: readonly WaitingMessages[]): void {
     const heap = lists.filter(({ count }) => count > 0).sort((a, b) => a.nextNumber - b.nextNumber);
     if (heap.length > 0) this.#batches.unshift({ heap, checks: [] });
@@ -48,7 +49,8 @@ export class UnsortedMessages {
     return this.#newest;
   }
 
-  /** Applies a change of rules to the messages that wait here now. Later ones have passed the new rules. */
+  /** Applies a rule change to the messages that are here now. Later messages have already passed the new
+   *  rules. */
   deny(isDenied: IsDenied): void {
     this.#closeNewest();
     for (const { checks } of this.#batches) checks.push(isDenied);
@@ -60,7 +62,7 @@ export class UnsortedMessages {
     this.#newest = new WaitingMessages();
   }
 
-  /** Passes the oldest message to `visit`, removes it, and returns its size. There must be one. */
+  /** Passes the oldest message to `visit`, removes it, and returns its size. `count` must be above 0. */
   shift(visit: Visit): number {
     if (this.#batches.length === 0) this.#closeNewest();
     const { heap, checks } = this.#batches[0]!;

@@ -1,15 +1,16 @@
-// Messages that wait for a slow link, oldest first, each with its size, sequence number and arrival time.
+// A first-in, first-out list of queued messages. It stores each message's bytes, size, sequence number and
+// arrival time.
 
 import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 
-/** Size of the first buffer, and of the largest one that holds several messages. The buffers do not come from
- *  the shared arena, so that a backlog cannot use up the blocks that other links need. */
+/** The sizes of the first buffer, and of the largest buffer that holds several messages. The buffers do not
+ *  come from the shared arena, so that a backlog cannot use up the blocks that other links need. */
 const BUFFER_BYTES_MIN = 512;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
-/** `max_backlog` does not count the unused end of a buffer, so a larger part than this is freed, and a new
- *  buffer adds at most this part to what waits. */
+/** `max_backlog` does not count a buffer's unused end. So a buffer is shrunk if more than this fraction of it
+ *  stays unused, and a new buffer is sized at this fraction of the queued bytes. */
 const UNUSED_PART = 1 / 8;
 
 /** Number of messages for which the rings have room at first. */
@@ -17,7 +18,7 @@ const RING_MIN = 4;
 /** Longer rings are halved when only a quarter of them is used. */
 const RING_KEPT_MAX = 64;
 
-/** buf[from, to) is waiting. */
+/** The queued bytes are buf[from, to). */
 interface Buffer {
   buf: Uint8Array;
   from: number;
@@ -27,7 +28,7 @@ interface Buffer {
 export class WaitingMessages {
   count = 0;
   bytes = 0;
-  /** The sequence number of the message that was added last; 0 before the first one. */
+  /** The sequence number of the most recently added message, or 0 before the first. */
   lastNumber = 0;
   /** Messages are never split between buffers. */
   readonly #buffers: Buffer[] = [];
@@ -35,7 +36,7 @@ export class WaitingMessages {
   #sizes = new Uint32Array(RING_MIN);
   #numbers = new Float64Array(RING_MIN);
   #times = new Float64Array(RING_MIN);
-  /** Where in the rings the oldest message is. */
+  /** The oldest message's index in the rings. */
   #first = 0;
 
   /** Size of the oldest message in bytes. */

@@ -1,6 +1,6 @@
-// Reads the lines that this server has written for another server: which account and subject a message has,
-// and where it ends. Because the queue parses the output again, neither the fast path nor the slow path has
-// to pass this information along.
+// Parses the lines that this server has written for another server, to find each message's account, subject
+// and end. Because the queue parses the output again, neither the fast path nor the slow path has to pass
+// this information along. The lines are our own, so they are not validated.
 
 import { LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
 import { assert } from "../../lib/assert.ts";
@@ -20,22 +20,23 @@ const CRLF_BYTES = 2;
 export class WrittenLine {
   /** False for protocol lines such as PING and RS+. */
   isMessage = false;
-  /** The account; empty on the lines of leaf nodes, which have none. */
+  /** The account's range. It is empty on a leaf node connection, whose lines name no account. */
   accountFrom = 0;
   accountTo = 0;
   subjectFrom = 0;
   subjectTo = 0;
-  /** Where the reply begins; 0 without one. */
+  /** Where the reply subject begins, or 0 if there is none. */
   replyFrom = 0;
   /** Bytes of the headers and the payload. */
   size = 0;
-  /** The headers; empty without any. */
+  /** The headers' range, which is empty if there are none. */
   headersFrom = 0;
   headersTo = 0;
   /** Where the next line begins. */
   end = 0;
 
-  /** @hot Reads the line at `at`. `namesAccount`: messages name their account, as between gateways. */
+  /** @hot Reads the line at `at`. `namesAccount` is true if messages name their account, as they do between
+   *  gateways. */
   read(buf: Uint8Array, at: number, namesAccount: boolean): void {
     this.isMessage = isMessage(buf, at);
     if (!this.isMessage) {
@@ -64,13 +65,13 @@ export class WrittenLine {
     if (hasHeaders) while (buf[--space] !== SP);
     this.headersFrom = newline + 1;
     this.headersTo = this.headersFrom + (hasHeaders ? parseDecimal(buf, space + 1, lastSpace) : 0);
-    // Between subject and sizes is a reply, `+ reply groups` or `| groups`.
+    // Between the subject and the sizes there may be a reply, `+ reply groups` or `| groups`.
     const mark = buf[this.subjectTo + 2] === SP ? buf[this.subjectTo + 1] : 0;
     const hasReply = space > this.subjectTo && mark !== PIPE;
     this.replyFrom = hasReply ? this.subjectTo + (mark === PLUS ? "+ ".length : 0) + 1 : 0;
   }
 
-  /** Returns where the reply of the line ends; 0 without one. */
+  /** Returns where the reply subject ends, or 0 if there is none. */
   replyEnd(buf: Uint8Array): number {
     return this.replyFrom === 0 ? 0 : tokenEnd(buf, this.replyFrom, this.end);
   }

@@ -9,29 +9,29 @@ import type { Ending } from "./resumable-link.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** A message, and how many of its bytes have arrived, or were passed on. */
+/** A message, and how many of its bytes have arrived or, once it is complete, have been passed on. */
 interface Progress {
   readonly message: Uint8Array;
   at: number;
 }
 
 export class ChunkReader {
-  /** What the peer has announced. */
+  /** The limits that the peer has announced. */
   peerLimits = LEAST_LIMITS;
   readonly #decompression: Decompression;
-  /** By channel. */
+  /** The partly received messages, by channel. */
   readonly #unfinished = new Map<number, Progress>();
-  /** The sizes of the unfinished messages and of `#complete`. */
+  /** The total size of the unfinished messages and `#complete`. */
   #messageBytes = 0;
-  /** The channel to which the next chunk belongs; -1: the byte stream. */
+  /** The channel to which the next chunk belongs, or -1 if it belongs to the byte stream. */
   #channel = -1;
-  /** A complete message, of which the session has not taken everything. */
+  /** A complete message that the session has not fully taken yet. */
   #complete: Progress | null = null;
   #isPassingOn = false;
 
   constructor(
     private readonly limits: Limits,
-    /** Gets the byte stream. The bytes are valid only during the call. */
+    /** Receives the byte stream. The bytes are valid only during the call. */
     private readonly data: (bytes: Uint8Array) => void,
     private readonly isPaused: () => boolean,
   ) {
@@ -47,7 +47,7 @@ export class ChunkReader {
     return this.#complete !== null;
   }
 
-  /** Returns what is wrong with the frame; null if nothing is. */
+  /** Processes one frame. Returns the protocol violation, or null if the frame is valid. */
   read(frame: ChunkFrame, body: Uint8Array): Ending | null {
     if (frame === FrameType.Limits) return this.#readLimits(body);
     if (frame === FrameType.Fragment) return this.#readFragment(body);
@@ -95,7 +95,8 @@ export class ChunkReader {
     return null;
   }
 
-  /** Gives the complete message to the session, until that pauses: it would have to copy the rest. */
+  /** Passes the complete message to the session in pieces. It stops when the session pauses, because the
+   *  session would have to copy the rest. */
   passOn(): void {
     const complete = this.#complete;
     if (complete === null || this.#isPassingOn) return;
@@ -114,7 +115,7 @@ export class ChunkReader {
     this.#decompression.close();
     for (const { message } of this.#unfinished.values()) freeBytes(message);
     this.#unfinished.clear();
-    // Not freed, because the session may be reading it.
+    // The message is not freed, because the session may still be reading it.
     if (this.#complete !== null) this.#complete.at = Number.POSITIVE_INFINITY;
     this.#complete = null;
     this.#messageBytes = 0;

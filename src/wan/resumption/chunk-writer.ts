@@ -1,5 +1,5 @@
-// Turns the output of a session into the frames of its resumable link: a chunk for each run of lines with one
-// owner, compressed if that is worth it.
+// Turns a session's output into the frames of its resumable link. Each run of lines with the same owner
+// becomes one chunk, which is compressed if that is worthwhile.
 
 import { Compression, type EncoderPool } from "../compression/compression.ts";
 import { type Carries, LineOwners } from "../compression/line-owners.ts";
@@ -10,8 +10,8 @@ import type { ResumableLink } from "./resumable-link.ts";
 export class ChunkWriter {
   readonly compression: Compression;
   readonly #owners: LineOwners;
-  /** By channel: the owner of the message that crosses in fragments. Finding it takes time in proportion to
-   *  the message's headers, so it is done only for the first fragment. */
+  /** The owner of each fragmented message, by channel. Finding the owner means searching the headers, so it
+   *  is done only for the first fragment. */
   readonly #fragmentOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
   /** False if the next bytes may be the middle of a line that `#owners` has not read. */
   #knowsLines = true;
@@ -25,13 +25,13 @@ export class ChunkWriter {
     this.#owners = new LineOwners(carries);
   }
 
-  /** Writes buf[from, to), at most PLAIN_BYTES_MAX. `buf` holds whole lines; if `to` cuts one, the next call
-   *  begins with its rest. At `level` 0 the lines are not even read, so compression can begin
-   *  again only after endOfLine(). */
+  /** Writes buf[from, to), which is at most PLAIN_BYTES_MAX long. `buf` holds whole lines, and if `to` falls
+   *  inside a line, the next call must begin with the rest of it. At `level` 0 the lines are not parsed, so
+   *  compression can start again only after endOfLine(). */
   write(buf: Uint8Array, from: number, to: number, level: number): void {
     if (level === 0) this.#knowsLines = false;
     if (!this.#knowsLines) return this.link.write(FrameType.Plain, buf.subarray(from, to));
-    // Runs that stay plain share a chunk.
+    // Consecutive uncompressed lines are sent in a single chunk.
     let plainFrom = from;
     for (let at = from, end = from; at < to; at = end) {
       end = this.#owners.readRun(buf, at, to);
@@ -44,7 +44,7 @@ export class ChunkWriter {
     if (plainFrom < to) this.link.write(FrameType.Plain, buf.subarray(plainFrom, to));
   }
 
-  /** Call it when the bytes written so far end with a whole line. */
+  /** Must be called whenever the bytes written so far end with a whole line. */
   endOfLine(): void {
     this.#knowsLines = true;
     this.#owners.restart();

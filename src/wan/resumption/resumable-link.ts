@@ -1,5 +1,5 @@
-// One end of a resumable link. It keeps the chunks that it has sent until the peer acknowledges them, so that
-// it can continue over a new connection when the current one breaks. It uses no sockets and no clock.
+// One end of a resumable link. It retains the chunks that it has sent until the peer acknowledges them, so
+// that it can resume over a new connection when the current one breaks. It uses neither sockets nor a clock.
 // Specification: docs/develop/protocol/resumable-link.md.
 
 import {
@@ -19,7 +19,8 @@ import { UnacknowledgedBytes } from "./unacknowledged-bytes.ts";
 /** An acknowledgement is sent at once when this many bytes have arrived, and otherwise at a later tick. */
 const ACKNOWLEDGED_BYTES = 131_072;
 
-/** Maximum acknowledgements in one read that confirm nothing new. A peer sends one per second at most. */
+/** The maximum number of acknowledgements in one read that confirm nothing new. A working peer sends at most
+ *  one of them per second. */
 const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
 
 /** Room for the largest frame and a few small ones. */
@@ -45,11 +46,13 @@ export type Ending = keyof typeof ENDINGS;
 
 const ENDING_OF_CODE: Readonly<Record<number, Ending>> = { [End.Closed]: "closed", [End.Unknown]: "unknown" };
 
-/** closed: there is no connection. awaitingPosition: the dialer waits for the peer to say at which position
- *  to resume. open: chunks may be sent. */
+/** - `closed`: there is no connection.
+ *  - `awaitingPosition`: the dialer is waiting for the peer to say where to resume.
+ *  - `open`: chunks may be sent. */
 type State = "closed" | "awaitingPosition" | "open";
 
-/** Takes a whole chunk and copies what it keeps. Returns what is wrong with it; null if nothing is. */
+/** Receives a whole chunk, and must copy whatever it retains. Returns the protocol violation, or null if the
+ *  chunk is valid. */
 export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => Ending | null;
 
 /** Positions are byte offsets from the start of the link. Only chunk frames count towards them, heads
@@ -59,9 +62,9 @@ export class ResumableLink {
   #state: State = "closed";
   /** The position of the next frame for this connection. */
   #next = 0;
-  /** The highest `#next` on any connection so far: the peer cannot have received more. */
+  /** The highest `#next` on any connection so far. The peer cannot have received more. */
   #sent = 0;
-  /** The session is closed: End follows the last chunk. */
+  /** True if the session has closed and an End frame must follow the last chunk. */
   #isEnding = false;
   /** The position up to which everything was received, and the position last acknowledged to the peer. */
   #received = 0;
@@ -74,15 +77,15 @@ export class ResumableLink {
   readonly #part = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
   #partBytes = 0;
   readonly #chunkHead = new Uint8Array(CHUNK_HEAD_BYTES);
-  /** The receiver takes no more chunks for now. */
+  /** True while the receiver accepts no more chunks. */
   isPaused = false;
   /** Input that has arrived, but is not processed yet because of a pause. It does not count in
    *  `#received`. */
   #unread: Uint8Array = NOTHING;
-  /** Incremented whenever the connection changes, so that #read() can stop reading the input of the old
-   *  one. */
+  /** This is incremented whenever the connection changes, so that #read() can stop reading the old
+   *  connection's input. */
   #connection = 0;
-  /** The position from which the peer was asked to resume on a new connection; null if it was not asked. */
+  /** The position from which we have asked the peer to resume, or null if no such request is pending. */
   #asked: number | null = null;
   /** Bytes that arrived on the previous connection, and that the peer will repeat on this one. */
   #repeated = 0;
@@ -91,7 +94,7 @@ export class ResumableLink {
   /** `id`: 32 hexadecimal digits. */
   constructor(
     readonly id: string,
-    /** Maximum bytes to keep. At this limit, nothing more may be written. */
+    /** The link `isFull` at this many unacknowledged bytes, and nothing more may be written then. */
     public unacknowledgedBytesMax: number,
   ) {}
 
@@ -123,7 +126,7 @@ export class ResumableLink {
     return this.#unacknowledged.length >= this.unacknowledgedBytesMax;
   }
 
-  /** Adds a chunk of 1 to 65,535 bytes. It is copied. */
+  /** Appends a copy of a chunk of 1 to 65,535 bytes. */
   write(frame: ChunkFrame, chunk: Uint8Array): void {
     const head = this.#chunkHead;
     head[0] = frame;
@@ -133,14 +136,14 @@ export class ResumableLink {
     this.#unacknowledged.push(chunk);
   }
 
-  /** Frees unused memory. Must be called now and then. */
+  /** Frees unused memory. It must be called periodically. */
   trim(): void {
     this.#unacknowledged.trim();
   }
 
   // ---- connections ----
 
-  /** Dialer only. Begins the link on its first connection. */
+  /** Starts the link on its first connection. Only the dialer calls this. */
   dialed(): void {
     this.#connect("open");
     this.#put(openFrame({ id: this.id, exists: false, received: 0 }));
@@ -153,7 +156,7 @@ export class ResumableLink {
     return openFrame({ id: this.id, exists: true, received: this.#received });
   }
 
-  /** The peer has answered on the new connection, so the old one is no longer used. */
+  /** Switches to the new connection, because the peer has answered ask() on it. */
   answered(): void {
     const asked = this.#asked!;
     this.#connect("awaitingPosition");
@@ -162,13 +165,14 @@ export class ResumableLink {
     this.#asked = null;
   }
 
-  /** The new connection failed before the peer answered ask(). */
+  /** Records that the new connection failed before the peer answered ask(). */
   refused(): void {
     this.#asked = null;
   }
 
-  /** Acceptor only. Continues the link on a new connection. `received` is the position up to which the dialer
-   *  has received. Returns false, and changes nothing, if the link cannot resume from that position. */
+  /** Resumes the link on a new connection. Only the acceptor calls this. `received` is the position up to
+   *  which the dialer has received. Returns false, and changes nothing, if the link cannot resume from
+   *  there. */
   accepted(received: number): boolean {
     if (!this.#isEndOfFrame(received)) return false;
     this.#connect("open");
@@ -177,7 +181,6 @@ export class ResumableLink {
     return true;
   }
 
-  /** The connection is lost. */
   disconnected(): void {
     this.#connect("closed");
   }
@@ -206,18 +209,19 @@ export class ResumableLink {
 
   // ---- output ----
 
-  /** The next bytes for the connection; null if there are none. Valid until the next call. */
+  /** Returns the next bytes for the connection, or null if there are none. They are valid until the next
+   *  call. */
   head(): Uint8Array | null {
     if (this.#outFrom === this.#outTo && this.isOpen) this.#fill();
     return this.#outFrom === this.#outTo ? null : this.#out.subarray(this.#outFrom, this.#outTo);
   }
 
-  /** The connection took this many of the bytes that head() returned. */
+  /** Records that the connection took `count` of the bytes that head() returned. */
   consumed(count: number): void {
     this.#outFrom += count;
   }
 
-  /** Tells the peer how much arrived. */
+  /** Tells the peer how many bytes have arrived. */
   acknowledge(): void {
     // Send no acknowledgement during a resumption. It would make the peer discard bytes that we have asked it
     // to resend.
@@ -272,8 +276,8 @@ export class ResumableLink {
     return this.#unread.length > 0;
   }
 
-  /** Reads bytes of the connection until the receiver pauses. Returns what ended the connection or the
-   *  link; null while both go on. */
+  /** Reads the connection's input until the receiver pauses. Returns what ended the connection or the link,
+   *  or null if both are still alive. */
   feed(input: Uint8Array, deliver: Deliver): Ending | null {
     if (!this.isPaused) return this.#read(input, deliver);
     this.#unread = Buffer.concat([this.#unread, input]);
@@ -287,7 +291,7 @@ export class ResumableLink {
     return this.#read(unread, deliver, true);
   }
 
-  /** `isOwn`: `input` is our own buffer, so its unread part can be kept without a copy. */
+  /** If `isOwn` is set, `input` is our own buffer, so its unread rest can be retained without a copy. */
   #read(input: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
     const connection = this.#connection;
     this.#idleAcknowledgements = 0;

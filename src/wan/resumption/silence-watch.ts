@@ -1,19 +1,20 @@
-// Times the silence of a peer that owes an acknowledgement.
+// Defines the timeouts of a resumable link, and measures how long a peer that owes an acknowledgement has
+// been silent.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { SILENCE_MILLIS, SUSPECT_MILLIS } from "./timeouts.ts";
 
 export class SilenceWatch {
-  /** The silence has lasted SUSPECT_MILLIS. */
+  /** True once the silence has lasted SUSPECT_MILLIS. */
   isOverdue = false;
   #since: Millis = NEVER;
 
-  /** Starts anew at this time; NEVER: nothing is owed now. */
+  /** Restarts the timer at `at`. NEVER stops it, because nothing is owed. */
   restart(at: Millis): void {
     this.#since = at;
   }
 
-  /** Starts unless it runs. */
+  /** Starts the timer unless it is already running. */
   expect(now: Millis): void {
     this.#since = Math.min(this.#since, now);
   }

@@ -1,4 +1,4 @@
-// The part of a resumable link that was sent and may have to be sent again.
+// Buffers the bytes that a resumable link has sent and may have to send again.
 
 import { freeBytes } from "../../lib/bytes.ts";
 
@@ -35,7 +35,7 @@ export class UnacknowledgedBytes {
     }
   }
 
-  /** Copies up to `length` bytes at the position to target[at…). Returns how many there were. */
+  /** Copies up to `length` bytes from `position` to `target` at `at`. Returns the number of bytes copied. */
   copy(position: number, target: Uint8Array, at: number, length: number): number {
     const end = Math.min(this.to, position + length);
     for (let next = position; next < end; ) {
