@@ -23,8 +23,12 @@ import { ChunkReader } from "../../wan/resumption/chunk-reader.ts";
 import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
 import { MessageMarks } from "../../wan/resumption/message-marks.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../../wan/resumption/resumable-link.ts";
-import { SilenceWatch } from "../../wan/resumption/silence-watch.ts";
-import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
+import {
+  ACKNOWLEDGE_MILLIS,
+  SILENCE_MILLIS,
+  SilenceWatch,
+  SUSPECT_MILLIS,
+} from "../../wan/resumption/timeouts.ts";
 import type { CarriedLink, Link } from "../link/link.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";

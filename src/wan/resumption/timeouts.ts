@@ -1,6 +1,7 @@
-// When the ends of a resumable link acknowledge, and how long they wait for each other.
+// Defines the timeouts of a resumable link, and measures how long a peer that owes an acknowledgement has
+// been silent.
 
-import type { Millis } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 
 /** Received bytes are acknowledged at least this often, so that the peer can release memory. */
 export const ACKNOWLEDGE_MILLIS: Millis = 1_000;
@@ -11,3 +12,35 @@ export const SILENCE_MILLIS: Millis = 10_000;
 
 /** An acknowledgement is overdue after this much silence: the peer may have frozen. */
 export const SUSPECT_MILLIS: Millis = 2_000;
+
+export class SilenceWatch {
+  /** True once the silence has lasted SUSPECT_MILLIS. */
+  isOverdue = false;
+  #since: Millis = NEVER;
+
+  /** Restarts the timer at `at`. NEVER stops it, because nothing is owed. */
+  restart(at: Millis): void {
+    this.#since = at;
+  }
+
+  /** Starts the timer unless it is already running. */
+  expect(now: Millis): void {
+    this.#since = Math.min(this.#since, now);
+  }
+
+  get overdueAt(): Millis {
+    return this.#since + SUSPECT_MILLIS;
+  }
+
+  isBroken(now: Millis): boolean {
+    return now - this.#since >= SILENCE_MILLIS;
+  }
+
+  /** Returns whether `isOverdue` has changed. It stays true after the silent connection is closed. */
+  check(isOwed: boolean, isDisconnected: boolean, now: Millis): boolean {
+    this.#since = isOwed ? Math.min(this.#since, now) : NEVER;
+    const wasOverdue = this.isOverdue;
+    this.isOverdue = now >= this.overdueAt || (wasOverdue && isDisconnected);
+    return this.isOverdue !== wasOverdue;
+  }
+}
