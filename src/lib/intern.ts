@@ -20,7 +20,7 @@ const WORDS = 4;
 const START = 0;
 const LENGTH = 1;
 const HASH = 2;
-const USERS = 3;
+const REFERENCES = 3;
 const NEXT_FREE = START;
 const WORDS_MIN = 64 * WORDS;
 
@@ -82,7 +82,7 @@ export class NameTable {
     this.#words[at + START] = this.#namesEnd;
     this.#words[at + LENGTH] = length;
     this.#words[at + HASH] = hash;
-    this.#words[at + USERS] = 0;
+    this.#words[at + REFERENCES] = 0;
     this.#addedBy[id] = owner;
     this.#namesEnd = copyBytes(buf, from, to, this.#names, this.#namesEnd);
     this.#namesBytes += length;
@@ -94,14 +94,14 @@ export class NameTable {
 
   /** Increments the name's reference count. */
   hold(id: number): void {
-    this.#words[id * WORDS + USERS]!++;
+    this.#words[id * WORDS + REFERENCES]!++;
     if (id === this.#unused) this.#unused = 0;
   }
 
   /** Decrements the name's reference count. At 0, the id is valid only until another name is added or loses
    *  its last reference. */
   release(id: number): void {
-    if (--this.#words[id * WORDS + USERS]! > 0) return;
+    if (--this.#words[id * WORDS + REFERENCES]! > 0) return;
     this.#dropUnused();
     this.#unused = id;
   }
@@ -145,7 +145,7 @@ export class NameTable {
   }
 
   #has(id: number): boolean {
-    return id > 0 && id <= this.#last && (this.#words[id * WORDS + USERS]! > 0 || id === this.#unused);
+    return id > 0 && id <= this.#last && (this.#words[id * WORDS + REFERENCES]! > 0 || id === this.#unused);
   }
 
   #newId(): number {
@@ -177,15 +177,15 @@ export class NameTable {
     this.#free = id;
     this.count--;
     this.epoch++;
-    if (this.count === 0) this.#startAnew();
+    if (this.count === 0) this.#reset();
     else if (this.#slots.length > SLOTS_MIN && this.count * 8 < this.#slots.length) {
       this.#resize(this.#slots.length / 2);
-      this.#gather(0);
+      this.#compact(0);
     }
     this.forgotten(id);
   }
 
-  #startAnew(): void {
+  #reset(): void {
     this.#names = new Uint8Array(NAMES_BYTES_MIN);
     this.#words = new Int32Array(WORDS_MIN);
     this.#addedBy = new Float64Array(WORDS_MIN / WORDS);
@@ -246,11 +246,11 @@ export class NameTable {
   }
 
   #makeRoom(length: number): void {
-    if (this.#namesEnd + length > this.#names.length) this.#gather(length);
+    if (this.#namesEnd + length > this.#names.length) this.#compact(length);
   }
 
   /** Removes the gaps between names and makes room for `more` bytes, in a buffer of twice the size needed. */
-  #gather(more: number): void {
+  #compact(more: number): void {
     const names = new Uint8Array(Math.max(NAMES_BYTES_MIN, (this.#namesBytes + more) * 2));
     let end = 0;
     for (const id of this.#slots) {

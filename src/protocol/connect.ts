@@ -51,7 +51,7 @@ export interface Connect {
   resumableVersion: number;
 }
 
-const OF_SERVER: Connect = {
+const SERVER_DEFAULTS: Connect = {
   verbose: false,
   pedantic: false,
   echo: true,
@@ -74,11 +74,15 @@ const OF_SERVER: Connect = {
 };
 
 /** The options that apply to a client until it sends CONNECT. */
-export const NO_CONNECT: Connect = { ...OF_SERVER, verbose: true, pedantic: true };
+export const NO_CONNECT: Connect = { ...SERVER_DEFAULTS, verbose: true, pedantic: true };
 
 /** Converts a CONNECT's fields. An absent field keeps its value from `before`, the connection's previous
  *  CONNECT. `server` is true for a gateway. */
-export function connect(fields: Fields, server: boolean, before = server ? OF_SERVER : NO_CONNECT): Connect {
+export function connect(
+  fields: Fields,
+  server: boolean,
+  before = server ? SERVER_DEFAULTS : NO_CONNECT,
+): Connect {
   return {
     verbose: flag(fields, "verbose", before.verbose),
     pedantic: flag(fields, "pedantic", before.pedantic),

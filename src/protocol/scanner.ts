@@ -318,7 +318,7 @@ export abstract class Scanner {
     const left = this.#chunk.length - this.#chunkAt;
     const rest = this.end - this.at;
     if (left === 0 || this.#need > this.arena.inputBytes || rest + left < this.#need)
-      return this.#keep(rest, left);
+      return this.#saveIncomplete(rest, left);
     const { bytes, inputBytes } = this.arena;
     const taken = Math.min(left, inputBytes - rest);
     if (taken === 0) return false;
@@ -342,7 +342,7 @@ export abstract class Scanner {
 
   /** Moves the unparsed bytes of the window to this connection's own buffer, and appends as much of the chunk
    *  as the incomplete frame needs. Returns true if that completes the frame. */
-  #keep(rest: number, left: number): boolean {
+  #saveIncomplete(rest: number, left: number): boolean {
     const wanted = this.#need === 0 ? left : Math.min(left, this.#need - rest);
     const total = rest + wanted;
     if (total === 0) {

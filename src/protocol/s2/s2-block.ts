@@ -87,12 +87,12 @@ export function decodeBlock(
     }
     if (kind === TAG_COPY_1) {
       if (s + 2 > to) return false;
-      const near = ((tag & 0xe0) << 3) | block[s + 1]!;
+      const shortOffset = ((tag & 0xe0) << 3) | block[s + 1]!;
       const code = (tag >>> 2) & 7;
       s += 2;
       size = code + REPEAT_SHORT_BASE;
-      if (near !== 0) {
-        offset = near;
+      if (shortOffset !== 0) {
+        offset = shortOffset;
       } else if (code > REPEAT_SHORT_MAX) {
         const more = code - REPEAT_SHORT_MAX;
         if (s + more > to) return false;

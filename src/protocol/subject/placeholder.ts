@@ -91,7 +91,7 @@ function withArguments(
   if (name === "split") {
     return /[ .]/.test(second)
       ? { broken: "argument-wrong" }
-      : placeholder(name, [token], 0, oneAByte(second));
+      : placeholder(name, [token], 0, byteCharacters(second));
   }
   const number = integer(second);
   if (number === null || Math.abs(number) > INT32_MAX) return { broken: "argument-wrong" };
@@ -100,7 +100,7 @@ function withArguments(
 
 /** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so a delimiter must be
  *  too. */
-function oneAByte(text: string): string {
+function byteCharacters(text: string): string {
   return String.fromCharCode(...bytesOf(text));
 }
 

@@ -13,7 +13,7 @@ const HIGH_LEVEL = 9;
  *  volume. */
 export const NEAR_MILLIS: Millis = 5;
 /** A link is congested once it has accepted no more bytes for this long. Shorter waits are only bursts. */
-const FULL_MILLIS: Millis = 500;
+const CONGESTED_MILLIS: Millis = 500;
 /** How long a link still counts as congested after it has recovered, and how long the level stays low after a
  *  high CPU load. */
 const HOLD_MILLIS: Millis = 60_000;
@@ -39,7 +39,7 @@ export class CompressionLevel {
   /** The current zstd level, or 0 while chunks are sent uncompressed. */
   value = 0;
   #blockedSince: Millis = NEVER;
-  #fullAt: Millis = Number.NEGATIVE_INFINITY;
+  #congestedAt: Millis = Number.NEGATIVE_INFINITY;
   #busyAt: Millis = Number.NEGATIVE_INFINITY;
   #isSuspended = false;
 
@@ -47,8 +47,8 @@ export class CompressionLevel {
   update(link: LinkState, now: Millis): void {
     const { load } = link;
     this.#blockedSince = link.isBlocked ? Math.min(this.#blockedSince, now) : NEVER;
-    if (now - this.#blockedSince >= FULL_MILLIS) this.#fullAt = now;
-    const isScarce = link.isMetered || now - this.#fullAt < HOLD_MILLIS;
+    if (now - this.#blockedSince >= CONGESTED_MILLIS) this.#congestedAt = now;
+    const isScarce = link.isMetered || now - this.#congestedAt < HOLD_MILLIS;
     const isHigh = this.value > FAST_LEVEL;
     if (load > LOWER_LOAD) this.#busyAt = now;
     const mayBeHigh = (isHigh || load < RAISE_LOAD) && now - this.#busyAt >= HOLD_MILLIS;

@@ -7,7 +7,7 @@ import { type LineOwners, NOBODY } from "./line-owners.ts";
 import { ZstdEncoder } from "./zstd.ts";
 
 /** Chunks below this size, such as a PING, are not compressed, because they would not shrink. */
-const LEAST_BYTES = 32;
+const COMPRESSED_BYTES_MIN = 32;
 /** Chunks below this size shrink only if their context has a history, so they never evict an active owner.
  *  Small chunks of the system account, such as Raft heartbeats, are never assigned a context. */
 const SMALL_BYTES = 256;
@@ -39,14 +39,14 @@ class Context {
   encoder: ZstdEncoder | null = null;
   #isNew = true;
   #skipsLeft = 0;
-  #wasUseless = false;
+  #wasIncompressible = false;
 
   constructor(readonly number: number) {}
 
   giveTo(owner: string): void {
     this.owner = owner;
     this.#isNew = true;
-    this.#wasUseless = false;
+    this.#wasIncompressible = false;
     this.#skipsLeft = this.bytes = 0;
   }
 
@@ -59,9 +59,9 @@ class Context {
     }
     this.encoder ??= new ZstdEncoder(level, this.number);
     const encoded = this.encoder.encode(chunk, level, this.#isNew);
-    const isUseless = encoded.length > chunk.length * USEFUL_RATIO;
-    if (isUseless && this.#wasUseless) this.#skipsLeft = SKIPPED_CHUNKS;
-    this.#wasUseless = isUseless;
+    const isIncompressible = encoded.length > chunk.length * USEFUL_RATIO;
+    if (isIncompressible && this.#wasIncompressible) this.#skipsLeft = SKIPPED_CHUNKS;
+    this.#wasIncompressible = isIncompressible;
     this.#isNew = false;
     this.bytes += chunk.length;
     return encoded;
@@ -86,7 +86,7 @@ export class Compression {
   encode(chunk: Uint8Array, level: number, of: Pick<LineOwners, "owner" | "isSystem">): Uint8Array | null {
     const { owner, isSystem } = of;
     const isSmall = chunk.length < SMALL_BYTES;
-    if (chunk.length < LEAST_BYTES || (isSmall && owner === NOBODY)) return null;
+    if (chunk.length < COMPRESSED_BYTES_MIN || (isSmall && owner === NOBODY)) return null;
     if (this.#periodBytes >= PERIOD_BYTES) this.#endPeriod();
     this.#chunks++;
     const context = this.#byOwner.get(owner) ?? (isSmall && isSystem ? null : this.#take(owner, isSmall));

@@ -107,10 +107,11 @@ export class LineOwners {
 /** The system account carries the data of all accounts, so a message has an owner only if its subject is
  *  specific to one stream or consumer. That owner begins with a space, which no account name does. */
 function systemOwnerOf(buf: Uint8Array, { subjectFrom: from, subjectTo: to }: WrittenLine): string {
-  let isOfOne = startsWith(buf, from, to, STREAM_REPLY);
+  let isOfOneGroup = startsWith(buf, from, to, STREAM_REPLY);
   for (const prefix of GROUP_PREFIXES)
-    isOfOne ||= startsWith(buf, from, to, prefix) && !rangeEquals(buf, from + prefix.length, to, META_GROUP);
-  return isOfOne ? latin1TextOf(buf, from - 1, to) : NOBODY;
+    isOfOneGroup ||=
+      startsWith(buf, from, to, prefix) && !rangeEquals(buf, from + prefix.length, to, META_GROUP);
+  return isOfOneGroup ? latin1TextOf(buf, from - 1, to) : NOBODY;
 }
 
 /** Returns where the account of an interest line begins, or -1 for any other line. */

@@ -86,7 +86,7 @@ export const DEQUEUE_BYTES_MAX = 32 * 1024;
 export const WHOLE_BYTES_MAX = 32 * 1024;
 /** An account may have several fragmented messages in flight only if together they take at most this fraction
  *  of the peer's limit. */
-export const ACCOUNT_PART = 1 / 4;
+export const ACCOUNT_FRACTION = 1 / 4;
 /** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few
  *  milliseconds each. A message costs one step per STEP_BYTES, rounded up. */
 export const SLICE_STEPS = 8_192;
@@ -134,10 +134,10 @@ export const STALL_MILLIS: Millis = 2_000;
 export const SURPLUS = 0.25;
 /** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
  *  is over the limit. */
-export const SMALL_PART = 1 / 16;
+export const SMALL_FRACTION = 1 / 16;
 /** Many small backlogs can add up. When the total exceeds this multiple of the limit, an account may keep
  *  sending only if its backlog is also below SMALL_BYTES. */
-export const CROWDED = 1.5;
+export const CROWDED_MULTIPLE = 1.5;
 export const SMALL_BYTES = 64 * 1024;
 /** A tunnel stops reading its accepted socket while the dialed socket has more than this many bytes pending
  *  outside the fair queue, except during a failover. Messages then wait at their sender, which can still

@@ -15,9 +15,9 @@ export class DrainRate {
     const millis = now - this.#lastAt;
     this.#lastAt = now;
     if (millis > STALL_MILLIS) return;
-    const kept = 1 - millis / DRAIN_AVERAGE_MILLIS;
-    this.#bytes = this.#bytes * kept + bytes;
-    this.#millis = this.#millis * kept + millis;
+    const decay = 1 - millis / DRAIN_AVERAGE_MILLIS;
+    this.#bytes = this.#bytes * decay + bytes;
+    this.#millis = this.#millis * decay + millis;
   }
 
   /** Returns how many bytes the link sends in `millis`, or Infinity until it has been measured for long

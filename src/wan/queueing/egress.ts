@@ -234,7 +234,7 @@ export class Egress implements ArenaBlock {
   /** Records that the transport took `count` bytes of the block that head() returned. */
   consumed(count: number): void {
     this.wireBytes += count;
-    if (this.queue !== null && this.queue.bytes > 0) this.queue.moves(count);
+    if (this.queue !== null && this.queue.bytes > 0) this.queue.noteProgress(count);
     if (this.#encoded !== null) {
       this.sentBytes += this.#encoded.consumed(count);
       return this.#updateFull();
@@ -309,7 +309,7 @@ export class Egress implements ArenaBlock {
       }
       if (now - this.#seenAt < UNSORTED_MILLIS) return;
     }
-    queue.sortOn();
+    queue.sortSlice();
     this.sort(queue);
     if (queue.isSorting) this.mark();
     if (this.#sealed.length + (this.#encoded?.blocks.length ?? 0) > 0 || !isReady) return;
@@ -327,7 +327,7 @@ export class Egress implements ArenaBlock {
     if (this.queue === null) return;
     this.#measureRate(this.queue, now);
     if (this.pendingBytes === 0) return;
-    if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.moves();
+    if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.noteProgress();
     this.#unconfirmedBytes = unconfirmedBytes;
     this.#useQueue(this.queue, false);
     this.queue.expire(now);

@@ -80,7 +80,7 @@ export class FlowQueue {
   #drainRate = new DrainRate();
   #lastNumber = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
-  #movedAt: Millis = 0;
+  #progressAt: Millis = 0;
   #stallEndedAt: Millis = 0;
 
   constructor(
@@ -125,7 +125,7 @@ export class FlowQueue {
 
   /** Whether the link has sent nothing for so long that sources may no longer be paused for it. */
   get isStalled(): boolean {
-    return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
+    return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
   }
 
   /** Whether the link holds more than its share of `max_backlog`. */
@@ -158,7 +158,7 @@ export class FlowQueue {
   /** Returns how long a message that was added at `since` has waited, counting only the time after the last
    *  stall in which the link was sending. */
   waitedMillis(since: Millis): Millis {
-    return this.#movedAt - Math.max(since, this.#stallEndedAt);
+    return this.#progressAt - Math.max(since, this.#stallEndedAt);
   }
 
   /** Describes a non-empty flow for an operator. */
@@ -167,7 +167,7 @@ export class FlowQueue {
     return this.#publisher.describe(buf, this.#line);
   }
 
-  /** Whether sortOn() has work to do. */
+  /** Whether sortSlice() has work to do. */
   get isSorting(): boolean {
     return this.#unsorted.count > 0;
   }
@@ -183,7 +183,7 @@ export class FlowQueue {
     this.#leftOver = [...this.inFlight.all];
     this.#unsort();
     if (isDenied !== undefined) this.#unsorted.deny(isDenied);
-    this.sortOn();
+    this.sortSlice();
   }
 
   /** Stores a message that the peer has returned, until putBack() is called. */
@@ -212,7 +212,7 @@ export class FlowQueue {
     this.#count(first.count, first.bytes);
     this.#unsort();
     this.#unsorted.prepend([first]);
-    this.sortOn();
+    this.sortSlice();
   }
 
   #takeReturned(): WaitingMessages {
@@ -229,7 +229,7 @@ export class FlowQueue {
   }
 
   /** Sorts the next slice of the backlog. It must be called in each turn while `isSorting` is true. */
-  sortOn(steps = SLICE_STEPS): void {
+  sortSlice(steps = SLICE_STEPS): void {
     if (!this.isSorting) return;
     for (let left = steps; left > 0 && this.isSorting; )
       left -= Math.ceil(this.#unsorted.shift(this.#sortMessage) / STEP_BYTES);
@@ -284,7 +284,7 @@ export class FlowQueue {
   /** Adds the whole lines and messages buf[from, to). */
   add(buf: Uint8Array, from: number, to: number): void {
     const now = this.host.now();
-    if (this.bytes === 0) this.#movedAt = now;
+    if (this.bytes === 0) this.#progressAt = now;
     const line = this.#line;
     // buf[first, at) holds messages that `into` has recorded, but whose bytes it has not copied yet.
     let first = from;
@@ -298,7 +298,7 @@ export class FlowQueue {
       into = next;
     }
     if (to > first) into.copy(buf, first, to);
-    this.sortOn((to - from) * STEPS_PER_NEW_BYTE);
+    this.sortSlice((to - from) * STEPS_PER_NEW_BYTE);
   }
 
   #addMessage(buf: Uint8Array, size: number, since: Millis): WaitingMessages {
@@ -337,21 +337,21 @@ export class FlowQueue {
 
   /** Must be called whenever the transport takes bytes, whether from the queue or from the output ahead of
    *  it. */
-  moves(bytes = 0): void {
+  noteProgress(bytes = 0): void {
     const now = this.host.now();
     if (!this.isHeld) this.#drainRate.sent(bytes, now);
-    if (now - this.#movedAt > STALL_MILLIS) this.#stallEndedAt = now;
-    this.#movedAt = now;
+    if (now - this.#progressAt > STALL_MILLIS) this.#stallEndedAt = now;
+    this.#progressAt = now;
   }
 
   /** Returns the next whole lines and messages to send, which stay valid until the next call. Returns null if
    *  nothing waits, or if sendFragment() is due. */
   next(): Uint8Array | null {
-    if (!this.isHeld) this.moves();
+    if (!this.isHeld) this.noteProgress();
     let to = this.linesLast ? 0 : this.#takeLines(0);
     if (!this.isHeld) to = this.#takeMessages(to);
     if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
-    this.#out.followRate(to, this.#movedAt);
+    this.#out.followRate(to, this.#progressAt);
     return to === 0 ? null : this.#out.buf.subarray(0, to);
   }
 
@@ -370,13 +370,13 @@ export class FlowQueue {
   }
 
   #takeMessages(from: number): number {
-    this.#sorted.releaseMetaLog(this.#movedAt);
+    this.#sorted.releaseMetaLog(this.#progressAt);
     const lastDrop = this.drops.redundantMessages + SLICE_STEPS;
     let to = from;
     while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();
       if (flow.inFlight !== null) break;
-      if (this.#expire(flow, this.#movedAt)) continue;
+      if (this.#expire(flow, this.#progressAt)) continue;
       if (flow.redeliveries !== null && this.#dropRedundant(flow, flow.redeliveries, lastDrop)) continue;
       const { nextBytes } = flow;
       if (this.inFlight.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
@@ -397,8 +397,8 @@ export class FlowQueue {
     const to = Math.min(message.length, from + this.#out.bytes);
     transport.writeFragment!({ channel, message, from, to });
     inFlight.sentBytes = to;
-    this.moves(to - from);
-    this.#out.followRate(to - from, this.#movedAt);
+    this.noteProgress(to - from);
+    this.#out.followRate(to - from, this.#progressAt);
     this.bytes -= to - from;
     if (!isLeftOver) this.#sorted.scheduler.sent(to - from);
     if (to < message.length) return to - from;

@@ -2,7 +2,7 @@
 // until it is complete, so their total size must stay within the limit that the peer has announced.
 
 import { freeBytes } from "../../lib/bytes.ts";
-import { ACCOUNT_PART, WHOLE_BYTES_MAX } from "./constants.ts";
+import { ACCOUNT_FRACTION, WHOLE_BYTES_MAX } from "./constants.ts";
 import type { Flow, InFlightMessage } from "./flow.ts";
 import { CHANNELS_MAX } from "./fragment.ts";
 
@@ -26,7 +26,7 @@ export class InFlightMessages {
    *  start now. */
   obstacleFor({ backlog: { account }, nextBytes }: Flow): InFlightMessage | null {
     const own = this.all.values().find(({ flow }) => flow.backlog.account === account);
-    if (own !== undefined && account.inFlightBytes + nextBytes > this.bytesMax * ACCOUNT_PART) return own;
+    if (own !== undefined && account.inFlightBytes + nextBytes > this.bytesMax * ACCOUNT_FRACTION) return own;
     const hasRoom = this.all.size < CHANNELS_MAX && this.#bytes + nextBytes <= this.bytesMax;
     return hasRoom ? null : (own ?? this.all.values().next().value!);
   }

@@ -28,7 +28,7 @@ export class Losses {
   /** Number of dropped messages. */
   messages = 0;
   /** How many of the messages were dropped for `max_age` or `max_pending`. */
-  forSlowness = 0;
+  congestionDrops = 0;
   /** When the last message was dropped. */
   lastAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -36,7 +36,7 @@ export class Losses {
   add(count: Loss, messages: number, bytes: number, now: Millis): void {
     this.lastAt = Math.max(this.lastAt, now);
     this.messages += messages;
-    if (count.cause === "max_age" || count.cause === "max_pending") this.forSlowness += messages;
+    if (count.cause === "max_age" || count.cause === "max_pending") this.congestionDrops += messages;
     count.messages += messages;
     count.bytes += bytes;
   }
@@ -85,13 +85,13 @@ export class LossPeriod {
 
   /** Messages lost in this period. */
   get messages(): number {
-    return this.since === null ? 0 : this.losses.forSlowness - this.#before;
+    return this.since === null ? 0 : this.losses.congestionDrops - this.#before;
   }
 
   /** Must be called several times per second. Returns a log line when a period begins or ends, and otherwise
    *  null. */
   update(now: Millis): string | null {
-    const messages = this.losses.forSlowness;
+    const messages = this.losses.congestionDrops;
     if (messages > this.#seen) {
       const before = this.#seen;
       this.#seen = messages;

@@ -37,8 +37,8 @@ export class OutputBudget {
 
   /** Whether even a small flush must be charged to the budget. The flush is number `index` of the `count`
    *  flushes in a turn that started at `startedAt`. */
-  isCrowded(index: number, count: number, begunAt: Millis): boolean {
-    return count > QUICK_LINKS_MAX || (index > 0 && this.clock.now() - begunAt > QUICK_MILLIS);
+  isCrowded(index: number, count: number, startedAt: Millis): boolean {
+    return count > QUICK_LINKS_MAX || (index > 0 && this.clock.now() - startedAt > QUICK_MILLIS);
   }
 
   /** Runs the job now if this turn has time left or the job `isUrgent`, and otherwise in a later turn.

@@ -193,10 +193,10 @@ export class Publisher {
   /** Must be called when an outage starts or ends. A consumer that was up to date falls behind only because
    *  the tunnel has stopped it, so its messages remain as urgent as the core NATS messages that have waited
    *  too. This exemption continues after the outage for about as long as the outage lasted. */
-  noteOutage(hasBegun: boolean, now: Millis): void {
+  noteOutage(hasStarted: boolean, now: Millis): void {
     const date = this.host.dateOf(now);
-    if (hasBegun) this.#outageFrom = date - CATCH_UP_MILLIS;
-    this.#recoveredAt = hasBegun ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
+    if (hasStarted) this.#outageFrom = date - CATCH_UP_MILLIS;
+    this.#recoveredAt = hasStarted ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
   }
 
   /** @hot Classifies a message that is not a consumer's delivery. */

@@ -59,9 +59,9 @@ export class RateShares {
   #rateOf(output: Egress, now: Millis): number {
     const { wireBytes } = output;
     const usage = this.#usage.get(output) ?? { wireBytes, at: now, bytesPerSecond: 0 };
-    const kept = Math.max(0, 1 - (now - usage.at) / RATE_AVERAGE_MILLIS);
+    const decay = Math.max(0, 1 - (now - usage.at) / RATE_AVERAGE_MILLIS);
     const added = ((wireBytes - usage.wireBytes) * 1_000) / Math.max(RATE_AVERAGE_MILLIS, now - usage.at);
-    const bytesPerSecond = usage.bytesPerSecond * kept + added;
+    const bytesPerSecond = usage.bytesPerSecond * decay + added;
     this.#usage.set(output, { wireBytes, at: now, bytesPerSecond });
     return bytesPerSecond;
   }

@@ -11,7 +11,7 @@ const BUFFER_BYTES_MAX = 256 * 1024;
 
 /** `max_backlog` does not count a buffer's unused end. So a buffer is shrunk if more than this fraction of it
  *  stays unused, and a new buffer is sized at this fraction of the queued bytes. */
-const UNUSED_PART = 1 / 8;
+const UNUSED_FRACTION = 1 / 8;
 
 /** Number of messages for which the rings have room at first. */
 const RING_MIN = 4;
@@ -165,9 +165,9 @@ export class WaitingMessages {
   #bufferFor(size: number): Buffer {
     const last = this.#buffers.at(-1);
     if (last !== undefined && last.buf.length - last.to >= size) return last;
-    if (last !== undefined && last.buf.length - last.to > last.buf.length * UNUSED_PART) shrink(last);
+    if (last !== undefined && last.buf.length - last.to > last.buf.length * UNUSED_FRACTION) shrink(last);
     // Buffers grow with the backlog, so that a short one takes little memory.
-    const part = Math.floor(this.bytes * UNUSED_PART);
+    const part = Math.floor(this.bytes * UNUSED_FRACTION);
     const wanted = Math.min(Math.max(part, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     const buffer = { buf: new Uint8Array(Math.max(size, wanted)), from: 0, to: 0 };
     this.#buffers.push(buffer);

@@ -68,14 +68,14 @@ export class ResumableLink {
   #isEnding = false;
   /** The position up to which everything was received, and the position last acknowledged to the peer. */
   #received = 0;
-  #told = 0;
+  #reported = 0;
   /** Frames for the connection are #out[#outFrom, #outTo). */
   readonly #out = new Uint8Array(OUT_BYTES);
   #outFrom = 0;
   #outTo = 0;
   /** The start of a frame that has not arrived completely. */
-  readonly #part = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
-  #partBytes = 0;
+  readonly #partial = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
+  #partialBytes = 0;
   readonly #chunkHead = new Uint8Array(CHUNK_HEAD_BYTES);
   /** True while the receiver accepts no more chunks. */
   isPaused = false;
@@ -86,7 +86,7 @@ export class ResumableLink {
    *  connection's input. */
   #connection = 0;
   /** The position from which we have asked the peer to resume, or null if no such request is pending. */
-  #asked: number | null = null;
+  #requestedFrom: number | null = null;
   /** Bytes that arrived on the previous connection, and that the peer will repeat on this one. */
   #repeated = 0;
   #idleAcknowledgements = 0;
@@ -105,7 +105,7 @@ export class ResumableLink {
 
   /** Bytes of the buffers for frames and unread input. */
   get heldBytes(): number {
-    return this.#out.length + this.#part.length + this.#unread.buffer.byteLength;
+    return this.#out.length + this.#partial.length + this.#unread.buffer.byteLength;
   }
 
   /** The position up to which the peer has acknowledged. */
@@ -152,22 +152,22 @@ export class ResumableLink {
   /** Returns the frame that asks the peer to resume on a new connection. The old connection can be used until
    *  the peer answers. */
   ask(): Uint8Array {
-    this.#asked = this.#received;
+    this.#requestedFrom = this.#received;
     return openFrame({ id: this.id, exists: true, received: this.#received });
   }
 
   /** Switches to the new connection, because the peer has answered ask() on it. */
   answered(): void {
-    const asked = this.#asked!;
+    const asked = this.#requestedFrom!;
     this.#connect("awaitingPosition");
     this.#repeated = this.#received - asked;
-    this.#told = asked;
-    this.#asked = null;
+    this.#reported = asked;
+    this.#requestedFrom = null;
   }
 
   /** Records that the new connection failed before the peer answered ask(). */
   refused(): void {
-    this.#asked = null;
+    this.#requestedFrom = null;
   }
 
   /** Resumes the link on a new connection. Only the acceptor calls this. `received` is the position up to
@@ -176,7 +176,7 @@ export class ResumableLink {
   accepted(received: number): boolean {
     if (!this.#isEndOfFrame(received)) return false;
     this.#connect("open");
-    this.#goOnFrom(received);
+    this.#resumeFrom(received);
     this.acknowledge();
     return true;
   }
@@ -188,11 +188,11 @@ export class ResumableLink {
   #connect(state: State): void {
     this.#connection++;
     this.#state = state;
-    this.#outFrom = this.#outTo = this.#partBytes = this.#repeated = 0;
+    this.#outFrom = this.#outTo = this.#partialBytes = this.#repeated = 0;
     this.#unread = NOTHING;
   }
 
-  #goOnFrom(position: number): void {
+  #resumeFrom(position: number): void {
     this.#unacknowledged.release(position);
     this.#next = position;
   }
@@ -225,14 +225,14 @@ export class ResumableLink {
   acknowledge(): void {
     // Send no acknowledgement during a resumption. It would make the peer discard bytes that we have asked it
     // to resend.
-    if (!this.isOpen || this.#asked !== null || this.#repeated > 0) return;
-    if (this.#put(acknowledgeFrame(this.#received))) this.#told = this.#received;
+    if (!this.isOpen || this.#requestedFrom !== null || this.#repeated > 0) return;
+    if (this.#put(acknowledgeFrame(this.#received))) this.#reported = this.#received;
   }
 
   /** Whether the peer waits for an acknowledgement. While a frame arrives slowly, or the receiver is paused,
    *  the last acknowledgement is repeated, to show that the connection works. */
   get owesAcknowledgement(): boolean {
-    return this.#told < this.#received || this.#partBytes > 0 || this.isPaused;
+    return this.#reported < this.#received || this.#partialBytes > 0 || this.isPaused;
   }
 
   /** Marks the session as closed. The End frame is sent after all remaining chunks. */
@@ -301,23 +301,23 @@ export class ResumableLink {
         this.#unread = isOwn ? input.subarray(at) : input.slice(at);
         break;
       }
-      const isWhole = this.#partBytes === 0;
-      const head = isWhole ? input.subarray(at) : this.#part;
-      const bytes = frameBytes(head, isWhole ? head.length : this.#partBytes);
+      const isWhole = this.#partialBytes === 0;
+      const head = isWhole ? input.subarray(at) : this.#partial;
+      const bytes = frameBytes(head, isWhole ? head.length : this.#partialBytes);
       if (bytes < 0) return "frame";
-      const missing = bytes - this.#partBytes;
+      const missing = bytes - this.#partialBytes;
       if (!isWhole || missing > input.length - at) {
         const part = input.subarray(at, at + missing);
-        this.#part.set(part, this.#partBytes);
-        this.#partBytes += part.length;
+        this.#partial.set(part, this.#partialBytes);
+        this.#partialBytes += part.length;
         at += part.length;
-        if (this.#partBytes < bytes || frameBytes(this.#part, this.#partBytes) > bytes) continue;
-        this.#partBytes = 0;
+        if (this.#partialBytes < bytes || frameBytes(this.#partial, this.#partialBytes) > bytes) continue;
+        this.#partialBytes = 0;
       } else at += bytes;
       const ending = this.#frame(head.subarray(0, bytes), deliver);
       if (ending !== null) return ending;
     }
-    if (this.#received - this.#told >= ACKNOWLEDGED_BYTES) this.acknowledge();
+    if (this.#received - this.#reported >= ACKNOWLEDGED_BYTES) this.acknowledge();
     return null;
   }
 
@@ -341,7 +341,7 @@ export class ResumableLink {
     if (!this.#isEndOfFrame(count) || (this.isOpen && count > this.#next)) return "count";
     if (count === this.#unacknowledged.from && ++this.#idleAcknowledgements > IDLE_ACKNOWLEDGEMENTS_MAX)
       return "flood";
-    if (this.#state === "awaitingPosition") this.#goOnFrom(count);
+    if (this.#state === "awaitingPosition") this.#resumeFrom(count);
     else this.#unacknowledged.release(count);
     this.#state = "open";
     return null;

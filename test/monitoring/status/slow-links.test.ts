@@ -20,7 +20,7 @@ function blamed(isMoving: boolean): string[] {
   const accounts = new Set<string>();
   for (let step = 0; step < 30; step++) {
     server.now += 250;
-    if (isMoving || step >= 28) queue.moves();
+    if (isMoving || step >= 28) queue.noteProgress();
     links.tick(() => [connection], server.now);
     for (const { account } of links.all.values()) accounts.add(account);
   }
