@@ -1,7 +1,7 @@
 // Formats the part of `isthmus plan` that shows what new rules would do to the counted traffic.
 
 import { bytesPerSecond, count, many, perSecond } from "../monitoring/api/format.ts";
-import type { Doubt, RuleTrial, TriedRow } from "../monitoring/api/shapes/rule-trial.ts";
+import type { RuleTrial, TriedRow, Uncertainty } from "../monitoring/api/shapes/rule-trial.ts";
 import {
   COUNTING_IS_OFF,
   linkText,
@@ -19,7 +19,7 @@ const ROWS_MAX = 10;
 /** Longer names and patterns are truncated. */
 const CELL_COLUMNS_MAX = 56;
 
-const UNCERTAINTIES: Readonly<Record<Doubt, string>> = {
+const UNCERTAINTIES: Readonly<Record<Uncertainty, string>> = {
   pattern: "the change affects only a part of these",
   remainder: "their accounts and subjects are not known",
   inbox: "responses pass an allow list, other messages to inboxes do not",

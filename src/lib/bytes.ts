@@ -29,7 +29,7 @@ export function latin1TextOf(buf: Uint8Array, from: number, to: number): string 
 
 /** Truncates a peer's text for storage in monitoring, and marks the truncation with "…". The result is a
  *  copy, because a slice would keep the whole original in memory. */
-export function keptText(text: string): string {
+export function truncatedText(text: string): string {
   return text.length <= KEPT_TEXT_MAX ? text : `${textOf(bytesOf(text.slice(0, KEPT_TEXT_MAX)))}…`;
 }
 

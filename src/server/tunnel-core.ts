@@ -65,7 +65,7 @@ export class TunnelCore extends BaseCore implements TunnelHost {
   }
 
   /** Runs the timers. Call it several times per second. While the tunnel is idle, it is enough to call it
-   *  once per second and at the time that restsUntil() returns. */
+   *  once per second and at the time that idleUntil() returns. */
   tick(now: Millis, sessions: Iterable<Session>): void {
     if (this.#isBusy) this.#busyAt = now;
     this.#eventsAtTick = this.#socketEvents;
@@ -90,7 +90,7 @@ export class TunnelCore extends BaseCore implements TunnelHost {
     return false;
   }
 
-  restsUntil(now: Millis): Millis {
+  idleUntil(now: Millis): Millis {
     if (this.#isBusy) return now;
     return Math.min(this.tunnel.deadline, deadlineOfSessions(this.sessions.values(), this.options));
   }

@@ -64,7 +64,7 @@ export interface Limits {
 }
 
 /** The limits that apply until the peer announces its own. Every implementation supports them. */
-export const LEAST_LIMITS: Limits = { unfinishedBytesMax: 0, contextsMax: 1 };
+export const INITIAL_LIMITS: Limits = { unfinishedBytesMax: 0, contextsMax: 1 };
 
 /** The limits of a leaf node connection that accepts payloads of up to `payloadMax` bytes. All its lines
  *  belong to one account, so one context is enough. */

@@ -4,7 +4,7 @@ import { Allowance } from "../../src/access/budgets/allowance.ts";
 import { InterestCharge } from "../../src/access/budgets/interest-charge.ts";
 import { InterestStore } from "../../src/interest/store.ts";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
-import { isPrefixedSpace } from "../../src/protocol/subject/reserved.ts";
+import { hasRoutingPrefix } from "../../src/protocol/subject/reserved.ts";
 import { isValidSubject } from "../../src/protocol/subject/subject.ts";
 import { rowOf } from "../support/interest-row.ts";
 import { VECTORS } from "../support/line-vectors.ts";
@@ -169,7 +169,7 @@ test("a list contains all plain interest, except subjects reserved for servers",
         const buf = bytesOf(subject);
         store.add(rowOf(buf, { account, queue, holder: cls }));
         const isAdvertised =
-          queue === 0 && (ADVERTISED & (1 << cls)) !== 0 && !isPrefixedSpace(buf, 0, buf.length);
+          queue === 0 && (ADVERTISED & (1 << cls)) !== 0 && !hasRoutingPrefix(buf, 0, buf.length);
         if (isAdvertised) expected.add(`RS+ ACC ${subject}\r\n`);
       }
       const cursor = store.cursor(account);

@@ -112,7 +112,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a sidecar passes a routing prefix on to its hub",
     file: "src/router/routing/delivery/delivery.ts",
-    from: "wayBack !== null && !target.session.isHub",
+    from: "replyPath !== null && !target.session.isHub",
     to: "false",
     tests: [DELIVERY, "as sidecars.*directly after"],
   },

@@ -60,7 +60,7 @@ export const NO_BOUNDS: AccountBounds = { connections: -1, leafs: -1, subs: -1, 
 
 /** The result of a login attempt, which is null if it was rejected. "waits" means that the account is being
  *  fetched, and that the caller will be notified when to try again. */
-export type LoginAnswer = Login | null | "waits";
+export type LoginResult = Login | null | "waits";
 
 /** Returns the time at which the login expires, in milliseconds since 1970, or Infinity if it never does. */
 export function expiryOf(identity: Identity | null): number {

@@ -7,7 +7,7 @@
 import { DOT } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";
-import { behindPrefixes, INBOX_PREFIXES, inboxPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes, INBOX_PREFIXES, inboxPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { MAC_CHARACTERS, type ReplyKeys } from "./reply-keys.ts";
 
 /** A reply subject with more bytes than this gets no tag, so that a tag never makes a protocol line too
@@ -52,7 +52,7 @@ export class ReplyTag {
   /** Returns the reply subject with the tag inserted and its routing prefixes preserved. Returns null if the
    *  reply is not an inbox, or is too long. */
   add(buf: Uint8Array, from: number, to: number): Uint8Array | null {
-    const start = behindPrefixes(buf, from, to);
+    const start = afterPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
     if (at === start || to - from > REPLY_BYTES_MAX) return null;
     const mac = this.keys.sign(...this.#scope, latin1TextOf(buf, start, to));
@@ -71,7 +71,7 @@ export class ReplyTag {
   /** @hot Returns the subject with the tag removed and its routing prefixes preserved. Returns null unless
    *  the subject has this tag with a valid MAC. */
   remove(buf: Uint8Array, from: number, to: number): Uint8Array | null {
-    const start = behindPrefixes(buf, from, to);
+    const start = afterPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
     const macFrom = at + this.#wordBytes.length;
     const rest = macFrom + MAC_CHARACTERS + 1;

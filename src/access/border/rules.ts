@@ -10,7 +10,7 @@ import { PARTS_BYTES_MAX } from "../../lib/limits.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { collides, intersection } from "../../protocol/subject/match.ts";
-import { behindPrefixes, isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes, hasRoutingPrefix, isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { allowsNamedSubjects } from "../permissions/named-subjects.ts";
 import type { Permission, SharedFilters, SubjectFilter } from "../permissions/permission.ts";
 import type { ReplyKeys } from "./reply-keys.ts";
@@ -155,7 +155,7 @@ export class SubjectRules {
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;
     if (this.closed !== null) return false;
-    if (!this.hasAllowList && (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to))) return true;
+    if (!this.hasAllowList && (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to))) return true;
     return this.rules.every(({ filter }) => filter.allowsInterest(buf, from, to));
   }
 
@@ -207,7 +207,7 @@ export class SubjectRules {
    *  tag needs no entry in the allow list, but the deny list still applies to it. */
   denyingRule(buf: Uint8Array, from: number, to: number): number {
     if (this.closed !== null) return 0;
-    const start = behindPrefixes(buf, from, to);
+    const start = afterPrefixes(buf, from, to);
     const inbox = this.tag === null ? null : this.tag.remove(buf, start, to);
     for (let i = 0; i < this.rules.length; i++) {
       const { filter } = this.rules[i]!;
@@ -218,7 +218,7 @@ export class SubjectRules {
 
   /** Like denyingRule(), but for a response whose tag has already been verified and removed. */
   ruleAgainstResponse(buf: Uint8Array, from: number, to: number): number {
-    const start = behindPrefixes(buf, from, to);
+    const start = afterPrefixes(buf, from, to);
     return this.isClosed ? 0 : this.rules.findIndex(({ filter }) => filter.denies(buf, start, to));
   }
 

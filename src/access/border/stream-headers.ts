@@ -7,7 +7,7 @@ import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import { UNTRUSTED_HEADER_BYTES_MAX } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { withHeader } from "../../protocol/headers.ts";
-import { ackSubjectAt, behindPrefixes } from "../../protocol/subject/reserved.ts";
+import { ackSubjectAt, afterPrefixes } from "../../protocol/subject/reserved.ts";
 import { actsOnStored, HeaderUse, SUBJECT_HEADERS } from "../../protocol/subject-headers.ts";
 import { allowsStored } from "../permissions/named-subjects.ts";
 import type { SubjectFilter } from "../permissions/permission.ts";
@@ -55,7 +55,7 @@ function headersOfCopy(frame: Frame): Uint8Array | null {
   const { buf, payloadFrom, replyTo } = frame;
   const { count, uses, isCopy } = frame.subjectHeaders();
   if (count === 0) return null;
-  const replyFrom = behindPrefixes(buf, frame.replyFrom, replyTo);
+  const replyFrom = afterPrefixes(buf, frame.replyFrom, replyTo);
   if (!isCopy && ackSubjectAt(buf, replyFrom, replyTo) < 0) return null;
   let block: Uint8Array | null = null;
   for (const [name, use] of SUBJECT_HEADERS) {

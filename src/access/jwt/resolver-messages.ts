@@ -62,7 +62,7 @@ export interface ResolverHost {
   server(): Readonly<Record<string, unknown>>;
 }
 
-export interface ResolverAnswer {
+export interface ResolverResponse {
   /** The messages to send to the reply subject, in order. "" is an empty message. */
   readonly replies: readonly string[];
   /** Accounts whose claims were added or changed in the store. */
@@ -81,7 +81,7 @@ export function answerRequest(
   payload: Uint8Array,
   host: ResolverHost,
   nowSeconds: number,
-): ResolverAnswer {
+): ResolverResponse {
   // JWTs are ASCII, so other bytes fail to decode later. One character over the limit suffices to detect a
   // JWT that is too long.
   const text = Buffer.from(payload.subarray(0, JWT_CHARACTERS_MAX + 1)).toString("latin1");
@@ -123,7 +123,7 @@ const CACHE_TEXTS: typeof TEXTS = {
 };
 const SKIPPED = "jwt update cache skipped";
 
-function update(wanted: string | null, jwt: string, host: ResolverHost): ResolverAnswer {
+function update(wanted: string | null, jwt: string, host: ResolverHost): ResolverResponse {
   const { trust, store, isCache = false } = host;
   const { notUpdated, notValid, updated } = isCache ? CACHE_TEXTS : TEXTS;
   const read = readClaims(jwt, "account");
@@ -141,7 +141,7 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
   const fault = `validation errors: [${faults.join(" ")}]`;
   if (faults.length > 0) return failed(host, claims.subject, notValid, refuse("malformed", fault));
   const account = wanted ?? claims.subject;
-  const deny = (refusal: JwtRefusal): ResolverAnswer => failed(host, account, notUpdated, refusal);
+  const deny = (refusal: JwtRefusal): ResolverResponse => failed(host, account, notUpdated, refusal);
   if (claims.subject !== account) {
     return deny(refuse("wrong-subject", "subject does not match jwt content"));
   }
@@ -168,7 +168,7 @@ export function merge(payload: string, { trust, store }: Pick<ResolverHost, "tru
   return changed;
 }
 
-function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverAnswer {
+function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverResponse {
   const { store } = host;
   const asked = deletion(text, host, nowSeconds);
   if (isRefusal(asked)) {
@@ -216,7 +216,7 @@ function success(host: ResolverHost, account: string, message: string): string {
   return JSON.stringify({ server: host.server(), data });
 }
 
-function failed(host: ResolverHost, account: string, message: string, refusal: JwtRefusal): ResolverAnswer {
+function failed(host: ResolverHost, account: string, message: string, refusal: JwtRefusal): ResolverResponse {
   const about = account === "" ? {} : { account };
   const error = { ...about, code: 500, description: `${message} - ${refusal.text}` };
   const replies = [JSON.stringify({ server: host.server(), error })];

@@ -6,10 +6,10 @@
 import type { Frame } from "../../protocol/frame.ts";
 import {
   ackSubjectAt,
-  behindPrefixes,
+  afterPrefixes,
+  hasRoutingPrefix,
   inboxPrefixBytes,
   isJetStreamApi,
-  isPrefixedSpace,
 } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { actsOnStored, HeaderUse } from "../../protocol/subject-headers.ts";
@@ -29,7 +29,7 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
   const { buf, replyTo } = frame;
   let isStored = false;
   if (replyTo > frame.replyFrom) {
-    const replyFrom = behindPrefixes(buf, frame.replyFrom, replyTo);
+    const replyFrom = afterPrefixes(buf, frame.replyFrom, replyTo);
     if (isJetStreamApi(buf, replyFrom, replyTo)) return false;
     const at = ackSubjectAt(buf, replyFrom, replyTo);
     isStored = at >= 0;
@@ -69,5 +69,5 @@ export function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: numbe
  *  subjects are refused, because servers interpret them differently. */
 export function allowsDestination(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
   if (!isValidSubject(buf, from, to) || !isLiteral(buf, from, to)) return false;
-  return !isPrefixedSpace(buf, from, to) && !isJetStreamApi(buf, from, to) && filter.allows(buf, from, to);
+  return !hasRoutingPrefix(buf, from, to) && !isJetStreamApi(buf, from, to) && filter.allows(buf, from, to);
 }

@@ -163,9 +163,9 @@ export class Driver implements TickerHost {
     this.core.tick(now, this.#dueSessions.take(this.core.sessions.values(), now));
   }
 
-  restsUntil(now: Millis): Millis {
-    const until = this.core.restsUntil?.(now) ?? now;
-    return until > now ? Math.min(until, this.resumableLinks.restsUntil(now)) : now;
+  idleUntil(now: Millis): Millis {
+    const until = this.core.idleUntil?.(now) ?? now;
+    return until > now ? Math.min(until, this.resumableLinks.idleUntil(now)) : now;
   }
 
   /** See Ticker.tickIfLate(). */

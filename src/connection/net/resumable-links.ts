@@ -8,7 +8,7 @@ import {
   End,
   endFrame,
   FrameType,
-  LEAST_LIMITS,
+  INITIAL_LIMITS,
   OPEN_BYTES,
   type Opening,
   readOpening,
@@ -66,10 +66,10 @@ export class ResumableLinks {
     if (isAnyDisconnected) this.#limitDisconnected();
   }
 
-  /** See ResumableTransport.restsUntil(). */
-  restsUntil(now: Millis): Millis {
+  /** See ResumableTransport.idleUntil(). */
+  idleUntil(now: Millis): Millis {
     let until = NEVER;
-    for (const { transport } of this.#entries.values()) until = Math.min(until, transport.restsUntil(now));
+    for (const { transport } of this.#entries.values()) until = Math.min(until, transport.idleUntil(now));
     return until;
   }
 
@@ -203,7 +203,7 @@ export class ResumableLinks {
       },
     };
     const settings = {
-      limits: reserved ?? LEAST_LIMITS,
+      limits: reserved ?? INITIAL_LIMITS,
       carries: request.carries,
       pool: this.#pool,
     };

@@ -13,7 +13,7 @@ import {
   End,
   endFrame,
   FrameType,
-  LEAST_LIMITS,
+  INITIAL_LIMITS,
   type Limits,
   limitsBody,
 } from "../../wan/frame.ts";
@@ -34,7 +34,7 @@ import { fdOf, type Transport } from "../link/transport.ts";
 import type { CloseReason } from "../session/close.ts";
 
 interface ChunkSettings {
-  /** The limits for what the peer may send; LEAST_LIMITS if this end receives no messages. */
+  /** The limits for what the peer may send; INITIAL_LIMITS if this end receives no messages. */
   readonly limits: Limits;
   readonly carries: Carries;
   readonly pool: EncoderPool;
@@ -118,7 +118,7 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.#resumable = new ResumableLink(id, options().unacknowledgedBytesMax);
     this.#reader = new ChunkReader(limits, events.data, () => this.#resumable.isPaused);
     this.#writer = new ChunkWriter(this.#resumable, carries, pool);
-    this.#receivesMessages = limits !== LEAST_LIMITS;
+    this.#receivesMessages = limits !== INITIAL_LIMITS;
     if (this.#receivesMessages) this.#resumable.write(FrameType.Limits, limitsBody(limits));
     this.#isUnanswered = owner === "";
     this.#chooseLevel(clock.now(), 0);
@@ -276,7 +276,7 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.events.over(reason, why);
   }
 
-  /** Runs the link's timers. Call it several times per second, or at the time that restsUntil() returns.
+  /** Runs the link's timers. Call it several times per second, or at the time that idleUntil() returns.
    *  `load` comes from ThreadLoad. */
   tick(now: Millis, load = 0): void {
     const { resumeMillisMax, unacknowledgedBytesMax } = this.options();
@@ -302,7 +302,7 @@ export class ResumableTransport implements Transport, CarriedLink {
 
   /** Returns the time until which tick() is not needed. Call it after each input and output, because it also
    *  starts the wait for an acknowledgement, as the next tick would. */
-  restsUntil(now: Millis): Millis {
+  idleUntil(now: Millis): Millis {
     const { isIdle, unacknowledgedBytes, owesAcknowledgement } = this.#resumable;
     if (!isIdle || this.isDisconnected || this.#attempt !== null) return now;
     if (unacknowledgedBytes > 0) this.#silence.expect(now);
@@ -442,7 +442,8 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
-    if (this.#resumable.hasUnread) this.#afterInput(this.#connection, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.hasUnread)
+      this.#afterInput(this.#connection, this.#resumable.readBuffered(this.#deliver));
     if (this.#resumable.isPaused) return;
     this.#connection?.transport.resume?.();
     if (this.#lossReason !== null) this.disconnected(this.#lossReason);

@@ -59,6 +59,6 @@ export interface ServerCore extends GatewayCore {
   tick(now: Millis, sessions: Iterable<Session>): void;
   /** Returns the time until which no tick is needed unless input arrives, or `now` if regular ticks are
    *  needed. A router always needs regular ticks, and does not have this method. */
-  restsUntil?(now: Millis): Millis;
+  idleUntil?(now: Millis): Millis;
   stop(): void;
 }

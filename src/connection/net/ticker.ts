@@ -8,7 +8,7 @@ const TICK_MILLIS: Millis = 100;
 /** While the host is at rest, a tick is postponed by up to this time. */
 const REST_MILLIS: Millis = 900;
 /** If there are more turns than this between two ticks, the rest ends. So under load, ticks are regular, and
- *  the ticker saves the call to restsUntil() after each turn. */
+ *  the ticker saves the call to idleUntil() after each turn. */
 const REST_TURNS_MAX = 16;
 
 /** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
@@ -27,7 +27,7 @@ export interface TickerHost {
   turn(): void;
   /** Returns the time until which no tick is needed unless input arrives, or `now` if regular ticks are
    *  needed. */
-  restsUntil(now: Millis): Millis;
+  idleUntil(now: Millis): Millis;
 }
 
 export class Ticker {
@@ -92,7 +92,7 @@ export class Ticker {
   review(): void {
     if (++this.#turns > REST_TURNS_MAX) this.#mayRest = false;
     const [now, regularAt] = [this.clock.now(), this.#regularAt];
-    const until = this.#mayRest ? this.host.restsUntil(now) : now;
+    const until = this.#mayRest ? this.host.idleUntil(now) : now;
     const restMillis = until > Math.max(now, regularAt) ? Math.min(until - regularAt, REST_MILLIS) : 0;
     if (restMillis === this.#restMillis || this.#everyTick === null) return;
     this.#cancel();

@@ -1,7 +1,7 @@
 // The base class of sessions that read a NATS protocol. It has the input loop and the line handling that all
 // protocols share.
 
-import { keptText, textOf } from "../../lib/bytes.ts";
+import { textOf, truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import {
@@ -99,7 +99,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     if (this.#hasLoggedInvalid) return;
     this.#hasLoggedInvalid = true;
     const { buf, lineFrom, lineTo } = this.core.frame;
-    const line = JSON.stringify(keptText(textOf(buf, lineFrom, lineTo)));
+    const line = JSON.stringify(truncatedText(textOf(buf, lineFrom, lineTo)));
     const what = `${isMessage ? "a message" : "a subscription"} with an invalid name: ${line}`;
     this.log.warn(`${this.name} - Dropped ${what}; ${remedy} (logged once)`, this.fields);
   }

@@ -8,7 +8,7 @@ import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 
 /** The information that is needed to route a response back. The request's reply subject is buf[from, to). */
-export interface WayBack {
+export interface ReplyPath {
   readonly account: number;
   readonly buf: Uint8Array;
   readonly from: number;
@@ -22,7 +22,7 @@ export interface WayBack {
   readonly now: Millis;
 }
 
-export interface RoutedReply extends Pick<WayBack, "prefixBytes" | "leaf"> {
+export interface RoutedReply extends Pick<ReplyPath, "prefixBytes" | "leaf"> {
   /** The prefix and the original reply. */
   readonly prefixed: Uint8Array;
   readonly until: Millis;
@@ -51,7 +51,7 @@ export class RoutedReplies {
     return this.#mappings.size;
   }
 
-  remember({ hash, buf, from, to, prefixBytes, leaf, now }: WayBack): void {
+  remember({ hash, buf, from, to, prefixBytes, leaf, now }: ReplyPath): void {
     const { echoesDue = 0, echoesFrom = null } = this.#mappings.get(hash) ?? {};
     this.#sweep(now, to - from);
     this.#mappings.set(hash, {

@@ -182,7 +182,7 @@ function isWanted(group: u32, classes: u32): bool {
   return key <= <u32>CLASS_MASK && (classes & (1 << key)) != 0;
 }
 
-/** Reports whether the subject is a routed reply. It must agree with isPrefixedSpace() in
+/** Reports whether the subject is a routed reply. It must agree with hasRoutingPrefix() in
  *  src/protocol/subject/reserved.ts. */
 // @ts-ignore: decorator
 @inline

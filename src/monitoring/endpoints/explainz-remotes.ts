@@ -74,8 +74,8 @@ export function explainGateways(
     const target = set.gateways.find((each) => each.session === session);
     if (target === undefined) {
       const refusedBy = state?.out.names[state.out.denyingRule(subject, 0, subject.length)] ?? "";
-      const isKeptApart = set.isKeptApart || set.clash?.blocks(session.gateway) === true;
-      const reason = reasonNotSent(source, isKeptApart, refusedBy, mode, by.length > 0);
+      const isRegionLocal = set.isRegionLocal || set.clash?.blocks(session.gateway) === true;
+      const reason = reasonNotSent(source, isRegionLocal, refusedBy, mode, by.length > 0);
       const author = reports.get(regionOf(remote.name))?.[0];
       const isUnwanted = reason === "no-interest" || reason === "no-account";
       const cause = isUnwanted && author !== undefined ? reportedCause(core, author, account, subject) : null;
@@ -152,14 +152,14 @@ function connected(core: Core, { session }: GatewayRemote): GatewayOutbound | nu
 
 function reasonNotSent(
   source: Source,
-  isKeptApart: boolean,
+  isRegionLocal: boolean,
   refusedBy: string,
   mode: OutboundMode,
   hasRows: boolean,
 ): Reason {
   if (source === Source.Gateway) return "one-hop";
   if (refusedBy !== "") return "refused";
-  if (isKeptApart) return "equal-names";
+  if (isRegionLocal) return "equal-names";
   if (mode === "NoInterest") return "no-account";
   if (hasRows) return "served-nearer";
   return mode === "Optimistic" ? "muted" : "no-interest";

@@ -5,7 +5,7 @@
 import { rulesOf } from "../../access/border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
-import { behindPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import { shownMode } from "../../router/gateway/outbound-account.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
@@ -114,7 +114,7 @@ function denyingRule(
 
 function trafficClassOf(core: TunnelCore, region: string, { account, subject }: TunnelMessage): string {
   const bytes = bytesOf(subject);
-  const from = behindPrefixes(bytes, 0, bytes.length);
+  const from = afterPrefixes(bytes, 0, bytes.length);
   if (account === core.tunnel.options.systemAccount || isRaftSubject(bytes, from, bytes.length))
     return DEFAULT_TRAFFIC_CLASS.name;
   const trafficClasses = core.regions

@@ -1,7 +1,7 @@
 // Counts the other servers that publish their statistics in the system account, for `active_servers` in our
 // own statistics. Source: nats-server 2.15, events.go.
 
-import { keptText } from "../../lib/bytes.ts";
+import { truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { OTHER_SERVERS_MAX } from "../../lib/limits.ts";
 import { fieldsOf, parsedObject } from "../query/request-body.ts";
@@ -23,7 +23,7 @@ export class OtherServers {
   record(payload: Uint8Array, now: Millis): boolean {
     const { id } = fieldsOf(parsedObject(payload)["server"]);
     if (typeof id !== "string" || id === "" || id === this.ownId) return false;
-    const key = keptText(id);
+    const key = truncatedText(id);
     const wasKnown = this.#heardAt.delete(key);
     if (this.#heardAt.size >= OTHER_SERVERS_MAX) return false;
     this.#heardAt.set(key, now);

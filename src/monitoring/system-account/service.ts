@@ -2,7 +2,7 @@
 // tracks the other servers. Source: nats-server 2.15, events.go.
 
 import { Kind } from "../../connection/session/kind.ts";
-import { keptText, textOf } from "../../lib/bytes.ts";
+import { textOf, truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
@@ -172,7 +172,7 @@ export class SystemService {
     try {
       const { payload, subject } = message;
       if (payload.length > 0 && !isSelected(readValues(payload, NO_OPTIONS), this.#server.self)) return;
-      const what = `${subject.split(".").at(-1)} ${keptText(textOf(payload))}`.trimEnd();
+      const what = `${subject.split(".").at(-1)} ${truncatedText(textOf(payload))}`.trimEnd();
       this.options.source.core.world.log.info(`System account request ${what} from ${senderOf(message)}`);
       const running = run(payload);
       if (running !== undefined) await running;

@@ -41,7 +41,7 @@ export function routingPrefixBytes(buf: Uint8Array, from: number, to: number): n
 
 /** @hot Returns the start of the subject after all its routing prefixes. Prefixes can be nested, and each
  *  server on the way may remove one, so permissions and rules must apply to what finally remains. */
-export function behindPrefixes(buf: Uint8Array, from: number, to: number): number {
+export function afterPrefixes(buf: Uint8Array, from: number, to: number): number {
   let start = from;
   for (let bytes = 1; bytes > 0; start += bytes) bytes = routingPrefixBytes(buf, start, to);
   return start;
@@ -49,8 +49,8 @@ export function behindPrefixes(buf: Uint8Array, from: number, to: number): numbe
 
 /** @hot Reports whether the subject may be reserved for servers, because it begins with `$` or a routing
  *  prefix. If not, none of the rules for reserved subjects applies. */
-export function mayBeServers(buf: Uint8Array, from: number, to: number): boolean {
-  return buf[from] === DOLLAR || isPrefixedSpace(buf, from, to);
+export function mayBeReserved(buf: Uint8Array, from: number, to: number): boolean {
+  return buf[from] === DOLLAR || hasRoutingPrefix(buf, from, to);
 }
 
 /** Reports whether clients must not publish to the subject. */
@@ -167,7 +167,7 @@ export function isSystemSubject(buf: Uint8Array, from: number, to: number): bool
  *  leafnode.md §3. */
 export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub: boolean): boolean {
   if (isServiceReply(buf, from, to)) return !isForHub || !isLiteral(buf, from, to);
-  return isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to);
+  return isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to);
 }
 
 /** Reports whether the subject belongs to the JetStream on one side of a leaf node connection. Neither
@@ -247,7 +247,7 @@ export function isStreamReply(buf: Uint8Array, from: number, to: number): boolea
 
 /** Reports whether the subject is a routed reply or interest in routed replies, in the old or the new form.
  *  Unlike routingPrefixBytes, it does not require the hashes in the prefix. */
-export function isPrefixedSpace(buf: Uint8Array, from: number, to: number): boolean {
+export function hasRoutingPrefix(buf: Uint8Array, from: number, to: number): boolean {
   return startsWith(buf, from, to, ROUTING_PREFIX) || startsWith(buf, from, to, OLD_ROUTING_PREFIX);
 }
 

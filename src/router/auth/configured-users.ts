@@ -1,7 +1,7 @@
 // Checks the login of a client or leaf node against the configured accounts and users.
 
 import { nameKey, subjectKey } from "../../access/accounts/distinguished-name.ts";
-import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
+import type { Credentials, Login, LoginResult } from "../../access/accounts/login.ts";
 import { verifyNonce } from "../../access/jwt/nkey.ts";
 import type { AskPassword } from "../../connection/session/password-checks.ts";
 import {
@@ -86,7 +86,7 @@ export class ConfiguredUsers {
     from: ConnectingPeer,
     matches: AskPassword,
     mapsCertificates = this.#mapsCertificates(from.webSocket),
-  ): LoginAnswer {
+  ): LoginResult {
     const { webSocket } = from;
     const { token } = this.options;
     const noAuthUser = this.#noAuthUser(webSocket);
@@ -120,7 +120,7 @@ export class ConfiguredUsers {
     from: ConnectingPeer,
     mapsCertificates: boolean,
     matches: AskPassword,
-  ): LoginAnswer {
+  ): LoginResult {
     if (own !== null && own.nkey !== null) {
       const right = credentials.nkey === own.nkey && isSigned(credentials, from);
       return right ? { ...this.#unrestricted(own.nkey, own.account), signedBy: own.nkey } : null;
@@ -139,7 +139,7 @@ export class ConfiguredUsers {
   }
 
   /** Logs in as the first user that the certificate names. If the user has a password, it must match too. */
-  #loginByCertificate(from: ConnectingPeer, password: string, matches: AskPassword): LoginAnswer {
+  #loginByCertificate(from: ConnectingPeer, password: string, matches: AskPassword): LoginResult {
     const user = userOfCertificate(from.certificate, this.#usersByName);
     if (user === undefined) return null;
     const isRight = user.password === null || matches(password, user.password);
@@ -173,7 +173,7 @@ function isSigned({ nkey, sig }: Credentials, { nonce, signedBy }: ConnectingPee
   return signedBy === nkey || verifyNonce(nkey, nonce, sig);
 }
 
-function allowed(isRight: boolean | "waits", login: () => Login | null): LoginAnswer {
+function allowed(isRight: boolean | "waits", login: () => Login | null): LoginResult {
   if (isRight === "waits") return "waits";
   return isRight ? login() : null;
 }
@@ -196,7 +196,7 @@ class UnknownUsers {
     { user: name, pass }: Credentials,
     matches: AskPassword,
     login: (user: U) => Login | null,
-  ): LoginAnswer {
+  ): LoginResult {
     if (user !== undefined && user.password !== null)
       return allowed(matches(pass, user.password), () => login(user));
     const bytes = bytesOf(name);

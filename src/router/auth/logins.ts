@@ -2,7 +2,7 @@
 // original credentials and certificate.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Credentials, Login, LoginAnswer } from "../../access/accounts/login.ts";
+import type { Credentials, Login, LoginResult } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
@@ -19,7 +19,7 @@ import { type AccountsOptions, boundsOf } from "./options.ts";
 interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
   readonly options: { readonly accounts: AccountsOptions };
   readonly users: ConfiguredUsers;
-  readonly operator: { login(credentials: Credentials, from: AccountMember): LoginAnswer } | null;
+  readonly operator: { login(credentials: Credentials, from: AccountMember): LoginResult } | null;
   readonly leafs: { readonly options: LeafOptions } | null;
 }
 
@@ -38,7 +38,7 @@ export class Logins {
 
   /** Returns the login for these credentials, with its account's limits. Returns null if they are refused,
    *  and "waits" if the result is not known yet. */
-  login(credentials: Credentials, from: AccountMember): LoginAnswer {
+  login(credentials: Credentials, from: AccountMember): LoginResult {
     const { operator, accounts, options } = this.core;
     if (operator !== null) return operator.login(credentials, from);
     const { login, proof } = this.#configured(credentials, from, this.passwords.checkFor(from));

@@ -11,7 +11,7 @@ import { latin1TextOf } from "../../lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
-import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix } from "../../protocol/subject/reserved.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
@@ -152,7 +152,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     if (queues.length === 0) return;
     const length = this.copySubject(node);
     const { subject } = this;
-    if (isPrefixedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
+    if (hasRoutingPrefix(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
     for (const queue of queues) this.write(true, account, subject, 0, length, queue);
   }
 
@@ -274,7 +274,7 @@ class InterestReview {
 /** Returns the patterns that a region gets for a subscription under these rules. */
 function linesOf(rules: SubjectRules, pattern: string): string[] {
   const bytes = Buffer.from(pattern, "latin1");
-  if (isPrefixedSpace(bytes, 0, bytes.length) || !rules.allowsInterest(bytes, 0, bytes.length)) return [];
+  if (hasRoutingPrefix(bytes, 0, bytes.length) || !rules.allowsInterest(bytes, 0, bytes.length)) return [];
   const parts = rules.advertisedParts(bytes, 0, bytes.length);
   return parts?.map((part) => latin1TextOf(part, 0, part.length)) ?? [pattern];
 }

@@ -4,7 +4,7 @@
 // docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import type { SessionCore } from "../../connection/session/core.ts";
-import type { WayBack } from "../../connection/session/routed-replies.ts";
+import type { ReplyPath } from "../../connection/session/routed-replies.ts";
 import { AgedMap } from "../../lib/aged-map.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -33,7 +33,7 @@ export class ReplyInterest {
   /** Advertises interest in the reply subject, without its prefix. A client may put any text in its reply, so
    *  only valid literal subjects are advertised: the peer would close the connection for an invalid subject,
    *  and would read a wildcard as interest in other subjects. */
-  add({ account, buf, from: start, to, prefixBytes, now }: WayBack): void {
+  add({ account, buf, from: start, to, prefixBytes, now }: ReplyPath): void {
     const from = start + prefixBytes;
     if (!isPublishable(buf, from, to) || hasWhiteSpace(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);

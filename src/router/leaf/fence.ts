@@ -11,13 +11,13 @@ export interface HubLogin {
 }
 
 /** A login at one particular server of the cluster. `hub` is that server's id. */
-export interface HubSeat extends HubLogin {
+export interface HubIdentity extends HubLogin {
   readonly hub: string;
 }
 
 export interface FenceOrder {
   /** The login to take over. If its `hub` is "", the fence logs in at every hub. */
-  readonly seat: HubSeat;
+  readonly seat: HubIdentity;
   isNeeded(): boolean;
 }
 
@@ -32,7 +32,7 @@ export class Fence {
     private readonly done: (hasLoggedIn: boolean, failure?: DialFailure) => void,
   ) {}
 
-  get seat(): HubSeat {
+  get seat(): HubIdentity {
     return this.order.seat;
   }
 

@@ -1,6 +1,6 @@
 // What leaf node sessions need from the server in addition to SessionCore, and the events they report to it.
 
-import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { LoginResult } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -35,7 +35,7 @@ export interface LeafHost {
   /** Returns our `$LDS.` subject for the account. If a peer advertises this subject to us, there is a
    *  loop. */
   loopSubject(account: number): Uint8Array;
-  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer;
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult;
   /** Closes any older connection from the same leaf node. */
   replaceDuplicate(session: LeafAccepted): void;
   /** Checks the account that the hub has named for our login. Returns a sentence that explains why it is the

@@ -19,7 +19,7 @@ import {
   PRESENCE_PREFIX,
 } from "../../protocol/subject/reserved.ts";
 import { COLUMNS } from "../inter-server/receivers.ts";
-import type { HubSeat } from "./fence.ts";
+import type { HubIdentity } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
 import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
@@ -85,7 +85,7 @@ export abstract class HubSession extends LeafSession {
     return this.identity.loginCluster ?? this.identity.cluster;
   }
 
-  get seat(): HubSeat {
+  get seat(): HubIdentity {
     return { name: this.identity.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
   }
 

@@ -4,9 +4,9 @@
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import {
+  hasRoutingPrefix,
   isJetStreamOwn,
   isLoopSubject,
-  isPrefixedSpace,
   isSystemSubject,
 } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isSubscribable } from "../../protocol/subject/subject.ts";
@@ -79,7 +79,7 @@ export function storedLine({ core: { store, queues } }: LeafSession, row: number
 /** Whether to keep the peer's interest. If a spoke that connected to us subscribes to a denied literal
  *  subject, its connection is closed. */
 function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
-  if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
+  if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return true;
   if (isJetStreamOwn(buf, from, to)) return false;
   // Ignore system subjects outside the system account: every server answers such requests itself.
   if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;

@@ -9,7 +9,7 @@ import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind, Kind } from "../../connection/session/kind.ts";
-import type { WayBack } from "../../connection/session/routed-replies.ts";
+import type { ReplyPath } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -17,7 +17,7 @@ import { Count } from "../../lib/counters.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
 import { Op } from "../../protocol/op.ts";
 import {
-  behindPrefixes,
+  afterPrefixes,
   isJetStreamOwn,
   isLoopSubject,
   isServersOwn,
@@ -134,7 +134,7 @@ export abstract class LeafSession extends CompressibleSession {
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
     // headers before it sends a message.
-    const isOwn = isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo);
+    const isOwn = isJetStreamOwn(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo);
     if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
       return;
@@ -240,10 +240,10 @@ export abstract class LeafSession extends CompressibleSession {
   /** Call it before sending the hub a request that crossed a gateway. The hub gets the reply subject without
    *  its routing prefix. This method remembers the prefix, and advertises interest in the reply subject so
    *  that responses come here. */
-  expectResponse(wayBack: WayBack): void {
-    const { buf, from, to, prefixBytes } = wayBack;
-    this.prefixed.remember(wayBack);
-    if (this.maySendInterest(buf, from + prefixBytes, to)) this.#replyInterest.add(wayBack);
+  expectResponse(replyPath: ReplyPath): void {
+    const { buf, from, to, prefixBytes } = replyPath;
+    this.prefixed.remember(replyPath);
+    if (this.maySendInterest(buf, from + prefixBytes, to)) this.#replyInterest.add(replyPath);
   }
 
   get expectedReplies(): Iterable<Uint8Array> {
@@ -343,7 +343,7 @@ export abstract class LeafSession extends CompressibleSession {
  *  hub that we dialed, only our own deny_imports applies, because the message was already checked at its
  *  origin. A peer that connected to us and merely claims to be a hub is held to its login's permissions. */
 function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
-  const from = behindPrefixes(buf, start, to);
+  const from = afterPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
   if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
   // Allocates only with allow_responses.
@@ -353,7 +353,7 @@ function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: numbe
 /** Whether a message with this literal subject may be sent to the peer. Routed replies are checked too,
  *  because the peer may close the connection for a denied one. */
 function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
-  const from = behindPrefixes(buf, start, to);
+  const from = afterPrefixes(buf, start, to);
   if (isJetStreamOwn(buf, from, to)) return false;
   if (link.out.isOpen) return true;
   return link.out.allows(buf, from, to) || isServiceReply(buf, from, to);

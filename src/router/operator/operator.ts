@@ -1,7 +1,7 @@
 // Implements operator mode, in which JWTs define accounts and users. It checks logins, fetches unknown
 // accounts, and applies new JWTs to open connections and to imports. Source: client-and-auth.md §4.
 
-import type { Credentials, LoginAnswer } from "../../access/accounts/login.ts";
+import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
 import { isRefusal, type JwtRefusal } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
@@ -128,7 +128,7 @@ export class Operator {
       : { claims, jwt, receivedAt: this.#receivedAt.get(key) ?? 0 };
   }
 
-  login(credentials: Credentials, from: AccountMember): LoginAnswer {
+  login(credentials: Credentials, from: AccountMember): LoginResult {
     const jwt =
       credentials.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : credentials.jwt;
     if (jwt === "") return null;
@@ -239,7 +239,7 @@ export class Operator {
 
   /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
    *  and the fetches that they cause are limited by source address. */
-  #awaitAccount(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
+  #awaitAccount(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginResult {
     const isAbsent = (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
     if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
       return this.#refused(from, `account ${key} is unknown`);

@@ -7,8 +7,8 @@ import {
   answerRequest,
   merge,
   RESOLVER_PACK,
-  type ResolverAnswer,
   type ResolverHost,
+  type ResolverResponse,
   resolverRequest,
 } from "../../access/jwt/resolver-messages.ts";
 import { type JwtStorage, ResolverStore } from "../../access/jwt/resolver-store.ts";
@@ -94,7 +94,7 @@ export class AccountResolver {
 
   /** Returns the response to a message in the system account; null if the subject is not a request that this
    *  resolver answers. `payload` must not include headers. */
-  answerRequest(subject: string, payload: Uint8Array): ResolverAnswer | null {
+  answerRequest(subject: string, payload: Uint8Array): ResolverResponse | null {
     const request = resolverRequest(subject);
     if (request === null) return null;
     const isCache = this.options?.type === "cache";

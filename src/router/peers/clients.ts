@@ -1,6 +1,6 @@
 // Keeps the server's client connections. It creates their sessions, and serves them as their ClientHost.
 
-import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { LoginResult } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -68,7 +68,7 @@ export class Clients implements ClientHost {
 
   // ---- called by sessions ----
 
-  login(asked: Connect, from: ClientSession): LoginAnswer {
+  login(asked: Connect, from: ClientSession): LoginResult {
     this.core.system.loggingIn(from, asked.user || asked.nkey);
     return this.core.logins.login(asked, from);
   }

@@ -2,7 +2,7 @@
 // LeafHost.
 
 import { isDeepStrictEqual } from "node:util";
-import type { LoginAnswer } from "../../access/accounts/login.ts";
+import type { LoginResult } from "../../access/accounts/login.ts";
 import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -220,7 +220,7 @@ export class Leafs implements LeafHost {
     return subject;
   }
 
-  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginAnswer {
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult {
     return this.core.logins.login(asked, from);
   }
 

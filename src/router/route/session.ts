@@ -8,7 +8,7 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
-import type { RoutedReplies, WayBack } from "../../connection/session/routed-replies.ts";
+import type { ReplyPath, RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -25,7 +25,7 @@ import {
   type ServerAddresses,
 } from "../../protocol/route-documents.ts";
 import { routeRegionsLine } from "../../protocol/route-writer.ts";
-import { behindPrefixes } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes } from "../../protocol/subject/reserved.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { ROUTE } from "../../protocol/verbs.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
@@ -136,7 +136,7 @@ export class RouteSession extends CompressibleSession {
     counters[Count.InBytes]! += size;
     const isAllowed =
       this.in.isOpen ||
-      (this.in.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo) &&
+      (this.in.allows(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo) &&
         allowsNamedSubjects(this.in, frame));
     if (!isAllowed) {
       counters[Count.Refused]!++;
@@ -185,9 +185,9 @@ export class RouteSession extends CompressibleSession {
   /** Call it before sending the other server a request from one of our leaf nodes. That server gets the reply
    *  subject without its routing prefix. This method remembers the prefix, and advertises interest in the
    *  reply subject so that responses come here. */
-  expectResponse(wayBack: WayBack): void {
-    this.prefixed.remember(wayBack);
-    this.#replyInterest.add(wayBack);
+  expectResponse(replyPath: ReplyPath): void {
+    this.prefixed.remember(replyPath);
+    this.#replyInterest.add(replyPath);
   }
 
   #weightAt(node: number): number {

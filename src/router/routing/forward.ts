@@ -67,7 +67,7 @@ export class Forwarder {
    *  connected. */
   lostResponses = 0;
   /** The current message as its receivers get it. */
-  readonly #views: MessageViews = { forServers: newView(), forClients: newView(), wayBack: null };
+  readonly #views: MessageViews = { forServers: newView(), forClients: newView(), replyPath: null };
   readonly #responseView = newView();
 
   constructor(

@@ -231,7 +231,7 @@ export class ImportRouter {
       ? all
       : this.resolver.withoutStreamImports(all, frame.account, buf, subjectFrom, subjectTo);
     const { delivery, replyRouter } = this.forwarder;
-    const views = { forServers: view, forClients: view, wayBack: null };
+    const views = { forServers: view, forClients: view, replyPath: null };
     let reached = delivery.fanOut(frame, set, views, except, false, now);
     const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
     reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);

@@ -7,7 +7,7 @@ import { MatchBudget, Payer } from "../../access/budgets/match-budget.ts";
 import type { Interest, SharedInterest } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix, isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { type Holders, hasHolder, interestForLeaf, RECEIVERS } from "../inter-server/receivers.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import type { RouteSession } from "../route/session.ts";
@@ -228,7 +228,7 @@ export class Propagator implements SharedInterest {
     to: number,
     queue: number,
   ): void {
-    if (isPrefixedSpace(buf, from, to)) return;
+    if (hasRoutingPrefix(buf, from, to)) return;
     for (const session of this.host.inbounds) session.interestChanged(added, account, buf, from, to, queue);
   }
 
@@ -259,7 +259,7 @@ export class Propagator implements SharedInterest {
   /** True if the current pattern is for replies with a routing prefix. Leaf nodes get such interest
    *  separately, so it is not passed on here. */
   #isRoutedReply(): boolean {
-    return this.host.hasGateways && isPrefixedSpace(this.#pattern, 0, this.#length);
+    return this.host.hasGateways && hasRoutingPrefix(this.#pattern, 0, this.#length);
   }
 
   #copy(node: number): void {

@@ -5,7 +5,7 @@ import type { Identity } from "../../access/accounts/login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { Kind } from "../../connection/session/kind.ts";
 import type { Address, Session } from "../../connection/session/session.ts";
-import { keptText } from "../../lib/bytes.ts";
+import { truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
 import { ClientSession } from "../../router/client/session.ts";
@@ -60,29 +60,29 @@ export class EndedSession {
     this.lastActivity = lastActivity;
     this.counters = [...counters];
     this.keepalive = { rttMillis: keepalive.rttMillis };
-    this.lastError = keptText(session.lastError);
+    this.lastError = truncatedText(session.lastError);
     if (session instanceof ClientSession) {
       this.account = session.account;
       this.webSocket = session.webSocket;
       this.isListed = true;
-      this.user = keptText(session.user);
-      this.clientName = keptText(session.clientName);
-      this.lang = keptText(session.lang);
-      this.version = keptText(session.version);
+      this.user = truncatedText(session.user);
+      this.clientName = truncatedText(session.clientName);
+      this.lang = truncatedText(session.lang);
+      this.version = truncatedText(session.version);
       this.identity = shown(session.identity);
     } else if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
-      this.clientName = keptText(session.gateway);
+      this.clientName = truncatedText(session.gateway);
     } else if (session instanceof TunnelSession) {
-      this.clientName = keptText(session.region ?? session.serverName);
+      this.clientName = truncatedText(session.region ?? session.serverName);
     } else if (session instanceof RouteSession) {
-      this.clientName = keptText(session.serverName);
+      this.clientName = truncatedText(session.serverName);
     } else if (session instanceof LeafSession) {
       this.account = session.account;
       this.isListed = session.ready;
-      this.clientName = keptText(session.remoteName);
-      this.version = keptText(session.remoteVersion);
+      this.clientName = truncatedText(session.remoteName);
+      this.version = truncatedText(session.remoteVersion);
       if (!(session instanceof LeafAccepted)) return;
-      this.user = keptText(session.user);
+      this.user = truncatedText(session.user);
       this.identity = shown(session.identity);
     }
   }

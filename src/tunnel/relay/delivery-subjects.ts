@@ -4,7 +4,7 @@
 
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { behindPrefixes, isJetStreamAck, serverReplyAt } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes, isJetStreamAck, serverReplyAt } from "../../protocol/subject/reserved.ts";
 import type { TunnelAccount } from "./accounts.ts";
 
 /** The table is cleared when it grows beyond this size. That is harmless, because each consumer adds its
@@ -35,7 +35,7 @@ export class DeliverySubjects {
   note(account: TunnelAccount, { buf, subjectFrom, subjectTo, replyFrom, replyTo }: Frame): void {
     if (replyTo === replyFrom || !isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo))
       return;
-    const from = behindPrefixes(buf, subjectFrom, subjectTo);
+    const from = afterPrefixes(buf, subjectFrom, subjectTo);
     const key = hashBytes(hashStart(this.seed, account.account), buf, from, subjectTo);
     if (!this.#entries.has(key)) this.#add(key, account, buf, from, subjectTo);
   }

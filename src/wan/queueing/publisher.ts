@@ -21,8 +21,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import { callerOf } from "../../protocol/caller.ts";
 import {
+  afterPrefixes,
   backlogStoredAt,
-  behindPrefixes,
   consumerEnd,
   isJetStreamApi,
   isRaftSubject,
@@ -132,7 +132,7 @@ export class Publisher {
     this.account = this.wireAccount = accounts.text(id);
     this.isSystem = this.isSystemOnWire = id !== 0 && this.host.isSystem(id);
     this.claimedCaller = "";
-    this.subjectFrom = behindPrefixes(buf, line.subjectFrom, line.subjectTo);
+    this.subjectFrom = afterPrefixes(buf, line.subjectFrom, line.subjectTo);
     this.subjectTo = line.subjectTo;
     const replyTo = line.replyEnd(buf);
     const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);

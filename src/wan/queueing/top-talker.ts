@@ -3,7 +3,7 @@
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
-import { behindPrefixes } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes } from "../../protocol/subject/reserved.ts";
 import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { UNKNOWN_ACCOUNT } from "./publisher.ts";
@@ -81,7 +81,7 @@ function busiestSubjectOf(flow: Flow): string | null {
 
 /** For the subject `a.b.c`, returns `a.b.c`, `a.b.>` and `a.>`. */
 function patternsOf(buf: Uint8Array, { subjectFrom, subjectTo }: WrittenLine): string[] {
-  const from = behindPrefixes(buf, subjectFrom, subjectTo);
+  const from = afterPrefixes(buf, subjectFrom, subjectTo);
   const start = textOf(buf, from, Math.min(subjectTo, from + SUBJECT_BYTES_MAX));
   const patterns = Array.from(start.matchAll(/\./g), ({ index }) => `${start.slice(0, index)}.>`).reverse();
   return subjectTo - from <= SUBJECT_BYTES_MAX ? [start, ...patterns] : patterns;

@@ -4,7 +4,14 @@
 import { freeBytes } from "../../lib/bytes.ts";
 import { Decompression } from "../compression/decompression.ts";
 import { PLAIN_BYTES_MAX } from "../compression/zstd.ts";
-import { type ChunkFrame, FrameType, LEAST_LIMITS, type Limits, readFragment, readLimits } from "../frame.ts";
+import {
+  type ChunkFrame,
+  FrameType,
+  INITIAL_LIMITS,
+  type Limits,
+  readFragment,
+  readLimits,
+} from "../frame.ts";
 import type { Ending } from "./resumable-link.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -17,7 +24,7 @@ interface Progress {
 
 export class ChunkReader {
   /** The limits that the peer has announced. */
-  peerLimits = LEAST_LIMITS;
+  peerLimits = INITIAL_LIMITS;
   readonly #decompression: Decompression;
   /** The partly received messages, by channel. */
   readonly #unfinished = new Map<number, Progress>();
@@ -60,7 +67,7 @@ export class ChunkReader {
 
   #readLimits(body: Uint8Array): Ending | null {
     const limits = readLimits(body);
-    if (limits === null || this.peerLimits !== LEAST_LIMITS) return "frame";
+    if (limits === null || this.peerLimits !== INITIAL_LIMITS) return "frame";
     this.peerLimits = limits;
     return null;
   }

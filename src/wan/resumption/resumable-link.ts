@@ -271,7 +271,7 @@ export class ResumableLink {
 
   // ---- input ----
 
-  /** Whether there is input for readOn(). */
+  /** Whether there is input for readBuffered(). */
   get hasUnread(): boolean {
     return this.#unread.length > 0;
   }
@@ -285,7 +285,7 @@ export class ResumableLink {
   }
 
   /** Reads what arrived before the pause. */
-  readOn(deliver: Deliver): Ending | null {
+  readBuffered(deliver: Deliver): Ending | null {
     const unread = this.#unread;
     this.#unread = NOTHING;
     return this.#read(unread, deliver, true);

@@ -8,7 +8,7 @@ import {
   End as Ending,
   endFrame,
   FrameType,
-  LEAST_LIMITS,
+  INITIAL_LIMITS,
   openFrame,
 } from "../../../src/wan/frame.ts";
 import { seededBytes } from "../../lab/seed.ts";
@@ -281,7 +281,7 @@ test("whatever a peer sends, in whatever chunks, is read or ends the link", () =
 
 test("the chunks of many accounts go to the socket in one write, each in a context that the peer holds", () => {
   const time = new Time();
-  const dialer = new End(time, "", { compression: 1 }, LEAST_LIMITS, () => false);
+  const dialer = new End(time, "", { compression: 1 }, INITIAL_LIMITS, () => false);
   const acceptor = new End(time, "peer", {}, { unfinishedBytesMax: 0, contextsMax: 50 });
   const connection = new Connection(time, acceptor.transport);
   dialer.transport.begin(connection.near);

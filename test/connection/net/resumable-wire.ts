@@ -5,7 +5,7 @@ import { ResumableTransport } from "../../../src/connection/net/resumable-transp
 import type { Clock } from "../../../src/lib/clock.ts";
 import { EncoderPool } from "../../../src/wan/compression/compression.ts";
 import type { Carries } from "../../../src/wan/compression/line-owners.ts";
-import { LEAST_LIMITS, OPEN_BYTES, readOpening } from "../../../src/wan/frame.ts";
+import { INITIAL_LIMITS, OPEN_BYTES, readOpening } from "../../../src/wan/frame.ts";
 import type { ResumableOptions } from "../../../src/wan/options.ts";
 
 /** How often bytes are moved. */
@@ -110,7 +110,7 @@ export class End {
     time: Time,
     owner: string,
     options: Partial<ResumableOptions> = {},
-    limits = LEAST_LIMITS,
+    limits = INITIAL_LIMITS,
     carries: Carries = "one account",
   ) {
     const all: ResumableOptions = {

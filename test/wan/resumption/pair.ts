@@ -37,12 +37,12 @@ class End {
   readOne(): Ending | null {
     this.resumable.isPaused = false;
     this.#isSlow = true;
-    return this.resumable.readOn(this.#deliver);
+    return this.resumable.readBuffered(this.#deliver);
   }
 
   readAll(): Ending | null {
     this.resumable.isPaused = this.#isSlow = false;
-    return this.resumable.readOn(this.#deliver);
+    return this.resumable.readBuffered(this.#deliver);
   }
 
   #isSlow = false;

@@ -24,13 +24,13 @@ export interface RuleTrial extends CountingServer {
  *  - "inbox": responses pass an allow list because of their tag, but other messages to inboxes do not.
  *  - "named": the current rules allow the row's subject, so its messages were denied because of a subject in
  *    their reply or headers. */
-export type Doubt = "pattern" | "remainder" | "inbox" | "named";
+export type Uncertainty = "pattern" | "remainder" | "inbox" | "named";
 
 export interface TriedRow extends Omit<TrafficRow, "verdict" | "share" | "cost" | "example"> {
   /** The configuration key of the new rule that would deny the row, or of the current rule that denies it. */
   readonly rule: string;
   /** Absent if the change affects all of the row's messages. */
-  readonly unsure?: Doubt;
+  readonly unsure?: Uncertainty;
   /** Present only if the change affects a part of the pattern: one counted subject within that part. */
   readonly example?: string;
 }

@@ -13,7 +13,7 @@ import { type GatewayOptions, isRemoved } from "../../../connection/gateway/opti
 import { isOwnRegion, regionOf } from "../../../lib/region-name.ts";
 import { INBOX_PREFIXES } from "../../../protocol/subject/reserved.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
-import type { Doubt, RuleTrial, TriedRow } from "../../api/shapes/rule-trial.ts";
+import type { RuleTrial, TriedRow, Uncertainty } from "../../api/shapes/rule-trial.ts";
 import {
   type CountingServer,
   DIRECTIONS,
@@ -208,7 +208,7 @@ function effectOnDenied(row: TrafficRow, { before, after }: ChangedRules): Effec
   return isInbox(row) ? uncertain(stricterRule(pattern, denyLists(after), denyLists(before)), "inbox") : null;
 }
 
-function uncertain(rule: Rule | undefined, unsure: Doubt): Effect | null {
+function uncertain(rule: Rule | undefined, unsure: Uncertainty): Effect | null {
   return rule === undefined ? null : { rule: rule.name, unsure };
 }
 

@@ -3,7 +3,7 @@
 
 import type { MeteredMessage } from "../../../access/border/traffic-meter.ts";
 import { DOT } from "../../../lib/ascii.ts";
-import { behindPrefixes, isJetStreamAck } from "../../../protocol/subject/reserved.ts";
+import { afterPrefixes, isJetStreamAck } from "../../../protocol/subject/reserved.ts";
 import type { TrafficGroup } from "./pattern-tree.ts";
 import type { Row } from "./row.ts";
 
@@ -20,7 +20,7 @@ const V2_STREAM_INDEX = 4;
 export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, group: TrafficGroup): void {
   group.streamFrom = group.streamTo = 0;
   if (replyTo === replyFrom) return;
-  const from = behindPrefixes(buf, replyFrom, replyTo);
+  const from = afterPrefixes(buf, replyFrom, replyTo);
   if (!isJetStreamAck(buf, from, replyTo)) return;
   let tokens = 1;
   for (let at = from; at < replyTo && (tokens < ACK_TOKENS || buf[at] !== AT); at++)

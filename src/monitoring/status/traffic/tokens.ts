@@ -2,7 +2,7 @@
 
 import { DOT, ZERO } from "../../../lib/ascii.ts";
 import { HASH_PRIME } from "../../../lib/hash.ts";
-import { behindPrefixes, inboxPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { afterPrefixes, inboxPrefixBytes } from "../../../protocol/subject/reserved.ts";
 
 /** A subject is read only up to these limits. The pattern of a longer subject ends with `>`. */
 const TOKENS_MAX = 12;
@@ -36,7 +36,7 @@ export class Tokens {
 
   /** @hot */
   read(buf: Uint8Array, subjectFrom: number, subjectTo: number): void {
-    const from = behindPrefixes(buf, subjectFrom, subjectTo);
+    const from = afterPrefixes(buf, subjectFrom, subjectTo);
     const inboxBytes = inboxPrefixBytes(buf, from, subjectTo);
     const limit = Math.min(subjectTo, from + (inboxBytes > 0 ? inboxBytes : SUBJECT_BYTES_MAX));
     // Do not treat long tokens of `$` subjects as identifiers: names of streams and buckets often contain

@@ -10,7 +10,7 @@ import type { Millis } from "../../../lib/clock.ts";
 import { Frame } from "../../../protocol/frame.ts";
 import {
   ackSubjectAt,
-  behindPrefixes,
+  afterPrefixes,
   hasFurtherAt,
   isJetStreamAck,
   readsLastAt,
@@ -41,7 +41,7 @@ export class Border {
       from.dropInvalid(true, "nats-server before 2.10.28 and 2.11.2 misreads its @, so upgrade that server");
       return null;
     }
-    const own = behindPrefixes(buf, replyFrom, replyTo);
+    const own = afterPrefixes(buf, replyFrom, replyTo);
     // If the reply loses its routing prefix here, the response is routed by interest instead.
     const keepsPrefix =
       this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
@@ -53,7 +53,7 @@ export class Border {
    *  route runs an old nats-server. That server would deliver to a different subject from the one that the
    *  rules checked. */
   #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
-    if (!hasFurtherAt(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
+    if (!hasFurtherAt(buf, afterPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
     const leafs = this.host.leafsOf(account).values();
     return (
       leafs.some(({ remoteVersion }) => readsLastAt(remoteVersion)) ||
@@ -74,7 +74,7 @@ export class Border {
     const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
     // A message that kept our routing prefix would be passed on to other regions, which trust it as if it
     // came from us. This also applies to a message with a valid tag, because a tag can be replayed.
-    const start = rules.hasAllowList ? behindPrefixes(subject, 0, subject.length) : 0;
+    const start = rules.hasAllowList ? afterPrefixes(subject, 0, subject.length) : 0;
     const header = rules.hasAllowList ? enteringHeaders(frame) : null;
     const keepsReply = reply === null && replyFrom === frame.replyFrom;
     if (inbox === null && start === 0 && keepsReply && header === null) return frame;
@@ -95,7 +95,7 @@ export class Border {
  *  subject towards the region. */
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
   if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
-  const from = behindPrefixes(buf, replyFrom, replyTo);
+  const from = afterPrefixes(buf, replyFrom, replyTo);
   if (!isResponse || !isJetStreamAck(buf, from, replyTo)) return false;
   const at = ackSubjectAt(buf, from, replyTo);
   return rules.opposite.passes(buf, from, at < 0 ? replyTo : at);

@@ -5,7 +5,7 @@
 import { Crossing, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import { allowsNamedSubjects } from "../../../access/permissions/named-subjects.ts";
 import { Kind } from "../../../connection/session/kind.ts";
-import type { WayBack } from "../../../connection/session/routed-replies.ts";
+import type { ReplyPath } from "../../../connection/session/routed-replies.ts";
 import { SP } from "../../../lib/ascii.ts";
 import { copyBytes, rangeEquals } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -57,7 +57,7 @@ export class Deliverer {
   fanOut(
     frame: Frame,
     { plain, queues, leafs, routes, imports }: TargetSet,
-    { forServers, forClients, wayBack }: MessageViews,
+    { forServers, forClients, replyPath }: MessageViews,
     from: Origin | null,
     listed: boolean,
     now: Millis,
@@ -67,7 +67,7 @@ export class Deliverer {
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
       if (subscription.session === except) continue;
-      if (wayBack !== null) subscription.session.prefixed.remember(wayBack);
+      if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
       this.writer.toClient(frame, forClients, subscription);
       reached++;
     }
@@ -78,13 +78,13 @@ export class Deliverer {
         if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
         const imported = imports === null ? undefined : imports.groups.get(queue);
         if (this.#toQueueGroup(frame, forClients, queue, except, imported)) reached++;
-        if (wayBack !== null) this.#chosen?.prefixed.remember(wayBack);
+        if (replyPath !== null) this.#chosen?.prefixed.remember(replyPath);
       }
     }
-    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, wayBack);
+    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
     return leafs.length === 0
       ? reached
-      : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
+      : reached + this.toLeafs(frame, forServers, leafs, from, now, replyPath);
   }
 
   /** Delivers to one member of the queue group, preferring clients to leaf nodes. Clients of this server, of
@@ -150,7 +150,7 @@ export class Deliverer {
     view: MessageView,
     routes: readonly RouteTarget[],
     from: Origin | null,
-    wayBack: WayBack | null = null,
+    replyPath: ReplyPath | null = null,
   ): number {
     const origin = from === null ? "" : from.originKey;
     let count = 0;
@@ -160,8 +160,8 @@ export class Deliverer {
       if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
         // The other server cannot use a routing prefix to reach one of our leaf nodes. So if the request came
         // from a leaf node, the route gets the reply without the prefix.
-        const isUnprefixed = wayBack !== null && wayBack.leaf !== 0;
-        this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target, origin);
+        const isUnprefixed = replyPath !== null && replyPath.leaf !== 0;
+        this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target, origin);
         count++;
       }
       target.chosenBytes = 0;
@@ -177,7 +177,7 @@ export class Deliverer {
     leafs: readonly LeafTarget[],
     from: Origin | null,
     now: Millis,
-    wayBack: WayBack | null = null,
+    replyPath: ReplyPath | null = null,
   ): number {
     // Only a region's message can be an echo (see isEcho), and it may also arrive over a route.
     const mayBeEcho = from === null || from.kind === Kind.Route;
@@ -189,8 +189,8 @@ export class Deliverer {
       if (!isOmitted && !isRefused(target.session, frame)) {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
-        const isUnprefixed = wayBack !== null && !target.session.isHub;
-        this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target);
+        const isUnprefixed = replyPath !== null && !target.session.isHub;
+        this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target);
         count++;
       }
       target.chosenBytes = 0;
@@ -271,9 +271,13 @@ function isDenied({ session, state }: GatewayTarget, frame: Frame, meter: Traffi
 
 /** Subscribes to the reply at the leaf node or route, so that the response comes back here. Returns a view
  *  whose reply has no routing prefix. */
-function unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, wayBack: WayBack): MessageView {
-  session.expectResponse(wayBack);
-  return { ...view, replyFrom: view.replyFrom + wayBack.prefixBytes };
+function unprefixed(
+  view: MessageView,
+  { session }: LeafTarget | RouteTarget,
+  replyPath: ReplyPath,
+): MessageView {
+  session.expectResponse(replyPath);
+  return { ...view, replyFrom: view.replyFrom + replyPath.prefixBytes };
 }
 
 /** True if the message is an echo: a response that came from this hub, and that the requester's cluster has

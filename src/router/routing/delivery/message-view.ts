@@ -2,7 +2,7 @@
 // prefix or replace the subject without copying the message.
 
 import type { SessionCore } from "../../../connection/session/core.ts";
-import type { WayBack } from "../../../connection/session/routed-replies.ts";
+import type { ReplyPath } from "../../../connection/session/routed-replies.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../../lib/hash.ts";
 import type { Frame } from "../../../protocol/frame.ts";
@@ -27,7 +27,7 @@ export interface MessageViews {
   /** The view for clients. */
   readonly forClients: MessageView;
   /** The routing prefix that receivers must remember for the response, or null if the reply has none. */
-  wayBack: WayBack | null;
+  replyPath: ReplyPath | null;
 }
 
 const NOTHING = new Uint8Array(0);
@@ -56,13 +56,13 @@ export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): Me
 export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number): MessageViews {
   viewOf(views.forServers, frame, subjectFrom);
   viewOf(views.forClients, frame, subjectFrom);
-  views.wayBack = null;
+  views.replyPath = null;
   return views;
 }
 
-/** Removes from the clients' view what servers add to a reply. The routing prefix moves to `wayBack`, and the
- *  subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id of
- *  the leaf node that sent the message, or 0. Call it right before the delivery.
+/** Removes from the clients' view what servers add to a reply. The routing prefix moves to `replyPath`, and
+ *  the subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id
+ *  of the leaf node that sent the message, or 0. Call it right before the delivery.
  *
  *  If the reply has a routing prefix, this function also invalidates the fast path's cache entry for the
  *  reply subject, because only the slow path can restore the prefix on the response. */
@@ -86,7 +86,7 @@ export function stripReply(
   if (prefixBytes === 0) return;
   const hash = hashBytes(hashStart(core.seed, account), buf, view.replyFrom, view.replyTo);
   core.generations.bumpSubject(core.generations.counterOf(account, hash, buf, view.replyFrom, view.replyTo));
-  views.wayBack = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
+  views.replyPath = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
 }
 
 /** Returns a copy of the view with another subject. */

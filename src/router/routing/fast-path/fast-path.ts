@@ -12,7 +12,7 @@ import { hashBytes, hashStart } from "../../../lib/hash.ts";
 import { UNTRUSTED_HEADER_BYTES_MAX } from "../../../lib/limits.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { LineReader } from "../../../protocol/line-reader.ts";
-import { isJetStreamApi, isPrefixedSpace, mayBeServers } from "../../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix, isJetStreamApi, mayBeReserved } from "../../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
@@ -253,7 +253,7 @@ export class FastPath {
     const from = this.#from!;
     const account = this.#account;
     const source = sourceOf(from);
-    if (mayBeServers(buf, start, end) || !maySend(from, account, buf, start, end)) return 0;
+    if (mayBeReserved(buf, start, end) || !maySend(from, account, buf, start, end)) return 0;
     if (source === Source.Local && traffic.mappingOf(account, buf, start, end) !== undefined) return 0;
     // Outside interest-only mode, the slow path may have to answer a new subject with "no interest".
     if (from.kind === Kind.GatewayInbound && from.accounts.state(account).mode !== "InterestOnly") return 0;
@@ -287,7 +287,7 @@ export class FastPath {
   #keepsReply(from: number, to: number): boolean {
     const { arena, clashes, replyWindow } = this.host;
     const buf = arena.bytes;
-    if (isPrefixedSpace(buf, from, to) || isJetStreamApi(buf, from, to)) return false;
+    if (hasRoutingPrefix(buf, from, to) || isJetStreamApi(buf, from, to)) return false;
     if (clashes.ofReply(this.#account, buf, from, to) !== undefined) return false;
     return (
       this.#from!.kind === Kind.GatewayInbound || !replyWindow.covers(this.#account, buf, from, to, this.#now)

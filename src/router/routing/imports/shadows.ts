@@ -3,7 +3,7 @@
 
 import type { Interest, SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
-import { isLoopSubject, isPrefixedSpace } from "../../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix, isLoopSubject } from "../../../protocol/subject/reserved.ts";
 import type { StreamImport } from "./imports.ts";
 
 /** The bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
@@ -43,7 +43,7 @@ export class Shadows {
   /** Adds the shadow rows for a row that a client or leaf node has added in the importing account. */
   added(row: number, imports: readonly StreamImport[], interest: Interest): void {
     const { buf, from, to, holder, owner } = interest;
-    if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return;
+    if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return;
     const made: { row: number; tag: number }[] = [];
     for (const each of imports) {
       const wanted = each.importedPattern(buf, from, to);

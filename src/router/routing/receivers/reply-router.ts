@@ -12,7 +12,7 @@ import { hash4, hash6 } from "../../../lib/digest.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import {
-  behindPrefixes,
+  afterPrefixes,
   ROUTING_PREFIX_BYTES,
   routingPrefixBytes,
 } from "../../../protocol/subject/reserved.ts";
@@ -126,7 +126,7 @@ export class ReplyRouter {
         rangeEquals(buf, subjectFrom + SERVER.from, subjectFrom + SERVER.to, hash) && share.has(account),
     );
     if (session === undefined) return HERE;
-    if (!session.out.allows(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo)) return DENIED;
+    if (!session.out.allows(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo)) return DENIED;
     const name = session.share.fieldOf(account);
     const { sent } = routes.volumesOf(account);
     const target = { session, account: name, sent, origins: [""], chosenBy: NO_QUEUE, chosenBytes: 0 };

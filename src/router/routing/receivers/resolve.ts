@@ -9,7 +9,7 @@ import { MatchList } from "../../../interest/store.ts";
 import { MATCH_UNIT_BYTES } from "../../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
-import { behindPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../protocol/subject/reserved.ts";
+import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
@@ -80,7 +80,7 @@ export class Resolver {
     this.host.store.match(account, buf, from, to, this.#matched);
     // Reserved subjects ($…, possibly after routing prefixes) share no set, because their rules depend on the
     // exact subject.
-    const mayShare = except === null && buf[behindPrefixes(buf, from, to)] !== DOLLAR;
+    const mayShare = except === null && buf[afterPrefixes(buf, from, to)] !== DOLLAR;
     const known = mayShare ? this.#shared.find(account, source, this.#matched, buf, from, to) : undefined;
     if (known !== undefined) return known;
     this.#isRenamed = false;
@@ -174,7 +174,7 @@ export class Resolver {
       routes,
       plainRegions,
       regionGroups,
-      receivers: messages & ~omitted & ~(set.isKeptApart ? apart : 0),
+      receivers: messages & ~omitted & ~(set.isRegionLocal ? apart : 0),
       buf,
       from,
       to,
@@ -242,7 +242,7 @@ export class Resolver {
     if (source === undefined || source.session.closing !== null) return;
     const { session, origin } = source;
     const { out } = session;
-    if (!out.isOpen && !check(work, (buf, from, to) => out.allows(buf, behindPrefixes(buf, from, to), to)))
+    if (!out.isOpen && !check(work, (buf, from, to) => out.allows(buf, afterPrefixes(buf, from, to), to)))
       return;
     const target = upsert(work.routes, session, () => {
       const account = session.share.fieldOf(work.account);

@@ -229,7 +229,7 @@ export class TargetSet {
   /** Set if the subject names a JetStream consumer or bucket that several regions claim; see clashes.ts. */
   clash: ClashingName | null = null;
   /** True if the subject's JetStream name keeps its messages from crossing any gateway. */
-  isKeptApart = false;
+  isRegionLocal = false;
   /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
    *  subject. This holds even if the subscriber is not permitted to get this message. */
   isAdvertised = false;

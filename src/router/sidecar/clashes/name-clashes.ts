@@ -13,7 +13,7 @@ import { ACCOUNT_CLASHES_MAX, CLASHES_MAX } from "../../../lib/limits.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { type JetStreamName, jetStreamNameOf } from "../../../protocol/subject/jetstream-name.ts";
-import { ackSubjectAt, behindPrefixes } from "../../../protocol/subject/reserved.ts";
+import { ackSubjectAt, afterPrefixes } from "../../../protocol/subject/reserved.ts";
 import type { Clashes } from "../../routing/receivers/clashes.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
@@ -34,7 +34,7 @@ export class NameClashes implements Clashes {
     readonly ownRegion: string,
   ) {}
 
-  /** Sets `clash` and `isKeptApart` in the target set of the subject buf[from, to). These fields determine
+  /** Sets `clash` and `isRegionLocal` in the target set of the subject buf[from, to). These fields determine
    *  with which regions the subject's messages must not be exchanged. */
   restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void {
     const name = jetStreamNameOf(buf, from, to);
@@ -45,7 +45,7 @@ export class NameClashes implements Clashes {
     // Messages for a name that this region serves stay local even without a known clash. A region in
     // optimistic mode advertises no interest, so we would not notice a clash with that region.
     const staysHere = source !== Source.Gateway && (clash?.claims ?? serving).has(this.ownRegion);
-    set.isKeptApart = staysHere || clash?.blocks(this.ownRegion) === true;
+    set.isRegionLocal = staysHere || clash?.blocks(this.ownRegion) === true;
   }
 
   /** @hot Reports whether the message must not pass to or from this gateway because of its reply: the
@@ -60,7 +60,7 @@ export class NameClashes implements Clashes {
   /** @hot Returns the clash of the consumer to which the reply buf[start, to) belongs. */
   ofReply(account: number, buf: Uint8Array, start: number, to: number): Clash | undefined {
     if (this.#count === 0 || to === start) return undefined;
-    const from = behindPrefixes(buf, start, to);
+    const from = afterPrefixes(buf, start, to);
     const at = ackSubjectAt(buf, from, to);
     const name = jetStreamNameOf(buf, from, at < 0 ? to : at);
     return name === null ? undefined : this.#find(account, name);

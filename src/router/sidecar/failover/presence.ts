@@ -13,7 +13,7 @@
 import { digest } from "../../../lib/digest.ts";
 import { gatewayOf } from "../../../lib/region-name.ts";
 import { PRESENCE_PREFIX } from "../../../protocol/subject/reserved.ts";
-import type { HubSeat } from "../../leaf/fence.ts";
+import type { HubIdentity } from "../../leaf/fence.ts";
 
 const TOKENS = 8;
 const EMPTY = "-";
@@ -21,7 +21,7 @@ const EMPTY = "-";
 const SUBJECT_CHARACTERS_MAX = 2_048;
 const NONCE = /^\w{1,32}$/;
 
-export interface Presence extends HubSeat {
+export interface Presence extends HubIdentity {
   /** null in a probe. */
   readonly term: number | null;
   /** hash6() of the author's region, and of the regions with which it exchanges messages of the account. */
