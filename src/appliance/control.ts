@@ -174,14 +174,14 @@ export class Control {
   plan(text?: string): Promise<ReloadResult> {
     return attempt(async () => {
       const next = await this.#queueLoad({ text });
-      const changes = this.server.planOf(next);
+      const plan = { changes: this.server.planOf(next), ...newWarnings(this.#warnings, next) };
       const [core, { gateway }] = [this.server.core!, next.configuration];
-      if (!changesRules(core, gateway)) return { changes };
+      if (!changesRules(core, gateway)) return plan;
       const hour = await (this.superCluster?.trafficOfRegion() ??
         this.#trials.run(() => trafficOf(core, this.history!.subjects, { period: "hour" })));
       const traffic = hour && (await this.#trials.run(() => ruleTrialOf(core, hour, gateway)));
       if (traffic === null) throw new Error("too many requests");
-      return { changes, traffic, ...newWarnings(this.#warnings, next) };
+      return { ...plan, traffic };
     });
   }
 

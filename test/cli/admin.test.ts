@@ -161,6 +161,10 @@ describe("isthmus plan", () => {
       exitCode: 1,
       stdout: expect.stringContaining("server_name: this needs a restart"),
     });
+    const accounts = { S: { users: [{ user: "u", password: "p" }] } };
+    expect((await planned({ accounts, system_account: "S" })).stdout).toContain(
+      "warning: all users are in the system account",
+    );
     expect(await planned({ prot: 1 })).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining("prot: unknown key"),
