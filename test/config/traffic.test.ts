@@ -172,8 +172,8 @@ describe("exports", () => {
   test.each([
     ["{stream: s, response_type: stream}", ".response_type: cannot be combined with stream"],
     [
-      "{service: s, response_type: twice}",
-      '.response_type: expected single, stream or chunked, got the text "twice"; write stream',
+      "{service: s, response_type: constructor}",
+      '.response_type: expected single, stream or chunked, got the text "constructor"; write stream',
     ],
     ["{stream: s, accounts: [Z]}", ".accounts[0]: there is no account Z; write it in accounts"],
     ["{accounts: [A]}", ": an entry without stream or service"],

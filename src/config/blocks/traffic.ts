@@ -38,8 +38,8 @@ function responseType() {
   const values = ["single", "stream", "chunked"];
   const note = { wants: "single, stream or chunked", example: "stream", values };
   return scalar(["string"], note, (value): Parsed<ResponseType> => {
-    const found = RESPONSES[value.toLowerCase()];
-    return found === undefined ? { problem: OTHER_KIND } : { value: found };
+    const name = value.toLowerCase();
+    return Object.hasOwn(RESPONSES, name) ? { value: RESPONSES[name]! } : { problem: OTHER_KIND };
   });
 }
 
