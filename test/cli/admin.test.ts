@@ -162,8 +162,8 @@ describe("isthmus plan", () => {
       stdout: expect.stringContaining("server_name: this needs a restart"),
     });
     const accounts = { S: { users: [{ user: "u", password: "p" }] } };
-    expect((await planned({ accounts, system_account: "S" })).stdout).toContain(
-      "warning: all users are in the system account",
+    expect((await planned({ accounts, system_account: "S", no_auth_user: "u" })).stdout).toContain(
+      "warning: clients without credentials are in the system account",
     );
     expect(await planned({ prot: 1 })).toMatchObject({
       exitCode: 1,

@@ -207,12 +207,12 @@ table("system-account", [
   ],
   [
     `system_account: S\nno_auth_user: s\naccounts: {${TWO}, A: {users: [{user: u, password: p}]}}`,
-    "2:15 no_auth_user: warning: clients without credentials is in the system account, S",
+    "2:15 no_auth_user: warning: clients without credentials are in the system account, S",
     `system_account: S\nno_auth_user: u\naccounts: {${TWO}, A: {users: [{user: u, password: p}]}}`,
   ],
   [
     "system_account: S\naccounts: [S, A]\nleafnodes: {port: 7422, authorization: {account: S}}",
-    "3:50 leafnodes.authorization.account: warning: all these leaf nodes is in the system account",
+    "3:50 leafnodes.authorization.account: warning: all these leaf nodes are in the system account",
     "system_account: S\naccounts: [S, A]\nleafnodes: {port: 7422, authorization: {account: A}}",
   ],
 ]);

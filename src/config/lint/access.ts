@@ -207,7 +207,7 @@ export function lintSystemAccount({ settings, locations }: LintInput): void {
   const isIn = (name: string | undefined): boolean => {
     return name !== undefined && inside.some((user) => loginNameOf(user) === name);
   };
-  const why = `is in the system account, ${system}, which can monitor and control all servers`;
+  const why = `are in the system account, ${system}, which can monitor and control all servers`;
   if (isIn(settings.no_auth_user)) {
     const message = `clients without credentials ${why}; write a user of another account`;
     locations.danger("system-account", ["no_auth_user"], message);
