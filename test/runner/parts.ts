@@ -139,7 +139,9 @@ function unitJob(files: readonly string[], { env }: Part): Job {
 }
 
 function realJob(file: string, { pattern, env }: Part): Job {
-  const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`, "--pass-with-no-tests"];
+  const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+  // Most files have no suite for old nats-servers. Any other pattern that matches nothing is a mistake.
+  if (pattern === OLD_MARK) flags.push("--pass-with-no-tests");
   const job: Job = {
     title: file,
     command: [process.execPath, "test", "--only-failures", "--path-ignore-patterns=", ...flags, `./${file}`],
