@@ -96,7 +96,8 @@ export class Link extends LinkInput {
     return this.outputBudget?.isQueued(this.#flushNow) ?? false;
   }
 
-  /** Whether the output waits for the network or the peer, because the transport takes no more. */
+  /** Whether the output waits for the network or the peer, because the transport takes no more. Read it only
+   *  while a flush is queued: a transport that reports room no longer owes a `writable` event. */
   get isBlocked(): boolean {
     return this.transport.isReady === undefined ? this.#wasWritePartial : !this.transport.isReady();
   }
