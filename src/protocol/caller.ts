@@ -36,11 +36,11 @@ const AMBIGUOUS: Caller = { name: null, isFollowed: false };
  * Returns the account that the headers buf[from, to) name as the caller. It takes time in proportion to their
  * size. Any client can write this header, so the name alone proves nothing.
  *
- * A nats-server removes the client's own header of this name and appends a new one, but malformed headers
- * defeat both steps. Its search can miss the client's header after an earlier mention of the name. And if the
- * client's last line has no end, the server's header becomes part of that line, and may later be removed with
- * it. So the first mention of the name must begin a line, and that line must hold the only account from there
- * on. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
+ * A nats-server removes the client's own header of this name and appends a new one, but malformed headers can
+ * defeat both steps. The server may miss the client's header if the name also occurs earlier in the block.
+ * And if the client's last line has no CRLF, the server's header joins that line, and may later be removed
+ * with it. So we accept a caller only if the name first occurs at the start of a line, and no second account
+ * field follows. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
  */
 export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   const nameAt = findName(buf, from, to);

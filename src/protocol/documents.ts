@@ -113,7 +113,8 @@ export function gatewayInfo(fields: Fields): GatewayInfo {
   };
 }
 
-/** Returns the account name of a start or complete command, or null when it is absent or not base64. */
+/** Decodes the account name in a command that starts or completes a switch to interest-only mode. Returns
+ *  null if the payload is empty or not base64. */
 export function commandAccount(payload: string): Uint8Array | null {
   if (payload === "" || !/^[A-Za-z0-9+/]+={0,2}$/.test(payload) || payload.length % 4 !== 0) return null;
   return Buffer.from(payload, "base64");

@@ -59,8 +59,8 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 
-/** Returns an -ERR line. The text may quote a peer, so it is escaped: a line break in it would inject a
- *  protocol line. */
+/** Returns an -ERR line. The text may quote a peer, so it is escaped: a line break in it would let the peer
+ *  inject a line of its own. */
 export function errorLine(text: string): string {
   return `-ERR '${printable(text)}'\r\n`;
 }

@@ -28,7 +28,7 @@ export class Frame {
   originTo = 0;
   subjectFrom = 0;
   subjectTo = 0;
-  /** Hash of the subject's bytes, seeded with the account. */
+  /** The hash of the subject, seeded with the account so that it differs between accounts. */
   hash = 0;
   replyFrom = 0;
   replyTo = 0;
@@ -47,8 +47,8 @@ export class Frame {
   payloadFrom = 0;
   /** End of the frame, after the CRLF of the payload. */
   end = 0;
-  /** True if [subjectFrom, end) can be copied as it is into another NATS message. The line then has single
-   *  spaces and a CRLF, and neither headers nor queue groups. */
+  /** True if [subjectFrom, end) can be copied unchanged into another NATS message. This requires a line with
+   *  single spaces and a CRLF, and a message without headers or queue groups. */
   canonical = false;
   /** True if [sizesFrom, end) can be copied as it is. Unlike `canonical`, this can also be true for a message
    *  with headers or queue groups. */

@@ -1,6 +1,6 @@
-// Reads and changes a message's header block. These functions end a line only at CRLF, but other parsers also
-// accept a lone CR or LF, and a block that is changed here must mean the same to them. A peer controls the
-// number of lines, so no function except headerLines() allocates per line.
+// Reads and changes a message's header block. Here only CRLF ends a line. Other parsers also accept a lone CR
+// or LF, so we take care that they read a changed block as we do. A peer controls the number of lines, so no
+// function except headerLines() allocates per line.
 
 import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";
@@ -66,7 +66,7 @@ export function withHeader(
       at = copyBytes(buf, line, end, block, at);
       block[at++] = CR;
       block[at++] = LF;
-      // If the dropped line is the version line (the name can follow a lone CR or LF), write a clean one.
+      // The name can also hide in the version line, after a lone CR or LF. Replace that with a clean one.
     } else if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
   }
   if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);

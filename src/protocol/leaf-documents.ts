@@ -170,10 +170,9 @@ function subjects(fields: Fields, name: string): string[] {
   });
 }
 
-/** Reads a permission. nats-server never writes an empty `allow` list, but when it reads one, the list allows
- *  everything in `import` and nothing in `export`. `emptyIsAll` selects between the two. If a list is empty
- *  only because we dropped its entries as invalid, it always allows nothing, so that a restriction never
- *  turns into permission for everything. */
+/** Reads a permission. `emptyIsAll` says whether an empty `allow` list allows everything or nothing:
+ *  nats-server reads it as everything in `import`, and as nothing in `export`. A list whose entries we all
+ *  dropped as invalid always allows nothing, so that a restriction never turns into a permission. */
 function permission(fields: Fields, name: string, emptyIsAll: boolean): LeafPermission | null {
   const members = membersOf(fields.get(name));
   if (members === null) return null;

@@ -15,12 +15,13 @@ export interface LeafServerInfo {
   readonly maxPayload: number;
   /** "" omits the field. */
   readonly cluster: string;
-  /** Must be above 0: otherwise the solicitor reports that it reached another kind of port. */
+  /** The connection's id. It must be above 0, or the solicitor concludes that this is not a leaf node
+   *  port. */
   readonly clientId: number;
   /** "" omits the field. */
   readonly nonce: string;
-  /** host:port without scheme. Must contain at least this server's own URL: otherwise solicitors up to 2.14
-   *  report that they reached another kind of port. */
+  /** The leaf node addresses, as host:port. They must include this server's own, or solicitors up to 2.14
+   *  conclude that this is not a leaf node port. */
   readonly urls: readonly string[];
   readonly webSocketUrls: readonly string[];
   readonly tlsRequired: boolean;

@@ -32,7 +32,8 @@ export class LineReader extends Scanner {
   #accountHash = 0;
   /** The account name of the last line, cached because the next line probably has the same one. */
   #accountName: Uint8Array = NO_NAME;
-  /** The account table's epoch when the name was looked up. */
+  /** The account table's `epoch` when `#accountName` was looked up. If it has changed, the id may be
+   *  stale. */
   #epoch = 0;
 
   constructor(
@@ -75,9 +76,9 @@ export class LineReader extends Scanner {
     return this.lineDone(verb.op);
   }
 
-  /** Skips a line that is too long. Only message and interest lines can be skipped, and any other line is a
-   *  fault. The payload size is read from the end of the line, because the line may have more arguments than
-   *  the frame can hold. */
+  /** Skips a message or interest line that is too long, and reports a fault for any other verb. The payload
+   *  size is read from the end of the line, because the line may have more arguments than the frame can
+   *  hold. */
   #skipLine({ names, sizes }: Verb): Op {
     if (names === 0) return this.broken("line-too-long", this.at);
     if (sizes === 0) return this.skip("line-too-long", -1);
@@ -142,8 +143,8 @@ export class LineReader extends Scanner {
     frame.weight = Math.max(1, weight);
   }
 
-  /** @hot Parses a message line and its payload. The line has the names, then optionally `reply`, `+ reply
-   *  queues…` or `| queues…`, and then the sizes. */
+  /** @hot Parses a message line and its payload. After the subject, the line may have `reply`, `+ reply
+   *  queues…` or `| queues…`. It ends with the sizes. */
   #message(verb: Verb): Op {
     const { frame } = this;
     const { tokens, tokenCount: count, buf } = frame;
@@ -152,7 +153,7 @@ export class LineReader extends Scanner {
     const middle = first - names;
     if (middle < 0 || (middle > 1 && !verb.queues)) return this.broken("arguments-miscounted", this.at);
     frame.replyFrom = frame.replyTo = frame.queuesFrom = frame.queuesTo = 0;
-    // A single argument is a reply, even if it is `+` or `|`.
+    // A single argument between the subject and the sizes is a reply, even if it is `+` or `|`.
     if (middle > 1) {
       if (!this.#setQueues(names, first)) return this.broken("queues-unmarked", tokens[names * 2]!);
     } else if (middle === 1) {
@@ -217,8 +218,8 @@ export class LineReader extends Scanner {
     const { buf } = this;
     const { accounts } = this.host;
     const name = this.#accountName;
-    // The cached id is valid only within one epoch of the table, because afterwards it may belong to another
-    // account.
+    // Use the cached id only if the account table's `epoch` is unchanged. Otherwise the id may have been
+    // given to another account.
     if (this.#epoch === accounts.epoch && to - from === name.length) {
       let i = 0;
       while (i < name.length && buf[from + i] === name[i]) i++;

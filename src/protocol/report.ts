@@ -20,7 +20,7 @@ export interface Report {
   /** The gateway name of the server that forwards messages; "" if none does. */
   readonly active: string;
   readonly standbys: number;
-  /** Accounts that should be connected to the cluster, and how many of them are connected. */
+  /** The number of accounts that should be connected to the cluster, and the number that are. */
   readonly accounts: number;
   readonly accountsUp: number;
   /** Accounts whose interest was sent on this connection, but which the sender has since removed or stopped
@@ -46,7 +46,8 @@ export interface Report {
 export interface ProblemGroup {
   readonly kind: string;
   readonly code: string;
-  /** The hop at which a tunnel has a delivery problem. It is absent for other problems. */
+  /** Where on a message's path a tunnel has found a delivery problem, such as "WAN" or "remote server". It is
+   *  absent for other problems. */
   readonly hop?: string;
   /** `about`, `reason` and `since` describe the problem of the first account. */
   readonly about: string;

@@ -29,7 +29,7 @@ export interface ServerAddresses {
   readonly clients: readonly string[];
   readonly webSocket: readonly string[];
   readonly leafs: readonly string[];
-  /** "" without gateways. */
+  /** The gateway listener's address, or "" if the server has no gateways. */
   readonly gateway: string;
 }
 
@@ -74,8 +74,8 @@ export interface RouteInfo {
   /** The names of the gateways that are connected to the sender, or null if the INFO is about something else.
    *  Only Isthmus sends this. */
   readonly regionServers: readonly string[] | null;
-  /** The key of the sender's reply tags, or "" if the INFO is about something else. Only Isthmus sends
-   *  this. */
+  /** The secret key with which the sender signs reply subjects (see src/access/border/reply-tag.ts), or "" if
+   *  the INFO is about something else. Only Isthmus sends this. */
   readonly replyKey: string;
 }
 

@@ -45,7 +45,7 @@ interface RouteInfoDetails {
   readonly compression?: string;
   readonly gossipMode?: GossipMode | undefined;
   readonly isLameDuck?: boolean;
-  /** With 0, one connection carries all accounts. */
+  /** The number of pooled routes between two servers. With 0, one connection carries all accounts. */
   readonly poolSize?: number;
   readonly slot?: PoolSlot;
 }
@@ -98,8 +98,8 @@ export function routeRegionsLine(serverId: string, gateways: readonly string[]):
   return line("INFO", { server_id: serverId, isthmus_regions: gateways });
 }
 
-/** Returns the INFO that tells another Isthmus server the key of our reply tags. Send it only after that
- *  server has authenticated. */
+/** Returns the INFO that gives another Isthmus server the secret key with which we sign reply subjects (see
+ *  src/access/border/reply-tag.ts). Send it only after that server has authenticated. */
 export function routeReplyKeyLine(serverId: string, key: string): string {
   return line("INFO", { server_id: serverId, isthmus_reply_key: key });
 }
@@ -122,7 +122,8 @@ export function routeConnectLine(self: RouteIdentity, user: string | null, passw
   });
 }
 
-/** Returns the answer to an INFO with this `moveId`. */
+/** Returns the INFO that confirms a peer's request to move an account to a dedicated route. `moveId` is the
+ *  id of that request. */
 export function routeMovedLine(moveId: string): string {
   return line("INFO", { route_acc_add_reqid: moveId });
 }

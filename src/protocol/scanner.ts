@@ -39,9 +39,9 @@ export abstract class Scanner {
   /** When set, a payload over `payloadMax` is truncated to that size, and the rest is discarded as it
    *  arrives. This callback receives the original size just before the message is returned. */
   onTruncated: ((size: number) => void) | null = null;
-  /** When set, this is called whenever a message is found to be incomplete, and returning false discards the
-   *  message. During the call, `frame` holds the parsed control line. `bytes` is the total size of the line
-   *  and the payload. */
+  /** An optional callback that decides whether to buffer an incomplete message (true) or discard it (false).
+   *  `bytes` is the total size of the line and the payload. During the call, `frame` holds the parsed
+   *  line. */
   keepsMessage: ((bytes: number) => boolean) | null = null;
   /** When set, every message is rejected with this fault before its payload arrives. */
   messageFault: FaultName | null = null;
@@ -55,7 +55,8 @@ export abstract class Scanner {
   #chunkAt = 0;
   /** The connection's own buffer, which holds an incomplete frame between two chunks. */
   #rest: Uint8Array = EMPTY;
-  /** The length of the frame at `at` if it is known to extend beyond the window, and otherwise 0. */
+  /** The total length of the incomplete frame that begins at `at`, or 0 if there is none or its length is not
+   *  known yet. */
   #need = 0;
   /** How many bytes of an incomplete line have already been searched for its end. */
   #scannedBytes = 0;
@@ -98,13 +99,13 @@ export abstract class Scanner {
   /** Parses one frame from the window, or returns Starved. */
   protected abstract scan(): Op;
 
-  /** The number of unparsed bytes in the shared window. It is 0 while the connection's own buffer is in
-   *  use. */
+  /** The number of unparsed bytes in the shared receive buffer. It is 0 while we parse from the connection's
+   *  own buffer instead. */
   get near(): number {
     return this.buf === this.arena.bytes ? this.end - this.at : 0;
   }
 
-  /** The unparsed range of the shared window, as positions in the arena. */
+  /** Where the unparsed bytes in the shared receive buffer begin and end. */
   get from(): number {
     return this.at;
   }
@@ -200,7 +201,7 @@ export abstract class Scanner {
     return verbTo;
   }
 
-  /** Reads a line with any spacing and either line end. Its results are those of line(). */
+  /** Reads a line with any spacing, ending in LF or CRLF. It returns the same values as line(). */
   #anyLine(): number {
     const buf = this.buf;
     let i = this.at + this.#scannedBytes;

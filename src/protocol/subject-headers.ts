@@ -34,8 +34,8 @@ export const HeaderUse = {
   /** A stream compares this value with the id of its last message on any subject, and reveals that id if they
    *  differ. */
   LastId: 5,
-  /** The value is not acted on. A stream adds this header to a stored message that it returns for a direct
-   *  get, or republishes. */
+  /** The header marks a copy of a stored message, and its value has no effect. A stream adds it when it
+   *  answers a direct get or republishes a message. */
   Copy: 6,
 } as const;
 export type HeaderUse = (typeof HeaderUse)[keyof typeof HeaderUse];
@@ -113,8 +113,8 @@ export class SubjectHeaders {
     while (from < to && (buf[from] === SP || (isTrace && buf[from] === TAB))) from++;
     while (isTrace && to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
     if (from === to || (isTrace && rangeEquals(buf, from, to, DISABLED))) return;
-    // A `$JS.FC.` subject is the legitimate value, and harmless. The flow control response is checked when it
-    // travels in the other direction.
+    // This header normally names a `$JS.FC.` subject, which is harmless. The client's response to that
+    // subject is checked when it travels in the other direction.
     if (use === HeaderUse.Stalled && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;
     if (use === HeaderUse.Rollup && to - from === OWN_SUBJECT.length) {
       if (beginsWithName(buf, from, to, OWN_SUBJECT)) return;

@@ -13,8 +13,7 @@ interface Arguments {
   /** The allowed numbers of arguments. Message verbs omit it: their number follows from `names`, `queues` and
    *  `sizes`. */
   readonly counts?: readonly number[];
-  /** Message verbs only: true if `+` or `|` may introduce queue groups. If false, only a reply may stand
-   *  between the subject and the sizes. */
+  /** For message verbs, whether the line may list queue groups after a `+` or `|`. */
   readonly queues?: boolean;
   /** For message verbs, the number of sizes at the end of the line: 1 for the total size alone, or 2 for the
    *  header size followed by the total size. */

@@ -6,10 +6,10 @@ import type { Fragment } from "./queueing/fragment.ts";
 export const FrameType = {
   /** An uncompressed chunk: a two-byte length, followed by that many bytes. */
   Plain: 1,
-  /** Announces that the next chunk is a fragment of a message. After a length as in Plain, it has the
-   *  message's channel and, before the first fragment only, the message's size. */
+  /** Announces that the next chunk is a fragment of a message. It has a two-byte length, and then the
+   *  message's channel number. Before a message's first fragment, it also has the message's size. */
   Fragment: 2,
-  /** The sender's Limits, after a length as in Plain. */
+  /** The sender's Limits, preceded by a two-byte length. */
   Limits: 3,
   /** The total number of bytes of chunk frames received so far, in eight bytes. */
   Acknowledge: 4,
@@ -72,8 +72,8 @@ export function leafLimits(payloadMax: number): Limits {
   return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
 }
 
-/** The size of one byte and an eight-byte count. That is the body of Limits, and of a message's first
- *  Fragment. */
+/** The body size of a Limits frame, and of a message's first Fragment frame. Both consist of one byte and an
+ *  eight-byte count. */
 const BODY_BYTES = 9;
 
 export function limitsBody({ contextsMax, unfinishedBytesMax }: Limits): Uint8Array {

@@ -4,8 +4,8 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 
 /** A stall begins after this many consecutive checks, one per second, in which no sent bytes were
- *  acknowledged. This is shorter than a write deadline, so the stall is detected before the connection is
- *  closed, and the next session can inherit it. */
+ *  acknowledged. This is shorter than a write deadline, so we detect the stall before that deadline closes
+ *  the connection. */
 const STALLED_CHECKS = 5;
 
 /** Shorter stalls are not reported: on a slow link with a long round trip, TCP can need this long to recover
@@ -47,7 +47,7 @@ export class LinkProgress {
   tcp: TcpSample | null = null;
   /** TCP's congestion control algorithm, such as "bbr", or "" if it is unknown. */
   congestionControl = "";
-  /** This is null if there is no backlog, or if its cause is not among those in Bottleneck. */
+  /** What limits the connection's throughput. It is null if there is no backlog or no known cause. */
   bottleneck: Bottleneck | null = null;
   /** When the stall was detected. It is NEVER while the link makes progress or has nothing to send. */
   stalledSince: Millis = NEVER;
@@ -70,10 +70,10 @@ export class LinkProgress {
       : now - this.stalledSince >= SHOWN_STALL_MILLIS;
   }
 
-  /** Takes over the stall in which the previous session with the same server ended. A successful handshake
-   *  does not prove that the stall is over, because small packets pass an MTU black hole. Nor does an idle
-   *  link: if the peer's interest is stuck in transit, we send it no messages. So check() waits for the
-   *  peer's first PONG, which arrives after that interest. */
+  /** Continues a stall that began in the previous session with the same server. check() ends it only after
+   *  the peer's first PONG, because earlier signs of health can mislead. A handshake's small packets pass
+   *  even an MTU black hole, and the link may be idle only because the peer's interest is stuck in
+   *  transit. */
   inherit(stalledSince: Millis): void {
     this.stalledSince = stalledSince;
     this.isStalled = true;

@@ -68,8 +68,8 @@ function word(bits: number): number {
 }
 
 /** Returns a lookup table with one entry for each value of `bits` bits. The entry is the checksum of the
- *  value shifted left by `shift` bits and padded with zeros to `bytes` bytes. The entry of a value is the XOR
- *  of the entries of its bits. */
+ *  value shifted left by `shift` bits and padded with zeros to `bytes` bytes. A CRC is linear, so each entry
+ *  can be computed by XORing the entries for the value's single bits. */
 function makeTable(bits: number, bytes: number, shift = 0): Int32Array {
   const table = new Int32Array(1 << bits);
   for (let value = 1; value < table.length; value++) {

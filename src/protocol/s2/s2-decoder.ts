@@ -31,7 +31,7 @@ export class S2Decoder {
   inBytes = 0;
   /** Bytes decoded. */
   outBytes = 0;
-  /** Upper bound of outBytes during the current call. */
+  /** The value that `outBytes` must not exceed during the current call to feed(). */
   #outMax = 0;
   #identified = false;
   #isSnappy = false;
@@ -70,8 +70,8 @@ export class S2Decoder {
 
   /** Decodes the next bytes and passes each non-empty block to `sink`. Returns the reason if the stream is
    *  invalid, and otherwise null. An invalid or stopped decoder ignores further bytes. A few bytes can decode
-   *  to a whole block, so each call's output is limited, which also limits its duration. If `goesOn` returns
-   *  false after a block, decoding stops and `unread` holds the number of bytes left. */
+   *  to a whole block, so the output of one call is limited. If `goesOn` returns false after a block,
+   *  decoding stops and `unread` holds the number of bytes left. */
   feed(chunk: Uint8Array, sink: Sink, goesOn = (): boolean => true): string | null {
     this.unread = 0;
     if (this.#stopped || this.#broken !== null) return this.#broken;

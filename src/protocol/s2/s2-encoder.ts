@@ -71,8 +71,8 @@ export class S2Encoder {
     return d + block.length;
   }
 
-  /** Returns `plain` itself if there is no compressor, or if compression saves too little to be worth the
-   *  receiver's time. The reference encoder uses the same limit. */
+  /** Returns the compressed block. It returns `plain` itself if there is no compressor, or if compression
+   *  saves too little to be worth the receiver's time. The threshold is that of the reference S2 encoder. */
   #compressed(plain: Uint8Array): Uint8Array {
     const compress = this.#compress;
     if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;

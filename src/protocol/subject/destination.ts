@@ -2,7 +2,8 @@
 
 import { type FunctionName, isBroken, type MappingFunction, readToken } from "./placeholder.ts";
 
-/** A destination is expanded by at most this many tokens, which bounds the work for a tenant's mappings. */
+/** The patterns allow for at most this many extra tokens from functions that split a token. This bounds the
+ *  work that a tenant's mappings can cause. */
 const ADDED_TOKENS_MAX = 7;
 /** A token longer than this is treated as a literal, not as a function, because the time to parse a token is
  *  quadratic in its length. */
@@ -24,8 +25,8 @@ export function patternOf(destination: string): string {
 }
 
 /** Returns patterns for the subjects that a mapping's destination can produce. Subjects that the mapping
- *  leaves unchanged are omitted, unless the destination is weighted: then applying the mapping a second time
- *  could choose another destination. Literal tokens between two splitting functions are widened to `*`. */
+ *  leaves unchanged are normally omitted. A weighted mapping includes them, because mapping them a second
+ *  time could choose another destination. Literal tokens between two splitting functions become `*`. */
 export function mappedPatterns(source: string, destination: string, isWeighted: boolean): string[] {
   return expanded(destination).slice(!isWeighted && keepsTokens(source, destination) ? 1 : 0);
 }

@@ -156,7 +156,8 @@ export function withPlaceholders(pattern: string): string {
     .join(".");
 }
 
-/** Turns a destination into a pattern and its placeholders: `foo.$2.{{wildcard(1)}}` into `foo.*.*`. */
+/** Turns a destination into a pattern: `foo.$2.{{wildcard(1)}}` becomes `foo.*.*`. It also returns the
+ *  placeholders that it has replaced. */
 export function withWildcards(destination: string): { pattern: string; placeholders: string[] } {
   const placeholders: string[] = [];
   const tokens = destination.split(".").map((token) => {

@@ -77,8 +77,8 @@ export function collides(
   for (;;) {
     const aEnd = tokenEnd(a, i, aTo);
     const isStar = aEnd - i === 1 && a[i] === STAR;
-    // Scan b's token only to one byte beyond the length of a's, since a longer token cannot be equal. It may
-    // be 64 KiB long, and be compared with thousands of entries.
+    // b's token may be 64 KiB long and be compared with thousands of patterns. So stop scanning it once it is
+    // longer than a's token, when the two can no longer be equal.
     const bEnd = tokenEnd(b, j, isStar ? bTo : Math.min(bTo, j + (aEnd - i) + 1));
     if (isTail(a, i, aEnd, aTo) || isTail(b, j, bEnd, bTo)) return true;
     const either = isStar || (bEnd - j === 1 && b[j] === STAR);

@@ -103,8 +103,8 @@ export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number 
   return -1;
 }
 
-/** @hot Reports whether the reply is an acknowledgement whose last `@` is not the `@` that ackSubjectAt()
- *  finds. Versions of nats-server disagree on the subject of such a message: see readsLastAt(). */
+/** @hot Reports whether the reply is a `$JS.ACK` subject with another `@` after the one that ackSubjectAt()
+ *  finds. Versions of nats-server deliver such a message to different subjects: see readsLastAt(). */
 export function hasFurtherAt(buf: Uint8Array, from: number, to: number): boolean {
   if (!isJetStreamAck(buf, from, to)) return false;
   let last = to - 1;
@@ -141,8 +141,8 @@ const SYSTEM = bytesOf("$SYS.");
 const RAFT = bytesOf("$NRG.");
 const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."];
 /** Subjects that must stay within one JetStream domain: API requests without a domain, and key-value stores.
- *  nats-server denies `$OBJ.` too, but object stores use `$O.`, which must reach other domains; see
- *  jetstream-name.ts. */
+ *  `$OBJ.` is listed only because nats-server denies it too. Object stores really use `$O.`, which must reach
+ *  other domains; see jetstream-name.ts. */
 const DOMAIN_OWN = ["$JS.API.", "$KV.", "$OBJ."];
 const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN].map(bytesOf);
 /** Replies to mirrors and sources. Unlike other `$JSC.` subjects they may cross a leaf node connection,
@@ -170,11 +170,11 @@ export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub
   return isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to);
 }
 
-/** Reports whether the subject belongs to the JetStream on one side of a leaf node connection. Neither
- *  messages nor interest for such a subject cross the connection, in any account. Otherwise two clusters
- *  would count each other's votes, because Raft groups have the same names in all clusters. A new cluster
- *  would also wait for the votes of all servers whose statistics it receives. Source: leafnode.md §14;
- *  denyAllJs and trackedJetStreamServers of nats-server. */
+/** Reports whether the subject is internal to one JetStream cluster or domain, and so must not cross a leaf
+ *  node connection, as a message or as interest. Otherwise two clusters would count each other's votes,
+ *  because Raft groups have the same names in all clusters. A new cluster would also wait for the votes of
+ *  all servers whose statistics it receives. Source: leafnode.md §14; denyAllJs and trackedJetStreamServers
+ *  of nats-server. */
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || isStreamReply(buf, from, to)) return false;
   return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix)) || isStatistics(buf, from, to);

@@ -8,10 +8,11 @@ import { ZstdEncoder } from "./zstd.ts";
 
 /** Chunks below this size, such as a PING, are not compressed, because they would not shrink. */
 const COMPRESSED_BYTES_MIN = 32;
-/** Chunks below this size shrink only if their context has a history, so they never evict an active owner.
- *  Small chunks of the system account, such as Raft heartbeats, are never assigned a context. */
+/** A chunk below this size shrinks only in a context that has seen earlier data, so it is not worth taking a
+ *  context from an active owner. The system account's small chunks, such as Raft heartbeats, are never
+ *  assigned a context. */
 const SMALL_BYTES = 256;
-/** An owner is active if it has written any of the last this many chunks. */
+/** The number of most recent chunks in which an owner must have written to count as active. */
 const ACTIVE_CHUNKS = 4_096;
 
 /** A chunk counts as incompressible if it keeps more than this fraction of its size. */
@@ -105,7 +106,8 @@ export class Compression {
     let context = contexts[0];
     for (const other of contexts) if (other.usedAt < context!.usedAt) context = other;
     const isIdle = context !== undefined && this.#chunks - context.usedAt > ACTIVE_CHUNKS;
-    // A link takes no more encoders than it leaves in the pool, so that the first links cannot take them all.
+    // A link may take only as many encoders as remain in the shared EncoderPool. Otherwise the first links
+    // could take them all.
     const mayGrow = contexts.length < this.contextsMax && contexts.length <= this.pool.free;
     if (context === undefined || (mayGrow && !isIdle)) {
       if (context !== undefined) this.pool.free--;
@@ -134,8 +136,8 @@ export class Compression {
     [large.usedAt, busiest.usedAt] = [busiest.usedAt, large.usedAt];
   }
 
-  /** The large encoder's memory. The small encoders are not counted, because the pool already bounds them and
-   *  no peer should be disconnected because of them. */
+  /** The memory of context 0's encoder. The other, small encoders are not counted: the shared EncoderPool
+   *  already limits them, and no peer should be disconnected because of them. */
   get heldBytes(): number {
     return this.#contexts[0]?.encoder?.heldBytes ?? 0;
   }

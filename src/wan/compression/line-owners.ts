@@ -23,9 +23,8 @@ const META_GROUP = bytesOf("_meta_");
 /** Each subject with this prefix carries a single response, or a single stream's catch-up. */
 const STREAM_REPLY = bytesOf("$JSC.R.");
 
-/** Which accounts a link carries. All lines of a leaf node connection belong to one account. A gateway's
- *  lines name their account, so its value is a function that says whether buf[from, to) names the system
- *  account. */
+/** Which accounts a link carries. A leaf node connection carries a single account. For a gateway, which
+ *  carries many, the value is a function that says whether buf[from, to) names the system account. */
 export type Carries =
   | "one account"
   | "system account"
@@ -38,15 +37,15 @@ export function carriedBy(host: Pick<FlowHost, "accounts" | "isSystem">, account
 }
 
 export class LineOwners {
-  /** The owner of the lines that were read last. It consists of names, because account ids are reused. */
+  /** The owner of the lines that were read last. It is built from account names, because ids are reused. */
   owner = "any";
   /** Whether those lines belong to the system account or to the connection itself, rather than to a
    *  tenant. */
   isSystem = false;
   readonly #line = new WrittenLine();
-  /** The bytes of the last line that extend beyond the end of the last run. */
+  /** How many bytes of the current line were left over when the last readRun() reached its `to`. */
   #restBytes = 0;
-  /** The account of the previous line in this run, so that the next line needs no new string. */
+  /** The previous line's account name, cached so that a line of the same account allocates no string. */
   #account = "";
   #isSystemAccount = false;
   #isSystemLine = false;
@@ -97,15 +96,17 @@ export class LineOwners {
     }
     if (this.#isSystemLine) return line.isMessage ? systemOwnerOf(buf, line) : NOBODY;
     if (!line.isMessage || line.headersFrom === line.headersTo) return this.#account;
-    // A service call never uses its caller's own context, because any client can forge the header.
+    // Any client can forge the caller's name, so a service call must not use the calling account's context.
+    // It gets a context for the pair of accounts instead.
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === null || isFollowed) return NOBODY;
     return caller === "" ? this.#account : `${this.#account} ${caller}`;
   }
 }
 
-/** The system account carries the data of all accounts, so a message has an owner only if its subject is
- *  specific to one stream or consumer. That owner begins with a space, which no account name does. */
+/** Returns the owner of a message in the system account, which carries the data of all tenants. Only a
+ *  subject that is specific to one stream or consumer has an owner. The result begins with a space, so it
+ *  cannot equal an account name. */
 function systemOwnerOf(buf: Uint8Array, { subjectFrom: from, subjectTo: to }: WrittenLine): string {
   let isOfOneGroup = startsWith(buf, from, to, STREAM_REPLY);
   for (const prefix of GROUP_PREFIXES)

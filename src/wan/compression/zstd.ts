@@ -10,7 +10,8 @@ import { CHUNK_BYTES_MAX } from "../frame.ts";
  *  incompressible chunk fits in a frame. */
 export const PLAIN_BYTES_MAX = 60 * 1024;
 
-/** How far a chunk of context 0 may refer back, as a power of two: 1 MiB. The receiver reserves as much. */
+/** The window of context 0, a link's only large compression context, as a power of two: 1 MiB. The receiver
+ *  reserves the same amount of memory. */
 const WINDOW_LOG = 20;
 /** The window for levels below TABLE_LEVEL: 128 KiB stays in the processor's cache, and those levels find few
  *  matches further back. */

@@ -15,9 +15,9 @@ export function memoryOf(bytes: number, messages: number): number {
   return bytes + messages * MESSAGE_OVERHEAD_BYTES;
 }
 
-/** Estimates of the memory that a queue's bookkeeping needs. `backlog` is for one account in one traffic
- *  class, and `flow` for an additional flow with its first buffer. `entry` is for a tracked subject, a claim,
- *  a flow's leader or a recorded delivery. */
+/** Estimated bytes of memory for a queue's bookkeeping. `backlog` is for one account in one traffic class,
+ *  and `flow` for an additional flow with its first buffer. `entry` is for one entry in any of the queue's
+ *  maps, such as a tracked subject or a recorded delivery. */
 export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
 
 /** The total memory of one queue's bookkeeping. */
@@ -25,8 +25,8 @@ export interface Tables {
   bytes: number;
 }
 
-/** The largest queue is cached for this long, because a thousand congested links may each be dropping every
- *  message. */
+/** How long we remember which queue is largest. Searching for it at every drop would be too slow with a
+ *  thousand congested links. */
 const LARGEST_MILLIS: Millis = 10;
 
 interface BoundQueue {
@@ -54,9 +54,9 @@ export class BacklogBound {
     return Math.max(LINK_BYTES_MIN, FREE_MULTIPLE * (this.bytesMax - this.usedBytes - moreBytes));
   }
 
-  /** Must be called before a message is dropped from a queue that exceeds its share. If the largest queue
-   *  holds more than twice as much, it loses messages first. Otherwise, links that filled up earlier and
-   *  hardly drain would leave no room for the others. */
+  /** Must be called before a message is dropped from a queue that exceeds its share. If another queue is more
+   *  than twice as large, messages are dropped from that one first. Otherwise, links that filled up earlier
+   *  and hardly drain would leave no room for the others. */
   makeRoomFor(queue: BoundQueue, now: Millis): void {
     if (now - this.#largestAt >= LARGEST_MILLIS || !this.queues.has(this.#largest!)) {
       [this.#largest] = largestOf(this.queues, ({ heldBytes }) => heldBytes);

@@ -16,24 +16,25 @@ export class Backlog {
   loss: Loss | null = null;
   /** The flow of everything that the account's clients publish. */
   readonly clients = new Flow(this, 0);
-  /** The sequence numbers of the last message in `clients` that does not travel in the system account, and of
-   *  the last `$JS.ACK` among those messages. */
+  /** Sequence numbers in `clients`: of the last message, and of the last `$JS.ACK`. Both ignore messages that
+   *  travel in the system account, such as JetStream API calls. */
   lastPublished = 0;
   lastAcknowledged = 0;
   /** The flow that further messages share once FLOWS_MAX or SUBJECTS_MAX is reached. */
   readonly overflow = new Flow(this, 0);
-  /** The meta group's Raft log, which is used only in the system account. This flow exists even while it is
-   *  empty, so that it can follow other flows in advance. See sorted-messages.ts. */
+  /** The flow for the Raft log of JetStream's meta group. Only the system account uses it. It exists even
+   *  while empty, so that it can be told to wait for other flows before its next message arrives. */
   readonly metaLog = new Flow(this, 0);
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
-  /** The last message to each subject, except for clients' messages and API responses. A consumer's heartbeat
-   *  does not name its consumer, so only the subject shows which deliveries it must not overtake. */
+  /** The flow and sequence number of the last message to each subject, by subject hash. A consumer's
+   *  heartbeat does not name its consumer, so only its subject shows which deliveries it must not overtake.
+   *  Clients' messages and API responses are not tracked. */
   readonly #subjects = new Map<number, { flow: Flow; number: number }>();
   /** The number of subjects that were added or refused since #subjects was last swept. */
   #newSubjects = 0;
-  /** For each claimed caller, the sequence number of the last message in `clients` that may be its call. See
-   *  claim(). */
+  /** The accounts that messages in `clients` name as their caller without proof, each with the sequence
+   *  number of the last such message. See claim(). */
   readonly #claims = new Map<Backlog, number>();
 
   constructor(
@@ -67,7 +68,7 @@ export class Backlog {
   flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
     if (kind === FlowKind.Clients) return this.clients;
     if (kind === FlowKind.MetaLog) return this.metaLog;
-    // Responses are not tracked by subject. Each has its own, so one tenant's requests could fill the table.
+    // Each response has a unique subject, so tracking them would let one tenant's requests fill #subjects.
     if (kind === FlowKind.Responses || kind === FlowKind.UnknownCaller) return this.#flowWithKey(flowKey);
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
@@ -120,7 +121,7 @@ export class Backlog {
     }
   }
 
-  /** Forgets an empty flow once it has left the round robins of both bands. */
+  /** Forgets an empty flow, unless the scheduler still lists it among the live or the catch-up flows. */
   forget(flow: Flow): void {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
     if (this.#flows.get(flow.key) === flow) {
@@ -131,11 +132,10 @@ export class Backlog {
     if (this.bytes === 0 && this.account.inFlightBytes === 0) this.#forgetSentSubjects();
   }
 
-  /** Records a claim: the last message in `clients` names `caller`'s account in its headers, without proof.
-   *  It may be that account's call to an imported service, or a client may have forged the header, and the
-   *  two look the same. So the message stays in this account's flow and share, but does not overtake the
-   *  caller's earlier messages. The caller's later messages wait for it only if little is queued ahead of it,
-   *  because otherwise a forged header could hold them up. */
+  /** Must be called when the newest message in `clients` names `caller`'s account in a header that we cannot
+   *  verify. It may be a real call to an imported service, or a forgery. So the message stays in this
+   *  account's flow and share, but does not overtake the caller's earlier messages. The caller's later
+   *  messages wait for it only if little is queued ahead of it, so that a forgery cannot hold them up. */
   claim(caller: Backlog, number: number): void {
     const { clients } = this;
     clients.followNextOf(caller.clients, number);
@@ -149,9 +149,9 @@ export class Backlog {
     return this.#claims.has(caller);
   }
 
-  /** Must be called when a proven call to one of this account's services enters `caller`. It shows that the
-   *  caller really imports a service from this account, so it must not overtake the caller's earlier,
-   *  unproven calls. */
+  /** Must be called when `caller` queues a verified call to one of this account's services. The unverified
+   *  calls that claim() has recorded in its name are then probably real too, so `caller` now waits for
+   *  them. */
   confirmClaims(caller: Backlog): void {
     const last = this.#claims.get(caller);
     if (last !== undefined) caller.clients.follow(this.clients, last);

@@ -42,20 +42,22 @@ export class Backpressure {
     if (flow === null || flow.count === 0) return;
     const { account } = flow.backlog;
     if (!isOverLimit(queue, account.name, egress.pendingMax)) return;
-    // An untrusted region is not paused: it could keep the link over its limit, and so other sources paused.
+    // Drop an untrusted region's message instead of pausing that region. Otherwise it could keep the link
+    // over its limit, which would keep the other sources paused too.
     if (source?.isUntrustedRegion === true && isLongDistance)
       return refuseOver(queue, flow, egress.pendingMax, 0);
     if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
     const isPausable = source?.isPausable === true;
     if (isUntrusted || (isPausable && queue.isStalled)) return refuseOver(queue, flow, egress.pendingMax);
-    // A service call arrives on the exporting account's connection, which did not cause the backlog.
+    // `pendingMax` must not pause the source of a service call. That source is the exporting account's
+    // connection, which did not cause the caller's backlog.
     const pendingMax = queue.isLastImported ? Number.POSITIVE_INFINITY : egress.pendingMax;
     const isPaused = isPausable && pauses(queue, account.name, pendingMax);
     if (isPaused) source.pauseFor(queue, account.name, pendingMax);
     if (!isPausable) queue.unpausedBytes += flow.newestBytes;
-    // ClusterBacklog pauses a region whose messages wait for our own cluster.
+    // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
-    // Each source adds one more message before it is paused, and there may be thousands of sources.
+    // Pausing alone does not bound memory: thousands of sources may each add a message before they pause.
     const { usedBytes, bytesMax } = queue.host.backlogBound;
     if (!isHeldBack || usedBytes > bytesMax * (1 + SURPLUS))
       refuseOver(queue, flow, Number.POSITIVE_INFINITY);
@@ -63,9 +65,9 @@ export class Backpressure {
 }
 
 /** Drops the flow's newest message if the link exceeds its limit by the fraction `surplus`. The limit is
- *  `pendingMax` or the link's share of `max_backlog`, whichever is lower. With a surplus, the account's
- *  messages then continue to be dropped until the link is within the limit. The receiver therefore sees one
- *  gap instead of many, and a small message cannot slip through after larger ones were dropped. */
+ *  `pendingMax` or the link's share of `max_backlog`, whichever is lower. If `surplus` is above 0, the
+ *  account's later messages are dropped too, until the link is back within the limit. The receiver then sees
+ *  one gap instead of many, and a small message cannot slip through after larger ones were dropped. */
 function refuseOver(queue: FlowQueue, flow: Flow, pendingMax: number, surplus = SURPLUS): void {
   const { account } = flow.backlog;
   const { backlogBound } = queue.host;

@@ -47,7 +47,8 @@ export class BatchWindow {
     const mayWait = session.egress.pendingBytes < BATCH_BYTES && !this.#hasWaited;
     if (mayWait && this.#endsAt === NEVER) this.#begin(windowMillis, now);
     if (mayWait && this.#endsAt !== NEVER && now < this.#endsAt) return true;
-    // The debt is bounded, so that a link is soon quiet again after a flood of full batches.
+    // Take a token. Full batches are sent even without one, so we limit how far the bucket can be overdrawn.
+    // The link then soon counts as quiet again after a flood.
     const latest = now + (BURST_WRITES + 1) * windowMillis;
     this.#refilledAt = Math.min(Math.max(this.#refilledAt, now) + windowMillis, latest);
     this.#hasWaited = false;
@@ -82,7 +83,7 @@ export class BatchWindow {
   }
 
   readonly #expired = (): void => {
-    // A timer may fire slightly early by our clock.
+    // Mark the window as over, because the timer may fire slightly before our clock reaches `#endsAt`.
     this.#endsAt = Number.NEGATIVE_INFINITY;
     this.session.egress.mark();
     this.driver.planTurn();
@@ -95,16 +96,16 @@ export class BatchWindow {
   }
 }
 
-/** Returns the window's length, which is 0 until a PING has been answered. It uses the smaller of two
- *  measurements, because a backlog can delay even the first PING, and the kernel forgets its shortest round
- *  trip after a few minutes. */
+/** Returns the window's length, which is 0 until a PING has been answered. It is based on the shorter of two
+ *  round trips: our PINGs' and the kernel's. Either can be too long, because a backlog can delay even the
+ *  first PING, and the kernel forgets its shortest round trip after a few minutes. */
 function windowMillisOf({ keepalive, progress }: Sender): Millis {
   const rttMillis = Math.min(keepalive.shortestMillis, progress.tcp?.shortestRttMillis ?? NEVER);
   return Math.min(rttMillis * WINDOW_SHARE, WINDOW_MILLIS_MAX);
 }
 
-/** Protocol lines and a closing connection never wait. Neither does a backlog, which has already waited for
- *  the link. */
+/** Whether the pending output consists only of new messages, which may wait for a batch. Control lines such
+ *  as PONG, a closing connection's output and a backlog are all sent without delay. */
 function hasOnlyMessages({ egress, closing, blockedSince }: Sender): boolean {
   const hasBacklog = blockedSince !== NEVER || (egress.queue?.bytes ?? 0) > 0;
   return egress.pendingBytes > 0 && egress.areLinesSent && closing === null && !hasBacklog;

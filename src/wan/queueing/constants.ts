@@ -45,18 +45,18 @@ export const UNREAD_BYTES_MAX = 128 * 1024;
 
 /** Target length of the kernel's queue, as the time that the link needs to send it. */
 export const UNSENT_MILLIS = 20;
-/** The smallest limit. The kernel asks for more when half of the queue is sent. At 1 Mbit/s, the other half
- *  keeps the link busy for 50 ms, in case this process is late. With a third of this value, such a link was
- *  often idle on a busy machine. */
+/** The smallest limit on a socket's unsent bytes. The kernel asks for more when half of them are sent. At 1
+ *  Mbit/s, the other half keeps the link busy for 50 ms, in case this process is late. With a third of this
+ *  value, such a link was often idle on a busy machine. */
 export const UNSENT_BYTES_MIN = 12 * 1024;
-/** The largest limit: the kernel's default maximum for a send buffer. */
+/** The largest limit on a socket's unsent bytes. It equals the kernel's default maximum for a send buffer. */
 export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 /** When `max_rate` is divided, a connection is assumed to need this multiple of its recent rate. */
 export const RATE_HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */
 export const RATE_AVERAGE_MILLIS: Millis = 1_000;
-/** Once the other tunnels' demands are this old, their connections still count towards the equal share, but
- *  their unused rate can no longer be borrowed. */
+/** How long we trust the rates that our region's other tunnels have reported. After that, their connections
+ *  still get an equal share of `max_rate`, but we no longer borrow the part that they left unused. */
 export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 
 // ---- 4. Which waiting message goes next (egress.ts, flow-queue.ts) ----
@@ -64,16 +64,15 @@ export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 /** Output that has waited this long moves to the fair queue, so a link that keeps up seldom pays for
  *  queueing. */
 export const UNSORTED_MILLIS = 20;
-/** A larger message moves to the fair queue at once if it can be fragmented. Sent whole, it would block the
- *  link. */
+/** A message larger than this moves to the fair queue at once if it can be fragmented. Sent whole, it would
+ *  block the link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
-/** While both bands have a backlog, live traffic sends this many bytes for each byte of catch-up traffic.
- *  Catch-up traffic is therefore guaranteed one eighth of the link. */
+/** While both live and catch-up traffic are queued, live traffic sends this many bytes for each byte of
+ *  catch-up traffic. Catch-up traffic is therefore guaranteed one eighth of the link. */
 export const LIVE_WEIGHT = 7;
-/** A consumer is catching up if its stream has more messages for it, and it delivers one that was stored
- *  longer ago than this. */
+/** A consumer counts as catching up when it delivers a message older than this and has more pending. */
 export const CATCH_UP_MILLIS: Millis = 1_000;
 /** The queue releases as many bytes at a time as the link sends in DEQUEUE_MILLIS, within the two bounds. A
  *  larger batch would delay urgent messages, and a smaller one would cost a fast link a system call for every
@@ -81,11 +80,11 @@ export const CATCH_UP_MILLIS: Millis = 1_000;
 export const DEQUEUE_MILLIS: Millis = 5;
 export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
-/** A larger message in the queue is fragmented, provided that the peer accepts fragments and the link needs
- *  more than UNSORTED_MILLIS to send it. */
+/** A queued message larger than this is fragmented, provided that the peer accepts fragments and the link
+ *  needs more than UNSORTED_MILLIS to send it. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
 /** An account may have several fragmented messages in flight only if together they take at most this fraction
- *  of the peer's limit. */
+ *  of the peer's buffer for incomplete messages. */
 export const ACCOUNT_FRACTION = 1 / 4;
 /** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few
  *  milliseconds each. A message costs one step per STEP_BYTES, rounded up. */
@@ -98,15 +97,15 @@ export const STEPS_PER_NEW_BYTE = 1 / 8;
  *  an overflow flow. */
 export const FLOWS_MAX = 1_024;
 export const SUBJECTS_MAX = 4_096;
-/** An account waits for an unproven call in its name only if the bytes ahead of that call exceed the
- *  account's own backlog by at most this much. That is a tenth of a second at 20 Mbit/s. See claim() in
- *  backlog.ts. */
+/** Limits how long a forged caller header can delay the account that it names. That account waits for the
+ *  message only if the bytes ahead of it exceed the account's own backlog by at most this much, which is a
+ *  tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */
 export const CLAIMED_BYTES_MAX = 256 * 1024;
-/** The maximum number of flows that are visited to add up the bytes ahead of such a call. */
+/** The maximum number of flows that Flow.exceeds() visits when it adds up the bytes ahead of a message. */
 export const CLAIM_STEPS_MAX = 256;
-/** The meta group's log does not wait for a backlog that is older than this. A gateway would have closed the
- *  connection and lost that backlog, because by default it allows two unanswered PINGs. Source:
- *  processPingTimer in client.go of nats-server. */
+/** The Raft log of JetStream's meta group does not wait for an account's backlog that is older than this. A
+ *  plain gateway would have lost that backlog by then, because by default it closes the connection after two
+ *  unanswered PINGs. Source: processPingTimer in client.go of nats-server. */
 export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
 
 // ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
@@ -120,8 +119,8 @@ export const LINK_BYTES_MIN = 256 * 1024;
 /** A tunnel pauses its nats-server only if the link can send this much within that server's write deadline,
  *  which by default means 6.7 MB per second. A paused server still reads up to 64 KB from each publisher
  *  every 10 ms, so on a slower link even one publisher makes its buffer grow until a PING or a write times
- *  out. This is also the most that the server writes under one deadline: 1,024 buffers, which hold far less
- *  if the messages are small. Source: stalledWait and flushOutbound in client.go of nats-server. */
+ *  out. The server also never writes more than this under one deadline. Source: stalledWait and flushOutbound
+ *  in client.go of nats-server. */
 export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
 /** A link's rate is averaged over about DRAIN_AVERAGE_MILLIS, and is unknown until it has been measured for
  *  DRAIN_MEASURED_MILLIS_MIN. */
@@ -143,8 +142,8 @@ export const SMALL_BYTES = 64 * 1024;
  *  outside the fair queue, except during a failover. Messages then wait at their sender, which can still
  *  prioritize them. */
 export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
-/** When one of a tunnel connection's two sockets has closed, the other has this long to send its output.
- *  Inbound, only a few MiB can be waiting for the local server. Outbound, the time matches how long a
- *  stopping nats-server flushes a gateway. That server's clients reconnect elsewhere, so a longer backlog
- *  would arrive far behind their newer messages. */
+/** When one of a tunnel connection's two sockets has closed, the other has this long to send its output. An
+ *  inbound connection has only a few MiB left for the local server, and may take its time. An outbound
+ *  connection gets only as long as a stopping nats-server takes to flush a gateway. That server's clients
+ *  reconnect elsewhere, so a longer backlog would arrive far behind their newer messages. */
 export const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;

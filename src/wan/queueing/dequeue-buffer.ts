@@ -9,14 +9,15 @@ const RATE_MILLIS: Millis = 20;
 
 export class DequeueBuffer {
   buf = new Uint8Array(0);
-  /** The usual size of the buffer, which is also the size of a large message's fragments. */
+  /** How many bytes the queue passes to the transport at a time. Fragments of a large message have this size
+   *  too. */
   bytes = DEQUEUE_BYTES_MIN;
   /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;
   #rateSince: Millis = 0;
 
-  /** Whether `size` more bytes fit after `to`. An empty buffer is resized first, so a message that is larger
-   *  than the usual size is sent alone. */
+  /** Whether `size` more bytes fit after `to`. An empty buffer always has room: it grows if the message is
+   *  larger than `bytes`, and that message is then sent alone. */
   hasRoom(to: number, size: number): boolean {
     const wanted = Math.max(this.bytes, size);
     if (to === 0 && this.buf.length !== wanted) {

@@ -20,8 +20,8 @@ export class Drops {
   deniedMessages = 0;
   /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
   redundantMessages = 0;
-  /** How many of the lost messages were sent and may have arrived. The connection does not count them as
-   *  dropped. */
+  /** How many of the lost messages were sent and may have arrived. They are left out of the connection's
+   *  count of dropped messages. */
   unconfirmedMessages = 0;
   /** The connection's counters. */
   counters = makeCounters();
@@ -71,15 +71,15 @@ export class Drops {
     this.unconfirmedMessages += messages;
   }
 
-  /** Meters a waiting message that a new rule denies. The meter has already counted it as written, so that
-   *  count is reversed. */
+  /** Records in the traffic meter that a new rule denies a queued message. The meter has already counted the
+   *  message as written, so that count is reversed. */
   denied(account: number, message: MeteredMessage): void {
     this.host.meter?.count(Crossing.Written, this.gateway, account, message, -1);
     this.host.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
   }
 
-  /** `backlog` is null for messages that were not sorted yet, whose traffic classes and accounts are not
-   *  known. */
+  /** Counts lost messages. `backlog` is null if they had not been assigned to an account and a traffic class
+   *  yet. */
   #count(backlog: Backlog | null, cause: LossCause, messages: number, bytes: number): void {
     if (backlog !== null && backlog.loss?.cause !== cause)
       backlog.loss = this.losses.of(backlog.trafficClass.options.name, backlog.account.name, cause);

@@ -3,8 +3,8 @@
 //
 // Output normally leaves in the order in which it was written. When a link between servers falls behind,
 // #useQueue() moves its backlog to the fair queue (flow-queue.ts), and this is called sorting. That queue
-// sends protocol lines first. Otherwise a PONG would wait behind the backlog, and the peer would close the
-// connection as stale.
+// sends control lines, such as PING and RS+, before any message. Otherwise a PONG would wait behind the
+// backlog, and the peer would close the connection as stale.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -31,8 +31,8 @@ export class DirtyList {
 }
 
 export class Egress implements ArenaBlock {
-  /** The open block: buf[from, to) is to be sent, and there is room up to `limit`. Writers advance
-   *  `to`. */
+  /** The block that is being written. buf[from, to) waits to be sent, and writers may advance `to` up to
+   *  `limit`. */
   buf: Uint8Array = NOTHING;
   base = -1;
   from = 0;
@@ -42,21 +42,21 @@ export class Egress implements ArenaBlock {
   /** The pending bytes in sealed blocks, which are the blocks that can no longer be written to. */
   #sealedBytes = 0;
   readonly #sealed: ArenaBlock[] = [];
-  /** True if the first sealed block must not move to the queue, because the transport may have taken some of
-   *  it. */
+  /** True if the transport may already have taken part of the first sealed block. That block must then not
+   *  move to the fair queue. */
   #isFirstFixed = false;
   /** How many bytes after a partial write must be offered to the transport again; see OFFERED_BYTES_MAX. */
   inFlightBytesMax = OFFERED_BYTES_MAX;
-  /** The stream position at which the last protocol line ends. */
+  /** The stream position at which the last control line ends. */
   #lineEnd = 0;
   /** Measures how long output waits: all bytes before `#seenPosition` were written by `#seenAt`. */
   #seenPosition = 0;
   #seenAt: Millis = 0;
   #unconfirmedBytes = 0;
-  /** The size of the largest message that was written since the queue was last considered. */
+  /** The size of the largest message that was written since the last call to #useQueue(). */
   #largestBytes = 0;
-  /** The bytes that the link has recently sent per UNSORTED_MILLIS. It can be given this much at once without
-   *  delaying an urgent message. They are counted on the wire, because the next bytes may be
+  /** How many bytes the link has recently sent per UNSORTED_MILLIS. A write of this size does not noticeably
+   *  delay an urgent message. We count bytes after compression, because the next data may be
    *  incompressible. */
   promptBytes = 0;
   #measuredAt: Millis = 0;
@@ -66,7 +66,8 @@ export class Egress implements ArenaBlock {
   /** The bytes that the transport has taken, counted on the wire. */
   wireBytes = 0;
   dirty = false;
-  /** The connection from which all messages come, provided that it feeds no other output. */
+  /** The connection that supplies all of this output's messages and feeds no other output, as in a tunnel. It
+   *  is null if there is no such connection. */
   soleSource: MessageSource | null = null;
   /** True if the pending bytes exceed `pendingMax` or the link's share of `max_backlog`. The session decides
    *  what to do then. */
@@ -75,11 +76,12 @@ export class Egress implements ArenaBlock {
    *  crosses the limit, and the block that is opened when the excess is noticed. */
   blockBytesMax = 0;
 
-  /** The stream position when the buffer was last empty, and the size of the burst before it. */
+  /** The stream position when the buffer was last empty, and the size of the burst that had just been
+   *  sent. */
   #quietAt = 0;
   #burstBytes = 0;
 
-  /** This is null unless encodeWith() was called. */
+  /** The output after compression. It is null unless encodeWith() was called. */
   #encoded: EncodedOutput | null = null;
 
   /** Receives whole lines with their payloads as they are written, before encoding. */
@@ -106,17 +108,17 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.queue?.bytes ?? 0);
   }
 
-  /** The number of pending bytes that a protocol line would have to wait for if it were written now. */
+  /** The number of pending bytes that a control line would have to wait for if it were written now. */
   get bytesBeforeLines(): number {
     return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
-  /** The pending bytes, excluding messages that are being held. */
+  /** The pending bytes, excluding the messages that holdMessages() holds back. */
   get sendableBytes(): number {
     return this.queue?.isHeld ? this.bytesBeforeLines : this.pendingBytes;
   }
 
-  /** Starts or stops holding messages. While they are held, only protocol lines are sent, along with any
+  /** Starts or stops holding messages. While they are held, only control lines are sent, along with any
    *  bytes that the transport may already have started to send. */
   holdMessages(isHeld: boolean): void {
     this.sort(this.queue!);
@@ -186,26 +188,26 @@ export class Egress implements ArenaBlock {
     if (lines.length > 0) observer(lines);
   }
 
-  /** Writes protocol lines as UTF-8 text. It is too slow for the data path. */
+  /** Writes control lines as UTF-8 text. It is too slow for the data path. */
   text(line: string): void {
     this.bytes(bytesOf(line));
   }
 
-  /** Writes whole protocol lines. It must not be used for messages on the data path. */
+  /** Writes whole control lines. It must not be used for messages on the data path. */
   bytes(chunk: Uint8Array): void {
     const at = this.reserve(chunk.length);
     this.buf.set(chunk, at);
     this.commitLines(at + chunk.length);
   }
 
-  /** Commits protocol lines that the caller wrote into reserved room, up to `end`. */
+  /** Commits control lines that the caller wrote into reserved room, up to `end`. */
   commitLines(end: number): void {
     this.to = end;
     this.#lineEnd = this.position;
     this.mark();
   }
 
-  /** Whether the transport has taken all protocol lines. */
+  /** Whether the transport has taken all control lines. */
   get areLinesSent(): boolean {
     return this.sentBytes >= this.#lineEnd;
   }
@@ -221,8 +223,8 @@ export class Egress implements ArenaBlock {
     this.#sealedBytes = 0;
   }
 
-  /** Returns the next bytes for the transport, or null if there are none. Unless the transport `isReady` for
-   *  more, nothing is taken from the queue, because a more urgent message may still arrive. */
+  /** Returns the next bytes for the transport, or null if there are none. Messages leave the fair queue only
+   *  if the transport `isReady` for more, because until then a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
     if (this.queue !== null) this.#useQueue(this.queue, isReady);
     if (this.#encoded !== null) return this.#encodedHead(this.#encoded);
@@ -346,7 +348,7 @@ export class Egress implements ArenaBlock {
   /** Moves all pending output to the queue, except bytes that the transport may have begun to send. */
   sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
-    // While messages wait in the queue, the transport is offered nothing else.
+    // The transport can have seen the first block only if the queue is empty and the output is not encoded.
     const isOffered = this.#sealed.length > 0 && this.#encoded === null && queue.bytes === 0;
     if (isOffered && !queue.isHeld) this.#fixFirst(queue, this.#sealed[0]!);
     const kept = this.#isFirstFixed ? 1 : 0;
@@ -396,8 +398,8 @@ export class Egress implements ArenaBlock {
     return this.#sealed.shift()!;
   }
 
-  /** Encodes the next block only after the previous one is sent. The open block grows meanwhile, and larger
-   *  chunks compress better; also, protocol lines can still overtake output that is not encoded yet. */
+  /** Returns the next encoded block. A block is encoded only after the previous one is sent, for two reasons:
+   *  more output gathers meanwhile and compresses better, and control lines can still overtake it. */
   #encodedHead(encoded: EncodedOutput): ArenaBlock | null {
     const waiting = encoded.blocks[0];
     if (waiting !== undefined) return waiting;
@@ -414,7 +416,8 @@ export class Egress implements ArenaBlock {
   }
 
   #grow(size: number): void {
-    // Output that fills one block will probably fill more, so size the next block for this burst or the last.
+    // Output that fills one block will probably fill more. So make the next block as large as the previous
+    // burst, or a multiple of the current burst if that is larger.
     const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH);
     if (this.to > this.from) {
       this.#seal();

@@ -2,7 +2,7 @@
 // three places:
 //
 //   1. publisher.ts and sorted-messages.ts put each message into a flow, within which order never changes.
-//   2. next() in this file sends protocol lines before any message.
+//   2. next() in this file sends control lines before any message.
 //   3. scheduler.ts chooses the flow that sends the next message.
 //
 // The queue drops a message only at a traffic class's `max_age` or `max_pending`, at the link's limit if
@@ -43,7 +43,7 @@ export class FlowQueue {
   bytes = 0;
   /** The memory of the messages and their bookkeeping, as `max_backlog` counts it. */
   heldBytes = 0;
-  /** Bytes added by sources that cannot be paused, since the link went over its limit. */
+  /** The bytes that have arrived from sources that cannot be paused since the link went over its limit. */
   unpausedBytes = 0;
   /** The flow of the most recently added message, and whether that message travels in an account other than
    *  its publisher's, as a call to an imported service does. */
@@ -53,7 +53,7 @@ export class FlowQueue {
   readonly inFlight = new InFlightMessages();
   /** The account id for a link whose lines name no account, or 0 if it is unknown. */
   account = 0;
-  /** If set, protocol lines are sent after the messages, because the last line is the error that closes the
+  /** If set, control lines are sent after the messages, because the last line is the error that closes the
    *  connection. */
   linesLast = false;
   #isHeld = false;
@@ -65,10 +65,11 @@ export class FlowQueue {
   #trafficClasses: readonly TrafficClass[] = [];
   #sorted!: SortedMessages;
   #unsorted = new UnsortedMessages();
-  /** Messages that the peer has returned. They are not sent before putBack(). */
+  /** Messages that the remote tunnel sent back because its nats-server has stopped. They wait here until
+   *  putBack() queues them for the next server. */
   #returned = new WaitingMessages();
-  /** In-flight messages whose flows a reload has replaced. They are finished first, so that no later message
-   *  overtakes them. */
+  /** Partly sent messages from before a reload rebuilt the flows. Their remaining fragments are sent first,
+   *  so that no later message overtakes them. */
   #leftOver: InFlightMessage[] = [];
   #messages = 0;
   /** The part of `heldBytes` that is bookkeeping. */
@@ -113,7 +114,7 @@ export class FlowQueue {
     return this.options.isFair !== false;
   }
 
-  /** Bytes of the protocol lines that wait here. */
+  /** Bytes of the control lines that wait here. */
   get lineBytes(): number {
     return this.#lines.bytes;
   }
@@ -123,7 +124,7 @@ export class FlowQueue {
     return this.#messages + this.drops.messages;
   }
 
-  /** Whether the link has sent nothing for so long that sources may no longer be paused for it. */
+  /** Whether the link has sent nothing for so long that we stop pausing its sources. */
   get isStalled(): boolean {
     return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
   }
@@ -155,8 +156,8 @@ export class FlowQueue {
     );
   }
 
-  /** Returns how long a message that was added at `since` has waited, counting only the time after the last
-   *  stall in which the link was sending. */
+  /** Returns how long a message that was added at `since` has waited while the link was sending. Time up to
+   *  the end of the link's last stall does not count. */
   waitedMillis(since: Millis): Millis {
     return this.#progressAt - Math.max(since, this.#stallEndedAt);
   }
@@ -167,7 +168,7 @@ export class FlowQueue {
     return this.#publisher.describe(buf, this.#line);
   }
 
-  /** Whether sortSlice() has work to do. */
+  /** Whether queued messages still have to be sorted into flows again, after a reload or a failover. */
   get isSorting(): boolean {
     return this.#unsorted.count > 0;
   }
@@ -186,14 +187,15 @@ export class FlowQueue {
     this.sortSlice();
   }
 
-  /** Stores a message that the peer has returned, until putBack() is called. */
+  /** Stores a message that the remote tunnel could not deliver and has sent back, until putBack() is
+   *  called. */
   keepReturned(message: Uint8Array): void {
     this.#returned.push(message, this.host.now());
     this.#hold(memoryOf(message.length, 1));
   }
 
-  /** Prepares the queue for a new peer after a failover. It drops the protocol lines, and puts these messages
-   *  at the front, in this order: the returned messages, `unsent`, and the partly sent messages. */
+  /** Prepares the queue for a new peer after a failover. It drops the control lines, and puts these messages
+   *  at the front, in this order: those from keepReturned(), `unsent`, and the partly sent messages. */
   putBack(unsent: readonly Uint8Array[]): void {
     this.bytes -= this.#lines.bytes;
     this.#lines.dropAll();
@@ -206,7 +208,7 @@ export class FlowQueue {
       this.inFlight.end(inFlight);
     }
     this.#leftOver = [];
-    // The deliveries that were sent may be lost with the old peer.
+    // Deliveries sent to the old peer may have been lost, so their queued copies are no longer redundant.
     for (const flow of this.#flows) flow.redeliveries?.clear();
     if (first.count === 0) return;
     this.#count(first.count, first.bytes);
@@ -286,7 +288,7 @@ export class FlowQueue {
     const now = this.host.now();
     if (this.bytes === 0) this.#progressAt = now;
     const line = this.#line;
-    // buf[first, at) holds messages that `into` has recorded, but whose bytes it has not copied yet.
+    // Consecutive messages for the same list, `into`, are copied together. buf[first, at) is not copied yet.
     let first = from;
     let into = this.#lines;
     for (let at = from; at < to; at = line.end) {
@@ -406,7 +408,7 @@ export class FlowQueue {
     if (isLeftOver) this.#leftOver.shift();
     else this.#sorted.scheduler.update(flow);
     flow.forgetRedeliveriesIfEmpty();
-    // The whole message's memory was held until now, and #finished() subtracts its size from `bytes` too.
+    // Each fragment was already subtracted from `bytes`. Undo that, as #finished() subtracts the whole size.
     this.bytes += to;
     this.#finished(to);
     return to - from;
@@ -457,10 +459,10 @@ export class FlowQueue {
     return isTooOld;
   }
 
-  /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it did. A pull
-   *  consumer counts every copy towards its batch, so dropping starts only after a wait that a plain gateway
-   *  would not survive either. Once the count of drops reaches `lastDrop`, a copy is sent, to keep the turn
-   *  short. */
+  /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it did. Dropping is
+   *  a last resort, because a pull consumer counts every copy towards its batch. It starts only once a
+   *  message has waited longer than the nats-server's write deadline. To keep the turn short, it stops when
+   *  `drops.redundantMessages` reaches `lastDrop`. */
   #dropRedundant(flow: Flow, redeliveries: Redeliveries, lastDrop: number): boolean {
     const publisher = this.#publisher;
     const buf = publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
@@ -481,8 +483,8 @@ export class FlowQueue {
     return true;
   }
 
-  /** Enforces the `max_pending` of each traffic class. The account with the largest backlog for its weight
-   *  loses first, from its largest flow. */
+  /** Enforces the `max_pending` of each traffic class. It drops from the largest flow of the account whose
+   *  backlog is largest relative to its weight. */
   trim(): void {
     for (const trafficClass of this.#trafficClasses) {
       const { pendingMax, drops } = trafficClass.options;
@@ -495,27 +497,27 @@ export class FlowQueue {
     }
   }
 
-  /** Whether a tunnel's link is too slow for pausing the nats-server, and so drops messages at its share of
-   *  `max_backlog`. A pause would hold up all accounts while the server's buffer grows, and all their
-   *  backlogs would be lost when a PING or a write times out. */
+  /** Whether a tunnel drops messages at its share of `max_backlog`, instead of pausing the nats-server. It
+   *  does so if the link is too slow for a pause to help. The pause would then hold up all accounts until a
+   *  PING or a write timed out, and all their backlogs would be lost. */
   get sheds(): boolean {
     const { sourceDeadlineMillis } = this.options;
     if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting) return false;
     return this.#drainRate.bytesIn(sourceDeadlineMillis) < Math.min(this.bytes, SERVER_PENDING_BYTES);
   }
 
-  /** Keeps a link that `sheds` within its share, by dropping from the largest backlog. Source: RFC 8290
-   *  §4.1. */
+  /** If `sheds` is true, drops from the largest backlog until the link is within its share of `max_backlog`.
+   *  Source: RFC 8290 §4.1. */
   shed(): void {
     if (!this.isOverBound || !this.sheds) return;
-    // A reload can lower the limit by millions of messages.
+    // Limit the drops per call, because a reload can put the link over its limit by millions of messages.
     const lastDrop = this.drops.messages + SLICE_STEPS;
     const isNeeded = (): boolean => this.isOverBound && this.drops.messages < lastDrop;
     while (isNeeded() && this.shorten(isNeeded));
   }
 
   drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
-    // The oldest message may already be recorded as sent.
+    // `redeliveries` may already list the oldest message as sent, and would then drop its copies too.
     if (which === "oldest") flow.redeliveries?.clear();
     this.#removed(flow, this.drops.one(flow, which, cause));
   }

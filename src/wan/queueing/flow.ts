@@ -1,8 +1,8 @@
 // A flow is a sequence of queued messages that are always sent in their order of arrival. Each message has a
 // sequence number that is unique within its queue.
 //
-// A flow can also follow other flows, its leaders, which means that it must not overtake certain of their
-// messages. When the scheduler chooses such a flow, the leader sends in its place.
+// A flow can also follow other flows, which are called its leaders. It must then wait until each leader has
+// sent certain older messages. If the scheduler chooses a flow that is waiting, its leader sends instead.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
@@ -12,8 +12,8 @@ import type { Redeliveries } from "./redeliveries.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
-/** A large message that is being sent in fragments. It is no longer in its flow's list, so no limit can drop
- *  it. */
+/** A large message that is being sent in fragments. It has been taken out of its flow's list of waiting
+ *  messages, so the queue's age and size limits can no longer drop it. */
 export interface InFlightMessage {
   readonly flow: Flow;
   readonly channel: number;
@@ -26,14 +26,16 @@ export interface InFlightMessage {
 export class Flow extends WaitingMessages {
   /** The flow's oldest message, while it is being sent in fragments. */
   inFlight: InFlightMessage | null = null;
-  /** The share in which the flow is scheduled, or null while it is empty. Only the scheduler sets it. */
+  /** The scheduler's group of flows to which this flow currently belongs, or null while the flow is empty.
+   *  Only the scheduler sets it. */
   share: Share | null = null;
   /** The sequence number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
-  /** Null unless a consumer has repeated a delivery in this flow. */
+  /** The recently sent deliveries, for detecting redundant copies. It is null until a redelivery enters this
+   *  flow. */
   redeliveries: Redeliveries | null = null;
-  /** The flows that this flow follows. This flow's messages from sequence number `first` on must not overtake
-   *  the leader's messages up to `last`. */
+  /** The flows that this flow must not overtake. For each, our messages with a sequence number of `first` or
+   *  higher wait until that flow has sent its older messages up to number `last`. */
   #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
 
   constructor(
@@ -47,7 +49,7 @@ export class Flow extends WaitingMessages {
     return this.count === 0 && this.inFlight === null;
   }
 
-  /** The flow is live again as soon as its last catch-up message has left. */
+  /** Whether the flow still holds catch-up traffic, such as a lagging consumer's deliveries. */
   get isCatchingUp(): boolean {
     return this.oldestNumber <= this.lastCatchUp;
   }
@@ -57,8 +59,9 @@ export class Flow extends WaitingMessages {
     return this.inFlight?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
   }
 
-  /** Keeps this flow's messages from `first` on behind the leader's older messages up to `last`. This
-   *  preserves the order of messages that may come from one publisher but are in different flows. */
+  /** Makes this flow wait for the flow `leader`. Our messages numbered `first` or higher will not overtake
+   *  its older messages up to number `last`. This keeps one publisher's messages in order across two
+   *  flows. */
   follow(leader: Flow, last = leader.lastNumber, first = 0): void {
     if (leader === this || leader.oldestNumber > last) return;
     this.#leaders ??= new Map();
@@ -69,16 +72,15 @@ export class Flow extends WaitingMessages {
       this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
   }
 
-  /** Keeps this flow's messages from `first` on behind everything that a new message in `other` would wait
-   *  for. */
+  /** Makes our messages numbered `first` or higher wait for everything now queued in `other`, and for the
+   *  messages that `other` is itself waiting for. */
   followNextOf(other: Flow, first: number): void {
     this.follow(other, other.lastNumber, first);
     for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
   }
 
-  /** The leader with the oldest message that must be sent before this flow's next message, or null if there
-   *  is none. The leader sends in this flow's place, so no flow is ever blocked. Its message is always older,
-   *  so there can be no cycle. */
+  /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
+   *  with the oldest message. A flow only ever waits for older messages, so there can be no cycle. */
   get leader(): Flow | null {
     if (this.#leaders === null) return null;
     const own = this.oldestNumber;
@@ -114,9 +116,9 @@ export class Flow extends WaitingMessages {
     this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
-  /** Whether this flow and its direct and indirect leaders together hold more than `bytesMax`. The flow
-   *  `except` is not visited. Tenants control the number of leaders, so the result is also true if there are
-   *  too many to visit. */
+  /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or
+   *  indirectly. The flow `except` is left out. To bound the work that a tenant can cause, it also returns
+   *  true if there are too many flows to visit. */
   exceeds(bytesMax: number, except: Flow): boolean {
     const flows = new Set<Flow>([this]);
     let sum = 0;

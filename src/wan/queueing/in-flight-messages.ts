@@ -11,10 +11,11 @@ export class InFlightMessages {
   readonly all = new Set<InFlightMessage>();
   /** The peer's limit in bytes, or 0 if it accepts no fragments. The driver sets it. */
   bytesMax = 0;
-  /** See Egress.promptBytes. */
+  /** The bytes that the link has recently sent per UNSORTED_MILLIS. A message up to this size is sent
+   *  whole. */
   promptBytes = 0;
   #bytes = 0;
-  /** Released channels. Once this list is empty, `all.size` is the lowest free channel. */
+  /** Channel numbers that can be reused. If there are none, channels 0 to `all.size - 1` are all in use. */
   readonly #freeChannels: number[] = [];
 
   /** @hot Whether a message of this size is sent in fragments. */
@@ -22,8 +23,8 @@ export class InFlightMessages {
     return size > WHOLE_BYTES_MAX && size > this.promptBytes && size <= this.bytesMax;
   }
 
-  /** Returns the message that must be finished before the flow can start its next one, or null if it can
-   *  start now. */
+  /** Returns the in-flight message that must finish to make room for the flow's next large message, or null
+   *  if there is room already. */
   obstacleFor({ backlog: { account }, nextBytes }: Flow): InFlightMessage | null {
     const own = this.all.values().find(({ flow }) => flow.backlog.account === account);
     if (own !== undefined && account.inFlightBytes + nextBytes > this.bytesMax * ACCOUNT_FRACTION) return own;

@@ -16,8 +16,8 @@ export function isOverLimit(queue: FlowQueue, account: string, pendingMax: numbe
   );
 }
 
-/** Whether to pause the account's sources. They are not paused if the pause would never end, either because
- *  the link is stalled or because sources that cannot be paused keep it over its limit. */
+/** Whether to pause the account's sources. They are not paused if the pause would never end. That is the case
+ *  if the link is stalled, or if other sources that cannot be paused keep it over its limit. */
 export function pauses(queue: FlowQueue, account: string, pendingMax: number): boolean {
   return (
     isOverLimit(queue, account, pendingMax) && queue.unpausedBytes <= pendingMax * SURPLUS && !queue.isStalled

@@ -13,7 +13,7 @@ export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
   readonly trafficClass: string;
-  /** "" stands for all further accounts once COUNTS_MAX is reached. */
+  /** The account's name. Once there are COUNTS_MAX records, all further accounts are counted under "". */
   readonly account: string;
   readonly cause: LossCause;
   messages: number;

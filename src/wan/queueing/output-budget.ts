@@ -35,8 +35,8 @@ export class OutputBudget {
     return this.#until !== NEVER && this.clock.now() >= this.#until;
   }
 
-  /** Whether even a small flush must be charged to the budget. The flush is number `index` of the `count`
-   *  flushes in a turn that started at `startedAt`. */
+  /** Whether this turn is so busy that even a small flush must be charged to the budget. The turn started at
+   *  `startedAt` and has `count` flushes, of which this is number `index`. */
   isCrowded(index: number, count: number, startedAt: Millis): boolean {
     return count > QUICK_LINKS_MAX || (index > 0 && this.clock.now() - startedAt > QUICK_MILLIS);
   }

@@ -12,7 +12,8 @@ const MARKS_MAX = 32;
 interface Stream {
   readonly sentBytes: number;
   readonly position: number;
-  /** The queue tracks the age of its messages itself. */
+  /** The connection's fair queue, if it has one. It knows the age of its messages, so they need no
+   *  samples. */
   readonly queue?: Pick<FlowQueue, "bytes" | "ageMillis"> | null;
 }
 

@@ -76,8 +76,8 @@ const REQUESTER_BYTES = 10;
 const TYPE_BYTES = 49;
 const TYPE_FIELD = bytesOf('{"type":"io.nats.');
 
-/** The pseudo-account in which all calls with an unknown or unproven caller share one share of the link. No
- *  real account has a space in its name. */
+/** The pseudo-account for all service calls whose calling account is unknown or cannot be verified. Together
+ *  they get one account's share of the link. No real account has a space in its name. */
 export const UNKNOWN_ACCOUNT = "(not known)";
 
 /** The pseudo-account of every message when fair queueing is turned off. */
@@ -97,10 +97,11 @@ export class Publisher {
   /** The account in which the message travels, and whether that is the system account. */
   wireAccount = "";
   isSystemOnWire = false;
-  /** The account that the headers name as the caller without proof, or "" if there is none. */
+  /** The calling account according to a Nats-Request-Info header that a client may have forged, or "" if
+   *  there is no such header. */
   claimedCaller = "";
-  /** Whether the message could nevertheless be a real call by `claimedCaller`, such as a traced call or a
-   *  call that expects no response. */
+  /** Whether the message could be a real service call by `claimedCaller`. Traced calls, and calls that expect
+   *  no response, look the same as forged ones. */
   mayBeCall = false;
   kind: FlowKind = FlowKind.Clients;
   /** Identifies the flow within its account. If two keys collide, the flows merge, which still preserves
@@ -190,9 +191,9 @@ export class Publisher {
     return `${latin1TextOf(buf, this.subjectFrom, this.subjectTo)} ${consumer} ${sequence} ${storedAt}`;
   }
 
-  /** Must be called when an outage starts or ends. A consumer that was up to date falls behind only because
-   *  the tunnel has stopped it, so its messages remain as urgent as the core NATS messages that have waited
-   *  too. This exemption continues after the outage for about as long as the outage lasted. */
+  /** Must be called when an outage starts or ends. An outage makes even an up-to-date consumer fall behind,
+   *  and its deliveries should not lose priority for that. So messages stored since the outage began do not
+   *  count as catch-up traffic, until the link has been back for about as long as it was down. */
   noteOutage(hasStarted: boolean, now: Millis): void {
     const date = this.host.dateOf(now);
     if (hasStarted) this.#outageFrom = date - CATCH_UP_MILLIS;
@@ -217,17 +218,17 @@ export class Publisher {
     return isServiceReply(buf, from, to) ? FlowKind.Responses : FlowKind.Clients;
   }
 
-  /** Reads the caller from the Nats-Request-Info header. Any client can forge that header, so the caller is
-   *  proven only where a nats-server must have written it. It must be the last header, and the message must
-   *  either travel in the system account or have a `_R_.` reply subject, which servers refuse from
-   *  clients. */
+  /** Reads the calling account from the Nats-Request-Info header. Any client can forge that header, so we
+   *  trust it only if a nats-server must have written it. That requires two things. It is the last header.
+   *  And the message travels in the system account or has a `_R_.` reply subject, which clients may not
+   *  use. */
   #readCaller(buf: Uint8Array, line: WrittenLine, hasServiceReply: boolean): void {
     // A service may copy the headers of a request into its response.
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === this.account && !(this.isSystem && isFollowed)) return;
     const id = caller ? this.host.accounts.idOf(caller) : 0;
-    // An unknown name is either invented or belongs to an account on a leaf node. It gets no share.
+    // An unknown name is invented, or names an account on a leaf node. It gets no link share of its own.
     const isTenant = id !== 0 && !this.host.isSystem(id);
     if (caller && isTenant && !isFollowed && (this.isSystem || hasServiceReply)) {
       this.account = caller;
@@ -241,11 +242,13 @@ export class Publisher {
     if (!this.isSystem) return;
     const isCall = caller !== "" || hasServiceReply || isJetStreamApi(buf, this.subjectFrom, line.subjectTo);
     if (!isCall) return;
-    // Invented names must not get their own shares, and malformed calls must not use the system account's.
+    // Charge the call to the pseudo-account. Otherwise each invented name would get a share of the link, and
+    // malformed calls would use up the system account's share.
     this.account = UNKNOWN_ACCOUNT;
     this.isSystem = false;
     this.kind = isTenant ? FlowKind.Clients : FlowKind.UnknownCaller;
-    // An account later follows the flow that has its key, so an unproven name must not select that flow.
+    // Once this account becomes known, its messages wait for the flow with its key. So a name that a client
+    // may have forged must not select that flow.
     this.flowKey = callerKeyOf(isFollowed ? "" : (caller ?? ""));
   }
 
@@ -284,8 +287,8 @@ export class Publisher {
   }
 }
 
-/** @hot Returns a response's flow key. Responses do not name their account, so they are separated by
- *  everything that they do reveal. One tenant's flood then delays only responses that look like its own. */
+/** @hot Returns a response's flow key. A response does not name its tenant, so the key combines its type, its
+ *  size and the requesting server. One tenant's flood then delays only responses that look like its own. */
 function responseKeyOf(
   buf: Uint8Array,
   { subjectTo, headersTo, size, end }: WrittenLine,

@@ -6,10 +6,10 @@
 
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 
-/** A delivery that has reached the head of its flow. Both fields are sequence numbers of the queue. */
+/** A delivery that its flow has sent. `number` is its sequence number in the queue. */
 interface SentDelivery {
   readonly number: number;
-  /** The last message that was in the flow at that time. */
+  /** The sequence number of the flow's newest message at the time when the delivery was sent. */
   readonly lastWaiting: number;
 }
 
@@ -19,8 +19,8 @@ class Generation {
   bytes = 0;
 }
 
-/** Remembers the deliveries that a flow has sent since a redelivery entered it, for as long as a copy may
- *  still be queued. */
+/** Remembers the deliveries that a flow has sent, so that queued copies of them can be recognized. Recording
+ *  starts when the first redelivery enters the flow. */
 export class Redeliveries {
   /** Whether redundant copies are dropped. It stays set until the flow has caught up. */
   isDropping = false;

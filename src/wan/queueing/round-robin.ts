@@ -1,19 +1,20 @@
-// Deficit round robin, in which newly active members go first. The scheduler uses it on all three levels:
-// between bands, between accounts, and between an account's flows. Source: RFC 8290 §4.2.
+// Deficit round robin, in which newly active members go first. The scheduler uses it on three levels: between
+// live and catch-up traffic, between accounts, and between an account's flows. Source: RFC 8290 §4.2.
 
 import { QUANTUM_BYTES } from "./constants.ts";
 
 interface Place<T> {
   readonly member: T;
   readonly quantumBytes: number;
-  /** The bytes that the member may still send in this round. It is negative after a message that exceeded
-   *  them. */
+  /** The bytes that the member may still send in this round. It is negative if the last message overdrew
+   *  it. */
   creditBytes: number;
 }
 
 export class RoundRobin<T> {
   readonly #places = new Map<T, Place<T>>();
-  /** Members that have not used up their first quantum (the RFC's new list), and all others. */
+  /** `#recent` holds the members that have just become active, and is served first. `#old` holds all others.
+   *  The RFC calls these the new and the old list. */
   readonly #recent: Place<T>[] = [];
   readonly #old: Place<T>[] = [];
 
@@ -37,8 +38,8 @@ export class RoundRobin<T> {
   }
 
   /** @hot Returns the member that may send next. At least one member must have something to send. An empty
-   *  member is removed only from the old list, and only once it has no debt. Otherwise a member that never
-   *  has two messages queued would always go first. */
+   *  member stays until its turn comes in `#old` and its credit is positive. If it left at once, a member
+   *  that queues one message at a time would always rejoin as new, and go first. */
   next(): T {
     for (;;) {
       const list = this.#recent.length > 0 ? this.#recent : this.#old;

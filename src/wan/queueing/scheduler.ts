@@ -7,8 +7,8 @@
 //   3. Account: the accounts within that band, by their configured weights.
 //   4. Flow: the account's flows, in equal shares.
 //
-// Steps 2 to 4 use deficit round robin (round-robin.ts). If the chosen flow must not overtake another flow,
-// that leader sends in its place (flow.ts).
+// Steps 2 to 4 use deficit round robin (round-robin.ts). If the chosen flow must wait for an older message in
+// another flow, that other flow sends in its place (flow.ts).
 
 import type { Backlog } from "./backlog.ts";
 import { LIVE_WEIGHT } from "./constants.ts";
@@ -53,7 +53,8 @@ class Priority {
   tenantFlows = 0;
 }
 
-/** One account's flows in one band of one priority. */
+/** One account's live flows, or its catch-up flows, at one priority. They divide the account's part of the
+ *  link equally. */
 export class Share {
   readonly flows: RoundRobin<Flow> = new RoundRobin<Flow>(
     (flow) => flow.share !== this,
@@ -61,8 +62,8 @@ export class Share {
   );
   waitingFlows = 0;
 
-  /** A tenant's share belongs to one band. The system account's share belongs to one band in every
-   *  priority. */
+  /** `bands` are the bands in which this share competes. A tenant has one. The system account has one for
+   *  each priority. */
   constructor(
     readonly weight: number,
     private readonly bands: readonly Band[],
@@ -105,8 +106,8 @@ export class Scheduler {
   #band!: Band;
   #share!: Share;
   #flow!: Flow;
-  /** The share of the account whose unproven call the chosen flow is waiting for, or null. See
-   *  Backlog.claim(). */
+  /** Set if the chosen flow is waiting for a possibly forged call in its account's name. It is the share of
+   *  the account that queued that call. See Backlog.claim(). */
   #claimant: Share | null = null;
 
   constructor(private readonly options: LinkOptions) {
@@ -156,9 +157,9 @@ export class Scheduler {
     return sender;
   }
 
-  /** @hot Charges the flow that next() chose, even if its leader sent in its place, so that no account can
-   *  use up another account's share by following it. A claimant is charged too, because otherwise a forged
-   *  header would enlarge its share. */
+  /** @hot Charges the sent bytes to the flow that next() chose, even if another flow sent in its place. So an
+   *  account cannot use up another's share by waiting for it. If we were waiting for a possibly forged call,
+   *  the account that queued the call is charged too. Otherwise forging would gain it bandwidth. */
   sent(bytes: number): void {
     const { accounts, priority } = this.#band;
     this.#share.flows.charge(this.#flow, bytes);

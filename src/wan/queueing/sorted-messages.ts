@@ -24,7 +24,7 @@ export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
   readonly tables: Tables = { bytes: 0 };
-  /** The flow of the meta group's log, once it has followed a caller's flow. */
+  /** The flow with the Raft log of JetStream's meta group. It is null until #holdMetaLog() makes it wait. */
   #heldMetaLog: Flow | null = null;
 
   constructor(
@@ -51,8 +51,8 @@ export class SortedMessages {
     return flow;
   }
 
-  /** Some messages that clients cause are queued in other flows. This keeps them in order with the clients'
-   *  flow. */
+  /** Must be called for each message that enters the clients' flow. It keeps that flow in order with the
+   *  others that the same clients can affect: an exporting account's flow, and JetStream's meta log. */
   #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
     const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
     if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
@@ -62,10 +62,10 @@ export class SortedMessages {
       this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.trafficClass)?.confirmClaims(backlog);
   }
 
-  /** Makes the meta group's log wait for a caller's earlier messages, as it does on a plain gateway. If the
-   *  caller's own nats-server is the meta leader, it handles a call at once and sends the outcome in that
-   *  log. If a deletion or a seal overtook the caller's messages, it would destroy them. Only gateway
-   *  connections carry this log. */
+  /** If the message is an API call such as a stream's deletion or seal, makes the Raft log of JetStream's
+   *  meta group wait for the caller's earlier messages. When the caller's own nats-server is the meta leader,
+   *  it handles the call at once and sends the outcome in that log. If the outcome overtook the caller's
+   *  messages, they would be lost. Only gateway connections carry this log. */
   #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
     const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
     if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
@@ -74,9 +74,9 @@ export class SortedMessages {
     this.#heldMetaLog = metaLog;
   }
 
-  /** Stops the meta group's log from waiting for old backlogs. It must be called before messages are sent.
-   *  The limit applies to the age of the caller's backlog rather than its call, so further calls cannot renew
-   *  the wait. */
+  /** Lets the meta group's log overtake backlogs older than META_HOLD_MILLIS_MAX. It must be called before
+   *  messages are sent. We measure from a backlog's oldest message, so more API calls cannot prolong the
+   *  wait. */
   releaseMetaLog(now: Millis): void {
     this.#heldMetaLog?.forgetLeadersOlderThan(now - META_HOLD_MILLIS_MAX);
   }
@@ -93,8 +93,8 @@ export class SortedMessages {
     if (backlog.bytes === 0) trafficClass.backlogs.delete(backlog);
   }
 
-  /** Records an unproven call and returns the claimed caller's backlog, or null if the message cannot be a
-   *  call. */
+  /** Handles a message whose header names a calling account that we cannot verify. Returns that account's
+   *  backlog, or null if the message cannot be a real service call. */
   #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
     this.warn("claim", () => unprovenCaller(account, claimedCaller));
     if (!mayBeCall) return null;
@@ -126,7 +126,7 @@ export class SortedMessages {
       this.tables,
     );
     account.backlogs.set(trafficClass, backlog);
-    // The account may have made calls before its name was known.
+    // This account's earlier calls may be queued under UNKNOWN_ACCOUNT, and must not be overtaken.
     const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(trafficClass);
     const earlierCalls = unknown?.find(callerKeyOf(account.name));
     if (earlierCalls !== undefined) backlog.clients.follow(earlierCalls);

@@ -23,11 +23,12 @@ export class MessageSource {
   /** Leaves the socket unread for this time, and then calls `done`. It does nothing if the socket is already
    *  paused. The driver sets it. */
   rest = (_millis: Millis, _done: () => void): void => {};
-  /** True for a gateway or route, where a pause for one account would hold up all others. */
+  /** True if the connection carries several accounts, as a gateway or route does. Pausing it for one account
+   *  would hold up all the others. */
   isShared = false;
   /** True for a tunnel's socket, which backpressure.ts does not pause. */
   isTunneled = false;
-  /** True for a gateway of a region under an allow list. */
+  /** True for a gateway from a region that we do not trust, and therefore restrict with an allow list. */
   isUntrustedRegion = false;
   /** For a gateway: the messages from its region that our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
@@ -40,7 +41,8 @@ export class MessageSource {
     return !this.isShared && this.canPause();
   }
 
-  /** @hot Whether a message has paused this source, and `isPaused` has not yet seen the pause end. */
+  /** @hot Whether a pause is recorded. It may already be over, because only `isPaused` removes ended
+   *  pauses. */
   get wasPaused(): boolean {
     return this.#pauses.length > 0;
   }

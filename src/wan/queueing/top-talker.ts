@@ -20,9 +20,9 @@ export interface TopTalker {
   readonly account: string;
   /** The account's largest flow, in words, such as "a mirror of stream ORDERS". */
   readonly flow: string;
-  /** Estimates the subject or pattern with the most bytes in that flow. It works only on a gateway's queue.
-   *  Returns null unless the flow is a tenant's clients' flow, which is the only kind that a traffic class
-   *  can usefully divide. */
+  /** Estimates the subject or pattern with the most bytes in that flow, on a gateway's queue. It returns null
+   *  unless the flow holds what a tenant's clients publish, because a traffic class cannot usefully divide
+   *  any other flow. */
   busiestSubject(): string | null;
   /** The account's queued bytes, and the total for all accounts. */
   readonly bytes: number;

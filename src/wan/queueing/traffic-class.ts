@@ -8,7 +8,7 @@ import type { TrafficClassOptions } from "./options.ts";
 export class TrafficClass {
   bytes = 0;
   messages = 0;
-  /** The backlogs in which messages wait. */
+  /** The backlogs, one per account, that currently hold messages of this class. */
   readonly backlogs = new Set<Backlog>();
   readonly #subjects: SubjectList | null;
 

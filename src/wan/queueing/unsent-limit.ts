@@ -1,6 +1,6 @@
-// Keeps the kernel's queue of one socket at about 20 ms of sending time, so that the backlog of a slow link
-// stays in the connection's fair queue, where other flows and protocol lines overtake it. A fast link has a
-// long queue, which saves system calls.
+// Keeps the kernel's queue of one socket at about 20 ms of sending time. A slow link's backlog then stays in
+// our fair queue, where other flows and control lines can overtake it. On a fast link, 20 ms is many bytes,
+// which saves system calls.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UNSENT_BYTES_MAX, UNSENT_BYTES_MIN, UNSENT_MILLIS } from "./constants.ts";

@@ -11,7 +11,7 @@ export type IsDenied = (buf: Uint8Array, at: number) => boolean;
 /** Receives a message, whose bytes are valid only during the call. */
 export type Visit = (buf: Uint8Array, at: number, size: number, since: Millis, isDenied: boolean) => void;
 
-/** Messages whose sequence numbers can be compared. */
+/** Lists of messages that were numbered in one sequence, so that they can be merged in order of arrival. */
 interface Batch {
   /** A binary heap, ordered by the sequence number of each list's oldest message. */
   readonly heap: WaitingMessages[];

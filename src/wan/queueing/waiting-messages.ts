@@ -9,13 +9,14 @@ import type { Millis } from "../../lib/clock.ts";
 const BUFFER_BYTES_MIN = 512;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
-/** `max_backlog` does not count a buffer's unused end. So a buffer is shrunk if more than this fraction of it
- *  stays unused, and a new buffer is sized at this fraction of the queued bytes. */
+/** Limits the wasted space at the end of buffers, which `max_backlog` does not count. A new buffer's size is
+ *  this fraction of the queued bytes, and a buffer that ends up with more than this fraction unused is
+ *  shrunk. */
 const UNUSED_FRACTION = 1 / 8;
 
-/** Number of messages for which the rings have room at first. */
+/** The initial capacity of the ring buffers that hold each message's size, sequence number and time. */
 const RING_MIN = 4;
-/** Longer rings are halved when only a quarter of them is used. */
+/** A ring buffer with more entries than this is halved when only a quarter of it is used. */
 const RING_KEPT_MAX = 64;
 
 /** The queued bytes are buf[from, to). */

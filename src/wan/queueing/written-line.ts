@@ -18,7 +18,7 @@ const VERB_BYTES = 5;
 const CRLF_BYTES = 2;
 
 export class WrittenLine {
-  /** False for protocol lines such as PING and RS+. */
+  /** False for control lines such as PING and RS+. */
   isMessage = false;
   /** The account's range. It is empty on a leaf node connection, whose lines name no account. */
   accountFrom = 0;

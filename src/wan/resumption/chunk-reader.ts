@@ -16,7 +16,8 @@ import type { Ending } from "./resumable-link.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** A message, and how many of its bytes have arrived or, once it is complete, have been passed on. */
+/** A fragmented message. While it arrives, `at` counts the bytes received. Once it is complete, `at` counts
+ *  the bytes passed to the session. */
 interface Progress {
   readonly message: Uint8Array;
   at: number;
@@ -92,7 +93,7 @@ export class ChunkReader {
     if (plain.length === 0 || progress.at + plain.length > message.length) return "fragment";
     message.set(plain, progress.at);
     progress.at += plain.length;
-    // The session gets no bytes yet, but must be able to pause the link when its time in this turn is over.
+    // Call the session even without bytes, so that it can pause the link if its time in this turn is used up.
     if (progress.at < message.length) this.data(NOTHING);
     else {
       this.#unfinished.delete(channel);

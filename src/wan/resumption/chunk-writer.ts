@@ -1,5 +1,6 @@
-// Turns a session's output into the frames of its resumable link. Each run of lines with the same owner
-// becomes one chunk, which is compressed if that is worthwhile.
+// Turns a session's output into the frames of its resumable link. Consecutive lines with the same owner,
+// which is usually their account (see line-owners.ts), become one chunk. It is compressed if that is
+// worthwhile.
 
 import { Compression, type EncoderPool } from "../compression/compression.ts";
 import { type Carries, LineOwners } from "../compression/line-owners.ts";
@@ -13,7 +14,7 @@ export class ChunkWriter {
   /** The owner of each fragmented message, by channel. Finding the owner means searching the headers, so it
    *  is done only for the first fragment. */
   readonly #fragmentOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
-  /** False if the next bytes may be the middle of a line that `#owners` has not read. */
+  /** Whether `#owners` knows where the next line begins. It loses track while compression is off. */
   #knowsLines = true;
 
   constructor(

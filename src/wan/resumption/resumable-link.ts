@@ -19,8 +19,8 @@ import { UnacknowledgedBytes } from "./unacknowledged-bytes.ts";
 /** An acknowledgement is sent at once when this many bytes have arrived, and otherwise at a later tick. */
 const ACKNOWLEDGED_BYTES = 131_072;
 
-/** The maximum number of acknowledgements in one read that confirm nothing new. A working peer sends at most
- *  one of them per second. */
+/** The maximum number of acknowledgements in one read that confirm nothing new. More are a protocol
+ *  violation, because a working peer sends at most one per second. */
 const IDLE_ACKNOWLEDGEMENTS_MAX = 1_024;
 
 /** Room for the largest frame and a few small ones. */
@@ -55,12 +55,12 @@ type State = "closed" | "awaitingPosition" | "open";
  *  chunk is valid. */
 export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => Ending | null;
 
-/** Positions are byte offsets from the start of the link. Only chunk frames count towards them, heads
- *  included. */
+/** Positions in this class are byte offsets from the start of the link. They count the chunk frames with
+ *  their heads, and no other frames. */
 export class ResumableLink {
   readonly #unacknowledged = new UnacknowledgedBytes();
   #state: State = "closed";
-  /** The position of the next frame for this connection. */
+  /** The position of the next frame to send on the current connection. */
   #next = 0;
   /** The highest `#next` on any connection so far. The peer cannot have received more. */
   #sent = 0;
@@ -87,7 +87,8 @@ export class ResumableLink {
   #connection = 0;
   /** The position from which we have asked the peer to resume, or null if no such request is pending. */
   #requestedFrom: number | null = null;
-  /** Bytes that arrived on the previous connection, and that the peer will repeat on this one. */
+  /** How many bytes the peer will still resend on this connection that we already received on the previous
+   *  one. */
   #repeated = 0;
   #idleAcknowledgements = 0;
 
@@ -197,8 +198,8 @@ export class ResumableLink {
     this.#next = position;
   }
 
-  /** Whether `position` is the end of a frame that was sent, and so a valid count for the peer to report.
-   *  Each frame is scanned only once, since acknowledged frames are released. */
+  /** Whether a frame that we have sent ends at `position`. The peer may acknowledge only such positions. Each
+   *  frame is scanned only once, since acknowledged frames are released. */
   #isEndOfFrame(position: number): boolean {
     if (position > this.#sent) return false;
     let end = this.#unacknowledged.from;

@@ -36,7 +36,8 @@ export class SilenceWatch {
     return now - this.#since >= SILENCE_MILLIS;
   }
 
-  /** Returns whether `isOverdue` has changed. It stays true after the silent connection is closed. */
+  /** Updates `isOverdue`, and returns whether it has changed. Once set, `isOverdue` stays set while the link
+   *  is disconnected. */
   check(isOwed: boolean, isDisconnected: boolean, now: Millis): boolean {
     this.#since = isOwed ? Math.min(this.#since, now) : NEVER;
     const wasOverdue = this.isOverdue;
