@@ -20,7 +20,8 @@ import {
 /** The first feed() copies only this many bytes, because the input may turn out not to be interest lines.
  *  Later calls fill the whole buffer. */
 const FIRST_BYTES = 512;
-/** The upper limit of `room`. It exceeds the cost of any batch, and fits in a signed 32-bit integer. */
+/** The upper limit of receiveInterest()'s `room`. It exceeds the memory cost of any batch, and fits in a
+ *  signed 32-bit integer. */
 const ROOM_MAX = 1 << 30;
 
 /** The text that surrounds the account name in a remote server's start and complete commands. TEMPLATES in
@@ -73,9 +74,9 @@ export class InterestBatchReader {
     this.#version = templates.version;
   }
 
-  /** Reads the next command, and returns 2 for start or 3 for complete. Returns 1, without consuming
-   *  anything, if an interest line for another account comes next, and 0 for any other input. Resets
-   *  `account` to 0 if the account changes. */
+  /** Reads the next gateway command. Returns 2 if it starts a switch to interest-only mode, and 3 if it
+   *  completes one. Returns 1, without consuming anything, if an interest line for another account comes
+   *  next, and 0 for any other input. Resets `account` to 0 if the account changes. */
   command(): number {
     const { code, words } = this.#memory;
     const end = code.command(this.#at, this.#end);
@@ -85,8 +86,8 @@ export class InterestBatchReader {
     return words[COMMAND]!;
   }
 
-  /** Reads the complete command that matches the last start command. Returns false if anything else comes
-   *  next. */
+  /** Reads the command that completes the switch which the last "start" command began. Returns false if
+   *  anything else comes next. */
   isComplete(): boolean {
     const end = this.#memory.code.complete(this.#at, this.#end);
     if (end !== 0) this.#at = end;
@@ -114,8 +115,7 @@ export class InterestBatchReader {
    *  given owner, no queue group and the tag 0.
    *
    *  Reading stops before a line that is incomplete, has any other form, has a long subject, or could raise
-   *  `cost` above `room`. The owner is charged each line's match cost, and a line whose charge is refused is
-   *  skipped. */
+   *  `cost` above `room`. A line is skipped if the owner's budget for matching work has no room for it. */
   receiveInterest(cls: number, owner: number, room: number): number {
     const { code, words } = this.#memory;
     const from = this.#at;

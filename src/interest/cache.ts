@@ -31,7 +31,8 @@ const SOURCE_BITS = 2;
 /** How many slots releaseOutdated() examines before it yields. */
 const SLOTS_AT_ONCE = 4_096;
 
-/** Maps an account, a source and a subject to a value of type T. The source is a number from 0 to 3. */
+/** Maps an account, a source and a subject to a value of type T. The source is the kind of connection that
+ *  the message came from, as a number from 0 to 3. */
 export class InterestCache<T> {
   readonly #meta: Int32Array;
   readonly #subjects: Uint8Array;
@@ -78,8 +79,8 @@ export class InterestCache<T> {
     return undefined;
   }
 
-  /** Stores a value, and copies the subject's bytes. `weight` is the value's share of CACHED_GROUPS_MAX.
-   *  While the total weight exceeds that limit, values with a weight above 0 are evicted. */
+  /** Stores a value, and copies the subject's bytes. `weight` measures the size of an unusually large value,
+   *  and is 0 for all others. Large values are evicted while their total weight exceeds CACHED_GROUPS_MAX. */
   put(
     account: number,
     source: number,
@@ -108,7 +109,7 @@ export class InterestCache<T> {
     while (this.#weight > CACHED_GROUPS_MAX) this.#evictNext();
   }
 
-  /** Advances to the next slot, and empties it if its value has a weight. */
+  /** Advances to the next slot, and empties it if it holds a large value (one whose weight is above 0). */
   #evictNext(): void {
     this.#evicted = (this.#evicted + 1) % this.#values.length;
     if (this.#meta[this.#evicted * FIELDS + WEIGHT] !== 0) this.#evict(this.#evicted);

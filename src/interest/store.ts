@@ -50,7 +50,8 @@ export interface InterestKey {
   to: number;
   /** The queue group's id, or 0 for a plain subscription. */
   queue: number;
-  /** The owner's class, from 0 to 15, which is its kind of connection; see InterestKind. */
+  /** The owner's kind of connection (an InterestKind, from 0 to 15). The store calls this number the
+   *  class. */
   holder: number;
   owner: number;
 }
@@ -147,15 +148,17 @@ export class InterestStore extends InterestRecords {
     this.last = this.memory.code.remove(row) === 1;
   }
 
-  /** Sets the callback that is notified when a payer's match cost changes. It returns false to refuse an
-   *  increase. wasm/interest-cost.as explains match costs and payers. */
+  /** Sets the callback for when subscriptions change the work of matching one message. Its `payer` is who is
+   *  charged for that work, such as a region; see wasm/interest-cost.as. It returns false to refuse an
+   *  increase. */
   set onCharge(charge: InterestMemory["charge"]) {
     this.memory.charge = charge;
   }
 
-  /** Charges a payer for the match cost of one subscription to a node's pattern. `payer` is a 32-bit integer.
-   *  `queueBytes` is the length of the queue group's name, or 0 for a plain subscription. Returns false if
-   *  the charge is refused. The batch reader does its own charging. */
+  /** Charges for the matching work that one subscription to the node's pattern adds. `payer` is a 32-bit id
+   *  of who is charged, such as a region. `queueBytes` is the length of the queue group's name, or 0 for a
+   *  plain subscription. Returns false if the charge is refused. Rows that the batch reader adds are already
+   *  charged. */
   charge(node: number, payer: number, queueBytes: number): boolean {
     return this.memory.code.charge(node, payer, queueCostOf(queueBytes)) === 1;
   }
@@ -177,8 +180,8 @@ export class InterestStore extends InterestRecords {
     return this.memory.code.node(account, this.#copyLookup(buf, from, to));
   }
 
-  /** Counts the rows with exactly this pattern and queue. Class c is included if `classMask` has the bit 1 <<
-   *  c. */
+  /** Counts the rows with exactly this pattern and queue group. `classMask` has one bit for each class (kind
+   *  of connection) to include. */
   count(
     account: number,
     buf: Uint8Array,
@@ -252,9 +255,9 @@ export class InterestStore extends InterestRecords {
     return this.memory.words[USED_PAGES]! * PAGE_BYTES;
   }
 
-  /** Reports whether the account may add another row. An account may grow until it uses as much memory as
-   *  remains free; its use is estimated from its share of all rows. An account that is unknown to this server
-   *  (`isOwn` is false) gets no more rows once over half of the memory is in use. */
+  /** Reports whether the account may add another row. While at least half of the memory is free, every
+   *  account may. After that, only this server's own accounts (`isOwn`) may, and only while they use no more
+   *  memory than remains free. An account's use is estimated from its share of all rows. */
   hasRoom(account: number, isOwn = true): boolean {
     const used = this.reservedBytes;
     const free = this.bytesMax - used;
@@ -306,8 +309,8 @@ export class Cursor {
     return node;
   }
 
-  /** Returns the next node that has a group of a class in `classMask`. Looks at no more than `countMax`
-   *  nodes, and returns 0 if none of them has such a group. */
+  /** Returns the next node with a subscriber whose class (kind of connection) is in `classMask`. Returns 0 if
+   *  there is none among the next `countMax` nodes. */
   nextOf(classMask: number, countMax: number): number {
     const { words, code } = this.#memory;
     for (let i = 0; i < countMax && !this.isDone; i++) {

@@ -30,7 +30,7 @@ export interface Login {
   readonly limits?: ConnectionLimits;
   /** Whether the account has reached its maximum number of connections of this kind. */
   readonly isFull?: boolean;
-  /** It is absent for a user who is defined in the configuration. */
+  /** The user's JWT and what it grants. It is absent for a user who is defined in the configuration. */
   readonly identity?: Identity;
   /** The public key whose signature was verified. It is absent if no signature was required. */
   readonly signedBy?: string;

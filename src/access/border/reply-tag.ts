@@ -10,7 +10,7 @@ import { hash6 } from "../../lib/digest.ts";
 import { afterPrefixes, INBOX_PREFIXES, inboxPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { MAC_CHARACTERS, type ReplyKeys } from "./reply-keys.ts";
 
-/** A reply subject with more bytes than this gets no tag, so that a tag never makes a protocol line too
+/** A reply subject with more bytes than this gets no tag, so that a tag never makes a control line too
  *  long. */
 const REPLY_BYTES_MAX = 1_024;
 

@@ -63,9 +63,9 @@ export class RuleHits {
 
   constructor(private readonly rules: SubjectRules) {}
 
-  /** Adds to a rule's count, and returns the object that the caller must use from now on. The first hit
-   *  returns a new object, because all accounts without denied messages share their rules' `noHits`. `rule`
-   *  is a result of denyingRule(). */
+  /** Counts messages that a rule denied. `rule` is a result of denyingRule(). The caller must use the
+   *  returned object from now on: accounts without denied messages share one empty RuleHits, so the first
+   *  denial creates a new object. */
   with(rule: number, messages: number): RuleHits {
     const own = this.#counts === null ? new RuleHits(this.rules) : this;
     own.#counts ??= this.rules.names.map(() => 0);
@@ -109,7 +109,8 @@ export class SubjectRules {
   opposite: SubjectRules = this;
   /** The rules' names, by index. */
   readonly names: readonly string[];
-  /** Shared by accounts without denied messages. */
+  /** The empty counts of denied messages, which all accounts share until a rule denies one of their
+   *  messages. */
   readonly noHits = new RuleHits(this);
 
   /** Whether the whole account is denied. */
@@ -138,9 +139,9 @@ export class SubjectRules {
   }
 
   /** @hot Reports whether a message with this literal subject may cross. It is called for every message
-   *  before it is sent to a gateway or accepted from one. A routed reply is checked by the subject after its
-   *  prefix. Otherwise any client could get a message to a denied subject across, by naming that subject as
-   *  the reply of a request. */
+   *  before it is sent to a gateway or accepted from one. A routing prefix is skipped, and the rest of the
+   *  subject is checked. Otherwise a client could publish across the border to a denied subject, by naming
+   *  that subject as the reply of a request. */
   passes(buf: Uint8Array, from: number, to: number): boolean {
     return this.isOpen || this.denyingRule(buf, from, to) < 0;
   }
@@ -150,7 +151,7 @@ export class SubjectRules {
     return this.tag !== null && this.tag.remove(buf, from, to) !== null;
   }
 
-  /** Reports whether interest in this pattern may be sent, which it may if any matching message could
+  /** Reports whether interest in this pattern may be sent. It may if at least one matching subject can
    *  cross. */
   allowsInterest(buf: Uint8Array, from: number, to: number): boolean {
     if (this.isOpen) return true;
@@ -326,8 +327,8 @@ export function hasAnyAllowList(options: RemoteRuleOptions | null): boolean {
   return all.some((each) => [...each.in, ...each.out].some(({ permission }) => permission.allow !== null));
 }
 
-/** No account crosses between the servers of one region, because both are connected to the same cluster. This
- *  is rule 10 in src/router/sidecar/failover/failover.ts. */
+/** The rules between the two sidecars of one region. They let no account cross, because both sidecars are
+ *  connected to the same cluster, which already has the messages. */
 const OWN_REGION: RemoteRuleOptions = { in: [], out: [], accounts: new Map(), accountsName: "gateway.name" };
 
 /** Returns the rules of the remote with this name. */

@@ -46,11 +46,10 @@ function completedHeaders({ buf, payloadFrom, headerBytes }: Frame): Uint8Array 
   return Buffer.concat([buf.subarray(payloadFrom, to), hasLineEnd ? CRLF : BLOCK_END]);
 }
 
-/** Handles a copy of a stored message, such as a delivery to a mirror. A copy keeps the headers with which
- *  the original was published, including those that act on stored messages. We cannot drop the copy because
- *  of these headers, since a mirror would wait for it forever. This function therefore returns the header
- *  block with their values emptied, which nats-server treats as absent. Returns null if the message is not a
- *  copy, or has no such headers. */
+/** Disables the headers that act on stored messages, in a message that is itself a copy of a stored message,
+ *  such as a delivery to a mirror. Such a copy still has the original's headers, and dropping it would make
+ *  the mirror wait forever. Returns the header block with those headers' values emptied, which nats-server
+ *  treats as absent. Returns null if the message is not a copy, or has no such headers. */
 function headersOfCopy(frame: Frame): Uint8Array | null {
   const { buf, payloadFrom, replyTo } = frame;
   const { count, uses, isCopy } = frame.subjectHeaders();

@@ -8,8 +8,8 @@ export class Allowance {
   leaving = 0;
 
   /** The number of free bytes. A region that reconnects sends its interest again before the old interest is
-   *  removed, so there must be room for both. The bytes in `leaving` therefore count only to the extent that
-   *  they exceed `max`. */
+   *  removed, so there must be room for both. Up to `max` bytes of closed connections (`leaving`) are
+   *  therefore not counted. */
   get room(): number {
     return Math.max(0, this.max - this.used - Math.max(0, this.leaving - this.max));
   }

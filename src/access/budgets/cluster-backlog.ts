@@ -11,8 +11,8 @@ export interface Output {
 
 /** An output with fewer pending bytes is not tracked, which keeps the set small with a thousand accounts. */
 const COUNTED_BYTES_MIN = 64 * 1024;
-/** Regardless of the budget, the backlog is also full when one output holds more than this multiple of its
- *  `max_pending`, or when its queue exceeds its share of `max_backlog`. */
+/** The backlog counts as full if a single output holds more than this multiple of its `max_pending`, even if
+ *  the region's budget has room. */
 const OUTPUT_LIMIT = 2;
 
 export class ClusterBacklog {

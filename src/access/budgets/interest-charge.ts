@@ -34,7 +34,8 @@ export class InterestCharge {
     this.#chargeOf(buf, from, to, queueBytes).add(-this.#cost);
   }
 
-  /** Whether the subject is charged to `long` rather than to `usual`. */
+  /** Whether the subject or its queue group's name is so long that it is charged to the smaller allowance for
+   *  long subjects. */
   isLong(buf: Uint8Array, from: number, to: number, queueBytes: number): boolean {
     return this.#chargeOf(buf, from, to, queueBytes) === this.long;
   }
@@ -44,7 +45,8 @@ export class InterestCharge {
     this.long.clear();
   }
 
-  /** See Charge.leave. */
+  /** Clears both charges when a connection closes. Returns a function to call once the connection's interest
+   *  has been removed. */
   leave(): () => void {
     const both = [this.usual.leave(), this.long.leave()];
     return () => {

@@ -25,31 +25,33 @@ export interface MatchBudgetHost {
   now(): Millis;
 }
 
-/** What one payer uses in one account. After a connection closes, the record remains until its last row of
- *  interest is removed. */
+/** The match cost that one payer has been charged in one account. After a connection closes, the record
+ *  remains until the last of its interest is removed. */
 interface Charges {
   /** The payer's region, or null if the payer is not a region. */
   readonly region: string | null;
-  /** The payer's owner id in `Shares`. */
+  /** The id under which the account's `Shares` counts this payer. All connections to one region have the same
+   *  id. */
   readonly owner: number;
   units: number;
 }
 
 export class MatchBudget {
   readonly #accounts = new Map<number, { readonly shares: Shares; readonly payers: Map<number, Charges> }>();
-  /** The owner id in `Shares` for each region, and for the two constants of `Payer`. The ids start at 1,
-   *  because `Shares` does not limit owner 0 to a share of the capacity. */
+  /** The id under which `Shares` counts each region, and each of the two constants of `Payer`. The ids start
+   *  at 1, because `Shares` would let id 0 use the whole capacity. */
   readonly #owners = new Map<string | number, number>();
 
   constructor(private readonly host: MatchBudgetHost) {}
 
-  /** Returns the match cost of an account. */
+  /** Returns the estimated work of matching one message against all of the account's interest. */
   of(account: number): number {
     return this.#accounts.get(account)?.shares.used ?? 0;
   }
 
-  /** Charges a payer for more units, or refunds them if the number is negative. Returns false, and records
-   *  the refusal, if the payer's region would then use more than remains free. */
+  /** Charges a payer for `units` of matching work, or refunds them if the number is negative. A region may
+   *  use at most as much of the account's budget as it leaves free. A charge beyond that is recorded as a
+   *  refusal, and returns false. */
   charge(account: number, payer: number, units: number): boolean {
     const books = this.#accounts.get(account) ?? {
       shares: new Shares(0),

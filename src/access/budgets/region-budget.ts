@@ -42,8 +42,9 @@ export const UNTRUSTED_BUDGET: BudgetOptions = {
 export const MEMORY_KEY = "gateway.budget.memory";
 export const INTEREST_KEY = "gateway.budget.interest";
 
-/** Fractions of `memoryBytes`. Connections, tables and withheld interest share one half: connections may use
- *  whatever the other two leave free. The other half is for the copies of the messages that are arriving. */
+/** Fractions of `memoryBytes`. One half is for copies of the messages that are arriving. The other half is
+ *  shared by the connections, the tables of unknown accounts and unwanted subjects, and the interest that
+ *  rules deny (withheld). The connections may use whatever the last two leave free. */
 const CONNECTIONS_SHARE = 1 / 2;
 const TABLES_SHARE = 1 / 16;
 const WITHHELD_SHARE = 1 / 16;
@@ -68,12 +69,13 @@ const LONG_SHARE = 1 / 128;
 /** The memory that a resumable link may use for its initial zstd contexts, its buffers, and the input of one
  *  read. */
 const LINK_BYTES = 4 * 1024 ** 2;
-/** The fractions that resumable links may promise to their peers, for reassembling fragmented messages and
- *  for additional compression contexts. Together they leave a quarter of the connections' fraction free, so a
- *  region that uses everything it was promised stays within its budget. */
+/** The fractions that resumable links may reserve for their peers' fragmented messages and additional
+ *  compression contexts. Their sum is only three quarters of CONNECTIONS_SHARE, so a region that uses all its
+ *  reservations stays within its budget. */
 const UNFINISHED_SHARE = 1 / 4;
 const CONTEXTS_SHARE = 1 / 8;
-/** A new link gets at most this fraction of the unpromised memory, which leaves some for later links. */
+/** A new resumable link gets at most this fraction of the memory that other links have not reserved, which
+ *  leaves some for later links. */
 const LINK_SHARE = 1 / 4;
 
 export class RegionBudget {
@@ -92,18 +94,20 @@ export class RegionBudget {
   readonly waiting = new Set<UnfinishedMessage>();
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
-  /** The memory that resumable links have promised to their peers. */
+  /** The memory that resumable links have reserved for their peers' fragmented messages and compression
+   *  contexts. */
   readonly #unfinished = new Allowance();
   readonly #contexts = new Allowance();
   #memoryBytes = 0;
-  /** The charges for reply subjects in the current period and in the previous one. */
+  /** What the reply subjects of the region's requests cost in the interest budget, for the current period and
+   *  the previous one. tick() releases the older charge when a period ends. */
   readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
   #periodEndsAt: Millis = 0;
 
   constructor(
     /** The region's name in `gateway.gateways`, or "*" for all unlisted regions. */
     readonly region: string,
-    /** The owner id for the names that the region adds to a NameTable. */
+    /** The id under which a NameTable counts the names that this region adds to it. */
     readonly id: number,
     private readonly refusals: Refusals,
   ) {}
@@ -124,15 +128,15 @@ export class RegionBudget {
     this.admitWaiting();
   }
 
-  /** The maximum size of one message in bytes, including its protocol line. */
+  /** The maximum size of one message in bytes, including its control line. */
   get messageBytesMax(): number {
     return (
       this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_SHARE : PAYLOAD_SHARE) + SERVER_LINE_BYTES
     );
   }
 
-  /** The maximum number of bytes that the connections may use, apart from messages, tables and withheld
-   *  interest. */
+  /** The maximum number of bytes that the region's connections may use. What is charged to `messages`,
+   *  `tables` and `withheld` is counted separately. */
   get connectionBytesMax(): number {
     const { tables, withheld } = this;
     const stored = Math.min(tables.used, tables.max) + Math.min(withheld.used, withheld.max);

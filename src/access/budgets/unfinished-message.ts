@@ -28,7 +28,7 @@ export class UnfinishedMessage {
   }
 
   /** Call it after each read that leaves a message incomplete. `bytes` is the message's full size, including
-   *  the protocol line. Returns false, and records a refusal, if the message must be skipped. */
+   *  the control line. Returns false, and records a refusal, if the message must be skipped. */
   keeps(bytes: number, now: Millis): boolean {
     const { budget } = this;
     if (bytes <= UNRESERVED_MESSAGE_BYTES) return true;

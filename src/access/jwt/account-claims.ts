@@ -56,10 +56,10 @@ function readImport(reader: ClaimReader) {
     name: reader.text("name"),
     /** The exporting account. */
     account: reader.text("account"),
-    /** It is null only in invalid claims. */
+    /** The kind of import. It is null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
-    /** The subject in the exporting account. Exception: if a service import sets `to`, this is the subject in
-     *  the importing account. */
+    /** The subject in the exporting account. For a service import that sets the older field `to`, it is the
+     *  subject in the importing account instead. */
     subject: reader.text("subject"),
     /** The subject in the importing account, where $1 stands for the first wildcard of `subject`. It is "" if
      *  the subject is not renamed. */
@@ -81,7 +81,7 @@ function readExport(reader: ClaimReader) {
   if (position < 0) reader.addFault("an account token position is negative");
   return {
     name: reader.text("name"),
-    /** It is null only in invalid claims. */
+    /** The kind of export. It is null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
     subject: reader.text("subject"),
     /** Whether the export is private, so that an importer needs an activation token. */

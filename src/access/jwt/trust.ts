@@ -143,9 +143,9 @@ export class Trust {
     return isPublicKey(account, "account") && this.#isPinned(account) ? account : null;
   }
 
-  /** Returns a refusal that does not depend on the account, or null. Call it before fetching the account. The
-   *  signature of the nonce is not checked yet if the JWT sets no rights. Such a user may belong to a scoped
-   *  signing key whose template makes the JWT a bearer token, which needs no signature. */
+  /** Makes the checks of a login that need no account, and returns a refusal or null. Call it before fetching
+   *  the account. If the JWT sets no permissions or limits, the nonce's signature is checked only later: the
+   *  account may have a scoped signing key that makes the JWT a bearer token, which needs no signature. */
   earlyRefusal(text: string, nonce: string, signature: string): JwtRefusal | null {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;

@@ -19,9 +19,9 @@ export class SubjectFilter {
 
   /** Whether nothing is restricted, so that callers can skip the check. */
   readonly isOpen: boolean;
-  /** It is null if there is no allow list, or if the list allows everything. */
+  /** The compiled allow list, or null if everything is allowed. */
   readonly #allow: SubjectList | null;
-  /** It is null if nothing is denied. */
+  /** The compiled deny list, or null if nothing is denied. */
   readonly #deny: SubjectList | null;
 
   /** Ignores entries that are not valid subjects, like nats-server. */

@@ -96,7 +96,8 @@ export class SubjectList {
     return this.#findShort(buf, from, to, relation);
   }
 
-  /** @hot Reports whether an entry whose stem is a prefix of the subject has this relation to it. */
+  /** @hot Reports whether `relation` holds between an entry and the subject. It tries only the entries whose
+   *  stem (the bytes before the first wildcard) is a prefix of the subject. */
   #findLong(buf: Uint8Array, from: number, to: number, relation: Relation): boolean {
     if (!this.#hasWildcards) return this.#hasLiteral(buf, from, to);
     let hash = HASH_START;
@@ -108,7 +109,8 @@ export class SubjectList {
       stem = this.#stemOf(hash, buf, from, i + 1);
       if (stem !== NONE && this.#relates(stem, buf, from, to, relation)) return true;
     }
-    // A stem equal to the whole subject is a literal entry, and every relation holds between equal subjects.
+    // A stem that equals the whole subject belongs to a literal entry. That entry matches, covers and
+    // overlaps the subject, so `relation` need not be called.
     return to > from && buf[to - 1] !== DOT && this.#stemOf(hash, buf, from, to) !== NONE;
   }
 

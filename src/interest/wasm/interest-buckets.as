@@ -28,7 +28,7 @@ const NODES: u32 = 4;
 const MASK: u32 = 8;
 const SECTIONS: u32 = 16;
 
-/** It must be a power of two, and at most SECTION_BUCKETS. */
+/** The minimum number of buckets. It must be a power of two, and at most SECTION_BUCKETS. */
 const BUCKETS_MIN: u32 = 16;
 /** A bucket is split when the average number of nodes per bucket exceeds LOAD_TWICE / 2. The value comes from
  *  the store's benchmark: a higher one costs time in overflow blocks, and a lower one costs memory. */

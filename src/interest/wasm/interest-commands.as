@@ -1,7 +1,7 @@
-// Recognizes a gateway's start and complete commands without parsing JSON. A thousand accounts cause two
-// thousand INFO lines, which differ only in the account name. The first command of each kind is parsed as
-// JSON and becomes a template, and later commands are compared with it byte by byte.
-// Source: gateway.md §1.3, §3.5.
+// Recognizes the gateway commands that start and complete an account's switch to interest-only mode, without
+// parsing JSON. A thousand accounts cause two thousand such INFO lines, which differ only in the account
+// name. The first command of each kind is parsed as JSON and becomes a template, and later commands are
+// compared with it byte by byte. Source: gateway.md §1.3, §3.5.
 
 import { copied, endOfWord, isSame } from "./interest-bytes";
 import {
@@ -48,8 +48,8 @@ export function command(from: u32, end: u32): u32 {
   return follows(TEMPLATES + TEMPLATE_BYTES, from, end);
 }
 
-/** Returns the end of the line at `from` if it is the complete command for the account of the last start
- *  command; otherwise 0. That start command must still be in BATCH_TEXT. */
+/** Returns the end of the line at `from` if it is the "complete" command that belongs to the last "start"
+ *  command, or else 0. That "start" command must still be in BATCH_TEXT. */
 export function complete(from: u32, end: u32): u32 {
   const template: u32 = TEMPLATES + TEMPLATE_BYTES;
   const before = load<u32>(template);

@@ -28,10 +28,11 @@ const KEY_UNIT: u32 = 3;
 const COUNT: u32 = 4;
 const COUNTER_WORDS: u32 = 5;
 
-/** Units for a pattern's length are numbered from 0, and units for its queue groups from this value. In a
- *  unit's counter, KEY_SCOPE is the account. */
+/** Each unit of cost has a number, which is part of its counter's key. The units for a pattern's length are
+ *  numbered from 0, and those for its queue groups from this value. In these counters, KEY_SCOPE is the
+ *  account. */
 const QUEUE_UNITS: u32 = 1 << 30;
-/** The unit number of a special counter, which sums the cost of one pattern's queue groups. In that counter,
+/** A reserved unit number, for the counter that sums the cost of one pattern's queue groups. In that counter,
  *  KEY_SCOPE is the pattern's node. */
 const OF_NODE: u32 = -1;
 
@@ -51,8 +52,8 @@ export function removeCost(account: u32, payer: u32, length: u32, node: u32, que
   if (units != 0) charge(account, payer, -units);
 }
 
-/** Increments (`by` is 1) or decrements (-1) the reference counts of the last parsed pattern's units. Returns
- *  how many of these counts have risen from 0, or fallen to 0. */
+/** Adds (`by` is 1) or removes (-1) a reference to each unit of cost that the last parsed pattern needs.
+ *  Returns how many units came into use or fell out of use, which is the amount to charge or refund. */
 function changeUnits(account: u32, payer: u32, length: u32, node: u32, queueCost: u32, by: i32): i32 {
   const shape = hashOfShape();
   const lengthCost: u32 = tail || starred ? 1 + length / <u32>MATCH_UNIT_BYTES : 0;

@@ -121,8 +121,8 @@ export function readPattern(account: u32, from: u32, to: u32): void {
   hash = patternHash(account);
 }
 
-/** Makes a literal pattern with a known hash the last parsed pattern, without reading it again. This is
- *  enough to find, add or remove its node, but it does not restore `tokens` or PARTS. */
+/** Restores the variables of a literal pattern that was parsed earlier, given its hash. That is enough to
+ *  find, add or remove the pattern's node. `tokens` and PARTS are not restored. */
 // @ts-ignore: decorator
 @inline
 export function recallLiteral(known: u32): void {
@@ -130,7 +130,7 @@ export function recallLiteral(known: u32): void {
   tail = starred = false;
 }
 
-/** Returns the hash of the last subject as a literal. */
+/** Returns the hash of the last parsed subject, treating all its tokens as literal. */
 // @ts-ignore: decorator
 @inline
 export function literalHash(account: u32): u32 {
@@ -142,11 +142,9 @@ function patternHash(account: u32): u32 {
   return finished(account, load<u64>(PARTS + tokens * PART_BYTES, 8) + (tail ? wildPart(tokens, TAILED) : 0));
 }
 
-/**
- * Returns the hash of the pattern made from the first `count` tokens of the last parsed subject, with `*` in
- * place of each token whose bit at `stars` is set, and followed by `>` if `tailed`. `count` must not exceed
- * the number of tokens.
- */
+/** Returns the hash of a wildcard pattern that matches the last parsed subject. The pattern consists of the
+ *  subject's first `count` tokens, followed by `>` if `tailed`. The bitmap at `stars` says which of these
+ *  tokens are replaced by `*`. The subject must have at least `count` tokens. */
 export function shapeHash(account: u32, count: u32, tailed: bool, stars: u32): u32 {
   let sum = load<u64>(PARTS + count * PART_BYTES, 8);
   for (let base: u32 = 0; base < count; base += 32) {

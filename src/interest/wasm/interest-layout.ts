@@ -15,7 +15,8 @@ export const USED_PAGES = 19;
 export const CURSORS = 20;
 /** This word is 1 if the last row added was the first in its group. */
 export const IS_FIRST = 21;
-/** The last command recognized: 1 for interest lines of another account, 2 for start, 3 for complete. */
+/** The kind of line that command() recognized last: 1 for an interest line of another account, 2 for the
+ *  gateway command that starts the switch to interest-only mode, and 3 for the command that completes it. */
 export const COMMAND = 22;
 /** NAME_LENGTH holds the length in bytes of the account name at NAME. IS_OTHER is 1 if the last command
  *  changed that name. */
@@ -30,8 +31,8 @@ export const BATCH_COST = 25;
 export const COST_OF_ROW = 320;
 export const COST_OF_TOKEN = 420;
 export const COST_OF_BYTE = 3;
-/** A subject that exceeds either limit counts as long. The NATS documentation recommends staying within
- *  them. */
+/** A subject that exceeds either limit counts as long, and is charged to a smaller part of its region's
+ *  budget. The NATS documentation recommends staying within these limits. */
 export const USUAL_TOKENS_MAX = 16;
 export const USUAL_BYTES_MAX = 256;
 
@@ -63,8 +64,9 @@ export const BATCH_TEXT_BYTES = 8192;
 /** The position of the received lines' account name, followed by a space. */
 export const NAME = BATCH_TEXT + BATCH_TEXT_BYTES + 64;
 export const NAME_BYTES = 1024;
-/** The position of two templates, for the start command and the complete command. Each consists of two words
- *  with the lengths of the text before and after the account name, followed by those two texts. */
+/** The position of two templates, for the gateway commands that start and complete the switch to
+ *  interest-only mode. A template holds the command's text before and after the account name: first two words
+ *  with the lengths of these texts, and then the texts. */
 export const TEMPLATES = NAME + NAME_BYTES + 64;
 export const TEMPLATE_BYTES = 1024;
 
@@ -74,7 +76,7 @@ export const ACCOUNT_ROWS = 1;
 /** The number of groups that hold queue subscriptions. */
 export const ACCOUNT_QUEUE_GROUPS = 2;
 
-/** The word offset, in a cursor, of the node that it returns next. */
+/** The word offset of a cursor's field that holds the next node to return. */
 export const CURSOR_AT = 0;
 
 /** The first word of a node, which is one pattern of one account. It holds the account id, with the next
@@ -93,7 +95,8 @@ export const GROUP_NEXT = 0;
 /** The queue group's id and the owners' class in one word: `queue << CLASS_BITS | class`. */
 export const GROUP_KEY = 1;
 
-/** The match cost of a wildcard pattern or a queue group is 1 + floor(length in bytes / MATCH_UNIT_BYTES). */
+/** The work of matching a wildcard pattern or a queue group's name is estimated as one unit, plus one for
+ *  every full MATCH_UNIT_BYTES of its length. */
 export const MATCH_UNIT_BYTES = 64;
 
 export const CLASS_BITS = 4;

@@ -53,13 +53,12 @@ const NAMES_BYTES_MAX: u32 = 65536 - 16;
 
 let rest: u32 = 0;
 
-/**
- * Applies the interest lines of one account and owner, beginning at `from`, and returns where it stopped.
- * NAME holds the account name and a space, `head` bytes in all. It stops at the first line that is not
- * exactly `RS+ account subject` or `RS- account subject`, that has a long subject, or whose row would raise
- * BATCH_COST above `room`. The owner is charged the match cost of its wildcard patterns. If the host refuses
- * that charge, the line is skipped.
- */
+/** Applies the interest lines of one account and owner, beginning at `from`, and returns where it stopped.
+ *  NAME holds the account name and a space, `head` bytes in all.
+ *
+ *  It stops at the first line that is not exactly `RS+ account subject` or `RS- account subject`, that has a
+ *  long subject, or whose row would raise BATCH_COST above `room`. It skips a wildcard pattern if the owner's
+ *  budget for matching work has no room for it. */
 export function applyLines(
   account: u32,
   head: u32,

@@ -10,9 +10,9 @@ import { isSame } from "./interest-bytes";
 import { starred, startOf, tail, tokens } from "./interest-hash";
 import { change, free, get, PART_BYTES, PARTS, set, STARS, take } from "./interest-pages";
 
-/** A table contains its width, the number of its shapes, and the heads of its lists. There are `width` lists
- *  for patterns of 0, 1, … tokens, and then `width` more for patterns that end in `>`, which does not count
- *  as a token. */
+/** Word offsets in an account's table of shapes: its width, its number of shapes, and the heads of its lists.
+ *  Each list holds the shapes with one token count. The first `width` lists are for shapes without `>`, and
+ *  the next `width` for shapes that end in `>`, which does not count as a token. */
 const TABLE_WIDTH: u32 = 0;
 const TABLE_SHAPES: u32 = 1;
 const TABLE_LISTS: u32 = 2;
@@ -97,8 +97,8 @@ export function firstFamily(table: u32, count: u32, tailed: bool): u32 {
   return list < get(table + TABLE_WIDTH) ? get(headOf(table, list, tailed)) : 0;
 }
 
-/** Returns the filter bit that a shape in this family needs in order to match the last parsed subject, or 0
- *  if no shape has that bit. A removed pattern's bit stays set until its shape or family is removed. */
+/** Returns the Bloom filter bit that a shape must have to match the last parsed subject, or 0 if no shape in
+ *  this family has it. Removing a pattern does not clear its bit, so a set bit does not guarantee a match. */
 // @ts-ignore: decorator
 @inline
 export function wantedBit(family: u32): u32 {
@@ -111,7 +111,8 @@ export function hasBit(shape: u32, bit: u32): bool {
   return (get(shape + SHAPE_SIEVE) & bit) != 0;
 }
 
-/** Returns the filter bit of the last parsed subject's token at the family's first literal index. */
+/** Returns the Bloom filter bit for one token of the last parsed subject: the token at the index where this
+ *  family's patterns have their first literal token. */
 // @ts-ignore: decorator
 @inline
 function literalBit(family: u32): u32 {
@@ -156,7 +157,7 @@ function shapePointer(family: u32): u32 {
   return pointer;
 }
 
-/** Returns the number of lists of shapes that end in `>` after fewer than `count` tokens. */
+/** Returns how many lists of shapes that end in `>` must be searched for a subject with `count` tokens. */
 export function tailLists(table: u32, count: u32): u32 {
   return min(count, get(table + TABLE_WIDTH));
 }

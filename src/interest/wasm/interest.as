@@ -45,7 +45,8 @@ export function remove(row: u32): u32 {
   return removeEntry(row) ? 1 : 0;
 }
 
-/** Charges a payer for one subscription to a node's pattern. Returns 0 if the host refuses. */
+/** Charges the budget of `payer` for the matching work that one subscription to the node's pattern adds.
+ *  Returns 0 if the TypeScript side refuses the charge. */
 export function charge(node: u32, payer: u32, queueCost: u32): u32 {
   return addCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost) ? 1 : 0;
 }

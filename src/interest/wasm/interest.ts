@@ -58,7 +58,8 @@ const PAGES = 44;
 const PAGES_MAX = 65_536;
 
 export class InterestMemory {
-  /** It is compiled when the first store is created, so that commands without a store start sooner. */
+  /** The compiled module. Compiling waits for the first store, so that CLI commands without a store start
+   *  sooner. */
   static #module: WebAssembly.Module | null = null;
   /** Two views of the whole memory. They are replaced when it grows, so do not keep them across an
    *  allocation. */
@@ -68,7 +69,8 @@ export class InterestMemory {
   /** Called when a match has filled FOUND. It must read `count` groups from there before they are
    *  overwritten. */
   found: (count: number) => void = () => {};
-  /** Called when the match cost of a payer changes. Returns false to refuse an increase. */
+  /** Called when subscriptions change the work of matching one message by `units`. `payer` is who is charged,
+   *  such as a region; see src/access/budgets/match-budget.ts. Returns false to refuse an increase. */
   charge: (account: number, payer: number, units: number) => boolean = () => true;
   readonly #memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES_MAX });
 

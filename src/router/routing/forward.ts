@@ -46,7 +46,7 @@ type PeerSender = Exclude<Sender, ClientSession>;
 
 type ForwarderHost = RoutingHost & {
   readonly system: TracePublisher;
-  /** It is null if there is no fast path, in which case the slow path forwards every message. */
+  /** The fast path's WebAssembly memory. If it is null, the slow path forwards every message. */
   readonly fastPathMemory: FastPathMemory | null;
 };
 
@@ -99,7 +99,8 @@ export class Forwarder {
     this.fastPath?.flushCounters();
   }
 
-  /** Like flushCounters(), but also updates the delivery counts of subscriptions, in slices. */
+  /** Like flushCounters(), but also updates the delivery counts of subscriptions. It yields regularly to let
+   *  other work run. */
   flushDeliveries(): Iterable<void> {
     return this.fastPath?.flushDeliveries() ?? [];
   }
@@ -133,7 +134,8 @@ export class Forwarder {
     if (this.host.clashes.stopsReply(entered, from.gateway)) return;
     if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
       return this.routeByPrefix(entered, Source.Gateway, null, now);
-    // The region chose no queue groups for a response with a tag or prefix, so all groups get it.
+    // If a reply tag or routing prefix was removed from the subject, the sending region could not know the
+    // queue groups of the real subject. All groups then get the message, not only those that its line lists.
     const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
     this.#forward(from, Source.Gateway, entered, listed, now);
   }
@@ -228,13 +230,13 @@ export class Forwarder {
 
   // ---- responses that follow a routing prefix ----
 
-  /** If the message responds to a request whose routing prefix we removed, restores the prefix and sends the
-   *  response to the requester. Returns false if the caller must still route the message by interest, whether
-   *  or not it was sent here.
+  /** Handles a response to a request whose routing prefix we removed: restores the prefix, and sends the
+   *  response to the requester. Returns true if nothing more needs to be done, and false if the caller must
+   *  also route the message by interest.
    *
-   *  A response normally goes only to the requester's cluster, which passes it on. But a peer could divert
-   *  any subject by naming it as a reply, so other subscribers are bypassed only if the subject is an
-   *  inbox. */
+   *  A response to an inbox goes only to the requester's cluster, which passes it on to other subscribers.
+   *  Any other subject must still reach its subscribers from here. Otherwise a peer could divert a subject's
+   *  messages to itself, by naming that subject as the reply of a request. */
   #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const reply = from.prefixed.find(hash, buf, subjectFrom, subjectTo, now);
@@ -250,7 +252,8 @@ export class Forwarder {
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
     this.#sendTo(frame, view, destination, null, now);
-    // The hub has already delivered the response in its cluster, so expect an echo from the region.
+    // The leaf node's cluster has already delivered this response to its own subscribers. The region may send
+    // the response back to us, and that echo must not go to the leaf node.
     if (from.kind === Kind.Leaf && destination.to === "region") {
       reply.echoesDue++;
       reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
@@ -412,8 +415,8 @@ function hasOnlyDisconnectedLeafs({ plain, queues, leafs, routes }: TargetSet): 
   return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
 }
 
-/** Call it for a region's message that matched no plain subscription of a client. Unless an import, leaf node
- *  or route has plain interest, it lets the gateway session answer with "no interest". Source:
+/** Lets the gateway session answer a message with "no interest", unless an import, leaf node or route has
+ *  plain interest in it. Call it for a region's message that matched no client's plain subscription. Source:
  *  gateway.md §7.3. */
 function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): void {
   if (set.imports !== null) return;

@@ -39,7 +39,7 @@ export class ImportRouter {
   readonly counts: ImportCounts = { looped: 0 };
   /** One frame for each level of nested imports, because the frames of outer levels are still in use. */
   readonly #frames: Frame[] = [];
-  /** The source frame of messages that this server publishes. */
+  /** The frame in which publish() builds the messages that this server itself sends. */
   readonly #own = new Frame();
   /** The stack of imports that the current message has passed through. */
   readonly #through: (ServiceImport | null)[] = [];
@@ -212,9 +212,9 @@ export class ImportRouter {
   }
 
   /** Delivers a message as if it had been published in its account, to all subscribers and to one member of
-   *  each queue group. With `maps`, the reply always gets a routing prefix on gateways. `isOwn` means that
-   *  this server published the message itself, rather than forwarding it for a service import. Stream imports
-   *  apply only in that case. */
+   *  each queue group. With `maps`, the reply always gets a routing prefix on gateways. `isOwn` is true if
+   *  this server published the message itself, and false if it came through a service import. Stream imports
+   *  forward only the server's own messages. */
   #publish(
     frame: Frame,
     except: Origin | null,

@@ -17,8 +17,8 @@ import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
-/** The holders (kinds of subscribers) of this server's own rows. The match budget never refuses these
- *  rows. */
+/** The kinds of interest that this server adds itself, for internal subscriptions, service imports and
+ *  mappings. They are exempt from the limit on matching work. */
 const CONFIGURED: Holders = (1 << InterestKind.Internal) | (1 << InterestKind.Service);
 
 export class Propagator implements SharedInterest {
@@ -45,8 +45,8 @@ export class Propagator implements SharedInterest {
     return row === 0 ? 0 : this.#admit(row, interest);
   }
 
-  /** Charges a new row to its match budget, advertises it and returns it. If the budget refuses the row,
-   *  removes it and returns 0. */
+  /** Charges for the matching work that a new row adds, advertises the row and returns it. If the account's
+   *  budget for that work refuses the row, removes it and returns 0. */
   #admit(row: number, interest: Interest): number {
     const { store } = this.host;
     const group = store.rowGroup(row);
@@ -60,10 +60,9 @@ export class Propagator implements SharedInterest {
     return row;
   }
 
-  /** Returns whose match budget is charged for a row that was just added or is about to be removed, or null
-   *  if the row costs nothing. Every row of a remote region is charged to that region, so that no region pays
-   *  for another. Local rows are charged once per group of equal subscriptions, however many members it
-   *  has. */
+  /** Returns who is charged for the matching work of a row that was just added or is about to be removed, or
+   *  null if the row costs nothing. Every row of a remote region is charged to that region, so that no region
+   *  pays for another. Equal local subscriptions are charged only once, however many there are. */
   #payerOf(row: number, group: number, node: number): number | null {
     const { store } = this.host;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
@@ -141,8 +140,8 @@ export class Propagator implements SharedInterest {
     generations.bumpSubject(generations.counterOf(account, hash, buf, from, to));
   }
 
-  /** True if the pattern has exactly one row, and only gateways receive its interest. Subscribers then need
-   *  not be counted. Most changes are of this kind on a server without routes and leaf nodes. */
+  /** True if the pattern has exactly one subscription, and only gateways receive its interest. Subscribers
+   *  then need not be counted. On a server without routes and leaf nodes, this is the most common case. */
   #isAlone(group: number, account: number, holder: InterestKind): boolean {
     const { store } = this.host;
     return (

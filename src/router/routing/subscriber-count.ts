@@ -10,28 +10,30 @@ import type { RoutingHost } from "./receivers/host.ts";
 
 const STORED = Object.values(InterestKind);
 
-/** The holders that have an origin, which is a leaf node's cluster. */
+/** The kinds of subscribers that are leaf nodes. Their interest has an *origin*, the leaf node's cluster. */
 const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
 const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
 
 /** For plain interest, counting may stop at this many leaf node clusters. A leaf node only needs to know
- *  whether any other cluster has subscribers. Among three clusters, at least one is neither its own nor the
- *  cluster whose interest has changed. Routes need all clusters, so with routes the count is exact. */
+ *  whether a cluster other than its own has subscribers, both before and after a change. Three clusters
+ *  always include one that is neither its own nor the one that changed. If there are routes, all clusters are
+ *  counted, because routes get a line for each. */
 const ENOUGH_ORIGINS = 3;
 
 export class SubscriberCount {
-  /** The sum of the subscribers' weights, by holder. */
+  /** The sum of the subscribers' weights, by kind of subscriber. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
-  /** For each holder, the weights by leaf node cluster, or null until a peer needs them. Thousands of leaf
-   *  nodes may want one subject, and most peers need only the sum. The maps are replaced rather than cleared,
-   *  because clearing a map this often would retain gigabytes until a full garbage collection. */
+  /** For each kind of subscriber, the weights by leaf node cluster, or null until a peer needs them.
+   *  Thousands of leaf nodes may want one subject, and most peers need only the sum. The maps are replaced
+   *  rather than cleared, because clearing a map this often would retain gigabytes until a full garbage
+   *  collection. */
   readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
-  /** The holders that were counted. Usually there is only one. */
+  /** The bit mask of the kinds of subscribers that count() found. Usually there is only one. */
   #present: Holders = 0;
   #node = 0;
   #queue = 0;
   #isLoopSubject = false;
-  /** The owner whose row is left out, or 0 if there is none. */
+  /** The id of the subscriber that is being removed and must not be counted, or 0 if there is none. */
   #leaving = 0;
 
   constructor(private readonly host: RoutingHost) {}
@@ -76,7 +78,8 @@ export class SubscriberCount {
     this.#weights[holder]! += weight;
   }
 
-  /** Returns a holder's weights by leaf node cluster. The holder must be in LEAFS and in #present. */
+  /** Returns the weights of one kind of subscriber, by leaf node cluster. The kind must be in LEAFS and in
+   *  #present. */
   #originsOf(holder: number): ReadonlyMap<string, number> {
     this.#byOrigin[holder] ??= this.#countOrigins(holder);
     return this.#byOrigin[holder];
@@ -133,7 +136,8 @@ export class SubscriberCount {
     return sum;
   }
 
-  /** Returns the clusters of all lines that the route may get. */
+  /** Returns the leaf node clusters for which the route may get an interest line. null stands for the line
+   *  without a cluster. */
   clustersFor(route: RouteSession): ReadonlySet<string | null> {
     const holders = RECEIVERS.route.interest;
     const clusters = new Set<string | null>();
@@ -156,8 +160,8 @@ export class SubscriberCount {
   }
 }
 
-/** Returns a row's holder for the RECEIVERS table, which distinguishes leaf nodes behind a route from its
- *  clients. */
+/** Returns the kind of subscriber to look up in the RECEIVERS table. Unlike the store, that table
+ *  distinguishes the leaf nodes behind a route from the route's clients. */
 export function holderOf(kind: InterestKind, origin: string): number {
   return kind === InterestKind.Route && origin !== "" ? ROUTED_LEAF : kind;
 }

@@ -49,9 +49,9 @@ export class Border {
     return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
   }
 
-  /** Reports whether the reply is an acknowledgement with an ambiguous `@`, and a connected leaf node or
-   *  route runs an old nats-server. That server would deliver to a different subject from the one that the
-   *  rules checked. */
+  /** Reports whether a connected leaf node or route could misread the reply. Old nats-servers take the
+   *  subject from after the last `@` of a JetStream acknowledgement. If the reply has a second `@`, they
+   *  would deliver to a different subject from the one that the rules checked. */
   #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
     if (!hasFurtherAt(buf, afterPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
     const leafs = this.host.leafsOf(account).values();
@@ -72,8 +72,9 @@ export class Border {
       return null;
     }
     const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
-    // A message that kept our routing prefix would be passed on to other regions, which trust it as if it
-    // came from us. This also applies to a message with a valid tag, because a tag can be replayed.
+    // Under an allow list, remove the subject's routing prefixes. Otherwise we could pass the message on to
+    // other regions, which would trust it as our own. A valid reply tag is no exception, because tags can be
+    // replayed.
     const start = rules.hasAllowList ? afterPrefixes(subject, 0, subject.length) : 0;
     const header = rules.hasAllowList ? enteringHeaders(frame) : null;
     const keepsReply = reply === null && replyFrom === frame.replyFrom;
@@ -89,10 +90,11 @@ export class Border {
 }
 
 /** Reports whether an untagged reply may enter unchanged. A responder in our cluster will publish to the
- *  reply, so the reply must be a subject that the region itself may publish to. The exception is the
- *  `$JS.ACK.` reply of a stored message that one of our clients requested, because clients read the message's
- *  metadata from that reply. Clients also send the acknowledgement to it, so the rules must allow that
- *  subject towards the region. */
+ *  reply, so normally it must be a subject that the region itself may publish to.
+ *
+ *  A stored message that one of our clients requested may also keep its `$JS.ACK.` reply, because clients
+ *  read the message's metadata from it. This requires that the rules let the acknowledgement out to the
+ *  region. */
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
   if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
   const from = afterPrefixes(buf, replyFrom, replyTo);

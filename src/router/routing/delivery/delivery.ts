@@ -179,7 +179,8 @@ export class Deliverer {
     now: Millis,
     replyPath: ReplyPath | null = null,
   ): number {
-    // Only a region's message can be an echo (see isEcho), and it may also arrive over a route.
+    // An echo is a response that a hub sent to a region, and that the region sends back. It arrives from a
+    // gateway, or over a route.
     const mayBeEcho = from === null || from.kind === Kind.Route;
     let count = 0;
     for (let i = 0; i < leafs.length; i++) {
@@ -198,8 +199,8 @@ export class Deliverer {
     return count;
   }
 
-  /** @hot Delivers to remote clusters, and returns how many there were. Unless `prefixes` is null, the prefix
-   *  in the format that each gateway supports is put before the reply. With `listed`, only the queue groups
+  /** @hot Delivers to remote clusters, and returns how many there were. Unless `prefixes` is null, the reply
+   *  gets our routing prefix, in the format that each gateway supports. With `listed`, only the queue groups
    *  that the frame names get the message. Source: gateway.md §7.2. */
   toGateways(
     frame: Frame,
@@ -230,8 +231,8 @@ export class Deliverer {
     return count;
   }
 
-  /** @hot Copies to #listed those of the space-separated queue group names that the frame also names. Returns
-   *  the length of the result in bytes. */
+  /** @hot Copies each queue group name in `names` to #listed if the frame's line also lists it. Names are
+   *  separated by spaces. Returns the length of the result in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);

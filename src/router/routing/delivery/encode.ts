@@ -1,6 +1,6 @@
-// Writes a frame as the protocol line of a client, gateway, route or leaf node. Usually it writes only the
-// verb and account, and copies the rest of the received line unchanged. Sources: gateway.md §2.3,
-// leafnode.md §4, route.md §4, client-and-auth.md §1.1.
+// Writes a frame as a message for a client, gateway, route or leaf node. Usually it writes only the verb and
+// account, and copies the rest of the received message unchanged. Sources: gateway.md §2.3, leafnode.md §4,
+// route.md §4, client-and-auth.md §1.1.
 
 import { CR, LF, PIPE, PLUS, SP, ZERO } from "../../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../../lib/bytes.ts";

@@ -47,7 +47,8 @@ function tailOf(at: u32, left: u32): u64 {
   return load<u64>(at) & ((<u64>1 << (left << 3)) - 1);
 }
 
-/** Returns the hash seed for a source scope; see SourceScope in fast-path.ts. */
+/** Returns the hash seed for a scope, which is the number in a cache key that stands for the sender. See
+ *  SourceScope in fast-path.ts. */
 // @ts-ignore: decorator
 @inline
 export function seedOf(scope: u32): u64 {
@@ -135,9 +136,9 @@ export function find(sum: u64, scope: u32, from: u32, length: u32): u32 {
   return entry != 0 && isFor(entry, scope, from, length) ? load<u32>(entry, ENTRY_PLAN) : 0;
 }
 
-/** Returns the plan for a subject that find() does not know, if other subjects have the same receivers, or
- *  else 0. Sharing plans matters because a subscriber to `orders.>` may receive a million subjects, and
- *  because each request has its own reply subject. */
+/** For a subject that is not cached, returns the plan of other subjects with the same receivers, or 0 if
+ *  there is none. Sharing plans matters because a subscriber to `orders.>` may receive a million subjects,
+ *  and because each request has its own reply subject. */
 export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, keyBytes: u32): u32 {
   const slot = slotOf(sum);
   const plan = share(subject, subjectBytes, key, keyBytes, slot);

@@ -37,16 +37,16 @@ const RESERVE_BYTES = 8 << 20;
 /** The minimum time between two clearings of a full cache, unless the reserve runs out. With more subjects
  *  than fit, the cache would otherwise be cleared and refilled constantly, and no entry would be reused. */
 const CLEAR_MILLIS = 60_000;
-/** The extra bytes charged to the cache for a shared set's plan whose messages name queue groups. A peer can
- *  create such a plan with every message by varying the names. With this charge, the cache's size also bounds
- *  the keys and objects that these plans hold on the JavaScript heap. */
+/** The extra bytes charged to the cache for a shared plan whose messages name queue groups. Such a plan also
+ *  holds a key and objects on the JavaScript heap, and a peer can create one with every message by varying
+ *  the names. The charge makes the cache's size limit bound that memory too. */
 const NAMED_PLAN_BYTES = 1024;
 
 export class CacheTable {
   readonly #layout: Layout;
   readonly #plans = new Map<number, AccountPlans>();
-  /** Plan addresses for each shared target set, by source scope and the queue groups that the messages
-   *  name. */
+  /** The addresses of the plans of each target set that several subjects share. The inner key is the sender's
+   *  scope, followed by any queue groups that the messages name. */
   #shared = new WeakMap<TargetSet, Map<number | string, number>>();
   /** The earliest time at which a full cache may be cleared. */
   #clearAt: Millis;

@@ -73,9 +73,9 @@ const CASE_BITS: u64 = 0x2020202020202020;
 /** The factor by which each batch of lines is larger than the previous batch. Batches start small because
  *  many runs stop at one of their first lines, which wastes the parsing of the rest of that batch. */
 const GROWTH: u32 = 4;
-/** After copying this many bytes, run() stops so that the output buffers can be flushed. An early flush finds
- *  the bytes still in the processor's cache, and frees the output blocks for reuse. But run() first reads at
- *  least SEND_BYTES of input, so that each receiver gets enough to be worth a system call. */
+/** run() stops after copying FLUSH_BYTES, provided that it has read at least SEND_BYTES of input. Stopping
+ *  lets the output be flushed while it is still in the processor's cache, and frees its blocks for reuse. The
+ *  minimum input ensures that each receiver gets enough to be worth a system call. */
 const FLUSH_BYTES: u32 = 1 << 20;
 const SEND_BYTES: u32 = 1 << 14;
 

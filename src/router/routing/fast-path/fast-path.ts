@@ -27,9 +27,9 @@ import { Metering } from "./metering.ts";
 import { OutputBuffers } from "./output-buffers.ts";
 import { LINE_BYTES_MAX } from "./plan.ts";
 
-/** A source scope is the part of the cache key that identifies the sender. Senders whose messages are routed
- *  alike share one scope. This record is for a sender that needs a scope of its own, which is valid while the
- *  sender's filter and account stay the same. */
+/** A *scope* is the number in a cache key that stands for the sender. Senders whose messages are routed alike
+ *  share one scope. This record holds the scope of a sender that needs its own. It is valid while the
+ *  sender's account and its `filter` (permissions or rules) stay the same. */
 interface SourceScope {
   readonly filter: object;
   readonly account: number;
@@ -40,8 +40,8 @@ interface SourceScope {
  *  senders share. */
 const SENDER_SCOPE_MIN = 0x4000_0000;
 const SOURCE_BITS = 2;
-/** Special values of `#prefixOf`. Any other value is the id of the account that the lines of a gateway or
- *  route name. */
+/** Special values of `#prefixOf`, which says whose lines the fast path is set up to parse. Any other value is
+ *  an account id, for the lines of a gateway or route. */
 const LEAFS = 0;
 const NOBODY = -1;
 const DEDICATED_ROUTES = -2;
@@ -54,8 +54,8 @@ const SOME_HEADERS = 1;
 const ALL_SIZES = 2;
 /** When a run forces a flush, only peers with at least this many pending bytes are flushed. */
 const FLUSH_BYTES = 8 * 1024;
-/** The clock is read each time the accumulated match cost reaches this value, which corresponds to under half
- *  a millisecond. Reading it for every match would make matching 20% slower. */
+/** The clock is read after this many units of estimated matching work, which take under half a millisecond.
+ *  Reading it for every match would make matching 20% slower. */
 const UNTIMED_COST_MAX = 1_024;
 /** The room left after the line prefix, because it is compared in whole 16-byte blocks. */
 const PREFIX_SLACK_BYTES = 16;
@@ -66,7 +66,8 @@ export class FastPath {
   readonly #metering: Metering;
   readonly #senderScopes = new WeakMap<object, SourceScope>();
   #nextScope = SENDER_SCOPE_MIN;
-  /** The account for which the line prefix in memory was written, or LEAFS, NOBODY or DEDICATED_ROUTES. */
+  /** The account whose lines begin with the text that is now at PREFIX, or LEAFS, NOBODY or
+   *  DEDICATED_ROUTES. */
   #prefixOf = NOBODY;
   /** The leaf node cluster that the prefix names, or "" if it names none. */
   #prefixOrigin = "";
@@ -76,7 +77,7 @@ export class FastPath {
   #account = 0;
   #scope = 0;
   #now: Millis = 0;
-  /** The total match cost of new subjects since the clock was last read. */
+  /** The estimated matching work since the last time check. At UNTIMED_COST_MAX we check again. */
   #untimedCost = 0;
   /** The number of messages that the fast path has forwarded. */
   messages = 0;
@@ -143,10 +144,10 @@ export class FastPath {
     return this.#run(from, from.account, window, now, this.#prefixBytes);
   }
 
-  /** Offers a slow-path message and its receivers to the cache, which stores a subject at its second message.
-   *  `frame` is `received`, or its copy after a fixed mapping. Returns true if the subject is new, or has now
-   *  been stored. Returns false if the fast path cannot serve this message, in which case the slow path
-   *  should put the subject into its own cache. */
+  /** Offers a slow-path message and its receivers to the fast path's cache, which notes a subject at its
+   *  first message and stores it at the second. Returns true in both cases. Returns false if the fast path
+   *  cannot serve this message, so the slow path should cache the subject itself. `received` is the message
+   *  as it arrived, and `frame` is the same message after any subject mapping. */
   offer(from: Sender, received: Frame, frame: Frame, set: TargetSet): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const table = this.#table;
@@ -299,8 +300,10 @@ export class FastPath {
     this.host.world.flushLarge?.(FLUSH_BYTES);
   }
 
-  /** @hot Returns the sender's source scope. Senders of one kind share a scope, unless permissions, rules,
-   *  remembered replies or the need to answer "no interest" make one sender's messages different. */
+  /** @hot Returns the sender's scope, the number that stands for it in cache keys. A sender gets a scope of
+   *  its own if its messages need special handling: permissions, rules, routing prefixes to restore, or "no
+   *  interest" answers. Every leaf node also has its own. Other senders share one scope per account and
+   *  kind. */
   #scopeFor(from: Sender, account: number): number {
     if (from.kind === Kind.Route) return sharedScope(account, Source.Route);
     if (from.kind === Kind.GatewayInbound) {
@@ -358,9 +361,12 @@ function maySend(sender: Sender, account: number, buf: Uint8Array, from: number,
   return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);
 }
 
-/** @hot Returns false if the subject needs the slow path. That is the case if imports apply, if a server is
- *  unreachable (a request may need "no responders"), or if the subject is a remembered reply (the response
- *  must get its routing prefix back, or may be an echo). */
+/** @hot Returns false if the subject needs the slow path, for one of these reasons:
+ *
+ *    - Imports apply to it.
+ *    - A receiving server is unreachable, so a request may need "no responders".
+ *    - It is the reply of a request whose routing prefix we removed. The response must get that prefix back,
+ *      or may be one that the receiving hub has already delivered. */
 function mayTake(
   { imports, gateways, leafs }: TargetSet,
   sender: Sender,

@@ -9,7 +9,7 @@ export const KEY: u32 = PREFIX + PREFIX_BYTES;
 export const KEY_BYTES_MAX: u32 = 255;
 /** The state of the random generator that chooses members of queue groups. */
 export const RANDOM_STATE: u32 = 1016;
-/** The records of the output buffers, one for each session that appears in a plan. */
+/** The records of the output buffers, one for each session that is a cached receiver. */
 export const OUTPUTS: u32 = 1024;
 export const OUTPUT_COUNT: u32 = 16384;
 export const OUTPUT_BYTES: u32 = 16;
@@ -44,16 +44,18 @@ export const RUN_NEEDS_FLUSH: u32 = 16;
 
 /** The number of bytes of the heap that are in use. */
 export const HEAP_USED: u32 = 24;
-/** The look-ahead stores its loaded values here, so that no compiler optimizes the loads away. */
+/** look-ahead.as prefetches memory by loading it, and stores the loaded values here so that no compiler
+ *  optimizes the loads away. */
 export const TOUCHED: u32 = 28;
-/** The random seed of the key hash. It prevents a peer from choosing subjects that evict other scopes'
- *  entries. */
+/** The random seed for hashing cache keys. It prevents a peer from choosing subjects that evict the entries
+ *  of other senders. */
 export const SEED: u32 = 32;
 
 /** The rate at which the next run takes samples for the traffic meter, as a 64-bit float. */
 export const SAMPLES_PER_BYTE: u32 = 40;
 
-/** Results of sight(), besides the position of a slot. */
+/** The results of sight() for a key that is new, and for a key whose entry is up to date. Any other result is
+ *  the address of a slot. */
 export const UNSEEN: u32 = 0;
 export const CACHED: u32 = 1;
 
@@ -64,18 +66,18 @@ export const LINE_SUBJECT_BYTES: u32 = 12;
 /** The length of the line's queue group names including the trailing space, or 0 if it has none. The names
  *  end where the sizes begin. */
 export const LINE_NAMES_BYTES: u32 = 16;
-/** Addresses of the line's sizes, of the first size that is forwarded (a header size of 0 is skipped), and of
- *  the next message. */
+/** The addresses of a line's size fields, of the first of these fields that is forwarded, and of the next
+ *  message. The first two differ if the line has a header size of 0, which is not forwarded. */
 export const LINE_SIZES: u32 = 20;
 export const LINE_TAIL: u32 = 24;
 export const LINE_END: u32 = 28;
 /** The size of the message, and of its headers if it has any. */
 export const LINE_SIZE: u32 = 32;
 export const LINE_HEADER_BYTES: u32 = 36;
-/** Flags of the line. They use the same bits as a plan's flags, so that one AND compares them. In a line, the
- *  REFUSES_ and CHECKS_ bits say what the message has: a reply, a server-generated reply, or headers. In a
- *  plan, the same bits say which of these features the plan refuses or checks. HAS_GROUPS means that the line
- *  cannot be copied in one piece. */
+/** Flags that say what the line's message has. They reuse the bits of a plan's flags, so that one AND shows
+ *  whether the plan refuses the message. For example, a line has REFUSES_REPLY set if its message has a
+ *  reply, and REFUSES_HEADERS if it has headers. HAS_GROUPS means that the line cannot be copied in one
+ *  piece. */
 export const LINE_FLAGS: u32 = 40;
 /** The address of the key's entry. Only the look-ahead uses it. */
 export const LINE_ENTRY: u32 = 44;
@@ -116,12 +118,12 @@ export const TARGET_NAMES_BYTES: u32 = 10;
 export const TARGET_FIRST: u32 = 12;
 /** 1 if the target's lines always include the header size, even for messages without headers. */
 export const TARGET_SIZES_HEADERS: u32 = 13;
-/** The most lines that one message of the plan can write to this target's output buffer, and the most bytes
- *  that their heads need (see `headOf` in plan-record.ts). */
+/** The most lines that one message can add to this target's output buffer, and the most bytes that these
+ *  lines need besides what is copied from the message (see `headOf` in plan-record.ts). */
 export const TARGET_LINES: u32 = 14;
 export const TARGET_PREFIXES_BYTES: u32 = 16;
 export const TARGET_SIZE_MAX: u32 = 20;
-/** The number of times that the group chose this target. */
+/** For a member of a queue group, the number of messages for which it was chosen. */
 export const TARGET_MESSAGES: u32 = 24;
 export const TARGET_SIZE: u32 = 32;
 

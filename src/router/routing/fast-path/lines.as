@@ -40,8 +40,8 @@ const BAR: u32 = 0x207c20;
 const BAR_BYTES: u32 = 3;
 
 /** Parses the complete messages from `at` on, and writes a record for each, from LINES up to the address
- *  `full`. Returns the end of the records. `seed` is the scope's hash seed; the other parameters are
- *  described at run(). */
+ *  `full`. Returns the end of the records. `seed` is the seed for hashing this sender's cache keys. The other
+ *  parameters are described at run() in fast-path.as. */
 export function readLines(
   full: u32,
   at: u32,
@@ -136,8 +136,8 @@ function wordEnd(p: u32, end: u32): u32 {
   return p;
 }
 
-/** Returns the flags of a line with the reply at `p`. Server-generated replies begin with `$` or `_`, but not
- *  `_I`. */
+/** Returns the flags of a line whose reply is at `p`. A reply counts as server-generated if it begins with
+ *  `$` or `_`, except for inboxes, which begin with `_I`. */
 // @ts-ignore: decorator
 @inline
 function replyFlags(p: u32): u32 {
@@ -176,7 +176,7 @@ export function readNames(line: u32, p: u32, seed: u64): u32 {
   return p;
 }
 
-/** Writes the key of a line that names groups to KEY. Returns its length. */
+/** Writes the cache key of a line that names queue groups to KEY, and returns the key's length. */
 export function writeKey(line: u32): u32 {
   const length = load<u32>(line, LINE_SUBJECT_BYTES);
   const namesBytes = load<u32>(line, LINE_NAMES_BYTES);

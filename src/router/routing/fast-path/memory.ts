@@ -113,10 +113,11 @@ export class FastPathMemory {
    */
   acquire: (output: number, size: number) => boolean = () => false;
 
-  /** See cache-table.as. */
+  /** Finds the plan that an uncached subject can share with other subjects; see cache-table.as. */
   share: Share = () => 0;
 
-  /** See fast-path.as. */
+  /** Callbacks that check whether a reply may be forwarded unchanged, and report a message to the traffic
+   *  meter; see fast-path.as. */
   keepsReply: (from: number, to: number) => boolean = () => false;
   metered: Metered = () => {};
 

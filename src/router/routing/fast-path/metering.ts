@@ -12,13 +12,13 @@ const DOUBLE = 3;
 
 export class Metering {
   readonly #message = new MessageRanges();
-  /** The meter and the account of the current run, and the gateway that sent the run's messages ("" for other
-   *  senders). */
+  /** The meter and the account of the current run (one call of the WebAssembly code). `#gateway` is the
+   *  gateway that sent the run's messages, or "" for other senders. */
   #meter: TrafficMeter | null = null;
   #account = 0;
   #gateway = "";
-  /** The estimated bytes of the current run, which is the sum of each reported message's size times its
-   *  weight. */
+  /** The estimated bytes that the current run has forwarded. Each sampled message adds its size, times the
+   *  number of messages that it stands for. */
   #bytes = 0;
 
   constructor(
@@ -59,7 +59,8 @@ export class Metering {
     message.size = words[(line + layout.LINE_SIZE) >> WORD]!;
   }
 
-  /** @hot Counts the message for its sender, or for the regions of the plan at `address`. */
+  /** @hot Counts a message from a region as received. Any other message is counted for each region that it
+   *  was sent to or withheld from, according to the plan at `address`. */
   #count(address: number, weight: number): void {
     const meter = this.#meter!;
     const message = this.#message;

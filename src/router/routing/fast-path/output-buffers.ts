@@ -16,7 +16,8 @@ export class OutputBuffers {
   readonly #retired: number[] = [];
   /** The record numbers of the output buffers whose block the fast path currently holds. */
   readonly #held: number[] = [];
-  /** Whether a session could not be given a block in the arena, so that output should be flushed. */
+  /** True if the fast path could not get an output block that WebAssembly can write to. Output should then be
+   *  flushed, to free blocks. */
   outOfBlocks = false;
 
   constructor(private readonly memory: FastPathMemory) {
@@ -87,7 +88,7 @@ export class OutputBuffers {
     const isHeld = words[at] !== 0;
     if (isHeld) egress.to = words[at]! - layout.ARENA;
     egress.reserve(size);
-    // A block outside the arena is not reachable from the fast path; the slow path fills it.
+    // WebAssembly can write only to blocks in its own memory (the arena). The slow path fills other blocks.
     const isInArena = egress.base >= 0;
     if (!isInArena) this.outOfBlocks = true;
     if (isInArena || isHeld) {

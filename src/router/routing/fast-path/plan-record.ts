@@ -102,8 +102,9 @@ function headOf(target: FastPathTarget): number {
   return target.prefix.length + namesBytes(target) + MARK_BYTES + ZERO_BYTES;
 }
 
-/** Returns, for each session, the most protocol lines that one message can produce, and the most bytes that
- *  their heads need (see `headOf`). A queue group produces at most one line. */
+/** Returns, for each session, the most lines that one message can produce, and the most bytes that these
+ *  lines need besides what is copied from the message (see `headOf`). A queue group produces at most one
+ *  line. */
 function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: number }> {
   const rooms = new Map<Session, { lines: number; headsBytes: number }>();
   const add = (session: Session, headBytes: number): void => {
@@ -120,8 +121,8 @@ function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: 
   return rooms;
 }
 
-/** Returns the plan's subscription if it is the only receiver and no region counts the messages as omitted,
- *  or else null. A single subscription is the usual case for subjects that have a plan of their own. */
+/** Returns the plan's only receiver if that is a client's subscription, which is the common case. Returns
+ *  null for other plans, and if the messages must also be counted as not sent to some region. */
 export function onlySubscriptionOf({ targets, groups, omitted }: FastPathPlan): Subscription | null {
   return targets.length === 1 && groups.length === 0 && omitted === null ? targets[0]!.subscription : null;
 }

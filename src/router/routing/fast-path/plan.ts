@@ -65,7 +65,8 @@ export interface FastPathPlan {
   readonly takesServerReplies: boolean;
   /** Whether the sender or a receiver is a region with an allow list, so that replies may need a tag. */
   readonly tagsReplies: boolean;
-  /** The regions that count each message as suppressed or refused, or null if there are none. */
+  /** The regions that do not get the messages, for lack of interest or because of a rule, or null if there
+   *  are none. */
   readonly omitted: Omitted | null;
 }
 
@@ -87,7 +88,7 @@ const BLANK = bytesOf(" ");
 const R = 0x52;
 const L = 0x4c;
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
-/** Sets with more targets take the slow path, which is as fast for them. */
+/** Subjects with more receivers than this take the slow path, which is just as fast for so many. */
 const TARGETS_MAX = 256;
 /** The maximum length in bytes of a target's prefix plus names, and of a received line. Their sum stays
  *  within the line length that servers accept. */
@@ -108,7 +109,8 @@ export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null 
   const { plain, queues, leafs, routes, gateways, imports, suppressed, refused, withheld } = set;
   // Check the cheap conditions first: a set that gets no plan is checked again for every message.
   if (imports !== null || set.isTagged || set.clash !== null || plain.length > TARGETS_MAX) return null;
-  // Most subjects with a plan of their own have only plain subscriptions of clients.
+  // Skip the work for servers and queue groups in the common case, where all receivers are plain
+  // subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
   const others = hasOthers ? serversAndGroups(set, use) : NO_OTHERS;
   if (others === null) return null;
@@ -156,9 +158,9 @@ function takesServerReply({ session, state }: FastPathTarget): boolean {
 function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Receivers | null {
   const { plain, queues, leafs, routes, gateways } = set;
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
-  // A client's message is for all queue groups. A server's message is only for the groups that its line
-  // names, unless the line names none and we map the subject: the sender cannot know the groups of the mapped
-  // subject.
+  // A client's message is for all queue groups, and a server's message only for those that its line names. If
+  // we map the subject, the server cannot know the new subject's groups, so a line without names is then for
+  // all groups too.
   const isForAll = from.kind === Kind.Client || (mapped !== null && list.queuesTo === list.queuesFrom);
   const long = isForAll ? null : longListOf(list);
   const isNamed = (name: Uint8Array): boolean => isForAll || isListed(list, name, 0, name.length, long);

@@ -10,7 +10,8 @@ import { internalInterest } from "./internal-interest.ts";
 import type { ImportOptions } from "./options.ts";
 import { SHADOWED, Shadows } from "./shadows.ts";
 
-/** The tag of rows that only advertise interest and have no service. */
+/** The `tag` of the rows that advertise a mapping's source subject. In other rows, `tag` identifies a service
+ *  import. */
 const INTEREST_ONLY = 0;
 
 interface Account {
@@ -104,7 +105,8 @@ export class ImportTable {
     }
   }
 
-  /** Replaces the shadow rows of existing subscriptions with those of the new imports. */
+  /** Applies new stream imports to the account's existing subscriptions, by replacing their copies (shadow
+   *  rows) in the exporting accounts. */
   #changeStreams(account: number, streams: readonly StreamImport[]): void {
     const had = this.#streams.has(account);
     setOrDelete(this.#streams, account, streams);
@@ -130,8 +132,8 @@ export class ImportTable {
     }
   }
 
-  /** Returns the account's rows that stream imports shadow. They are collected first, because adding shadow
-   *  rows would change the store during the iteration. */
+  /** Returns the account's subscriptions of the kinds that stream imports copy into the exporting account.
+   *  They are collected first, because adding the copies would change the store during the iteration. */
   #rowsOf(account: number): number[] {
     const { store } = this;
     const rows: number[] = [];

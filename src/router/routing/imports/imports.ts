@@ -140,8 +140,9 @@ export class Mapping {
     }));
   }
 
-  /** Chooses the new subject for a message, or returns null to drop it. Messages are dropped only if the
-   *  source is among the destinations and the weights add up to less than 100. */
+  /** Chooses the new subject for a message, or returns null to drop it. If the weights add up to less than
+   *  100, the remaining messages keep their subject, unless that subject is itself listed as a destination.
+   *  In that case they are dropped. */
   pick(buf: Uint8Array, from: number, to: number, random: Random): Uint8Array | null {
     const drawn = this.#isWhole ? 0 : below(random, PERCENT);
     for (const { transform, upTo } of this.#choices) {

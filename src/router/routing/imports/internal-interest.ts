@@ -6,7 +6,8 @@ import type { InterestKind } from "../../../connection/session/kind.ts";
 
 /** The owner of rows that belong to this server and not to a connection. */
 const INTERNAL = 1;
-/** The tag of subscriptions for responses to imported requests. Any other tag identifies a handler. */
+/** The value of a row's `tag` in a subscription to the responses of imported services. In other internal
+ *  subscriptions, `tag` identifies the handler for the messages. */
 export const RESPONSES_TAG = 0;
 
 /** Returns the row of an internal subscription to a pattern. */

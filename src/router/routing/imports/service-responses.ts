@@ -40,7 +40,7 @@ const SWEEP_MILLIS = 5_000;
 export class ServiceResponses {
   readonly counts: ResponseCounts = { unknown: 0, displaced: 0 };
   readonly #pending = new Map<string, PendingResponse>();
-  /** The same entries, by importing account. */
+  /** The pending requests, grouped by importing account. */
   readonly #byImporter = new Map<number, AgedMap<string, PendingResponse>>();
   /** The reply prefix of each exporting account. */
   readonly #prefixes = new Map<number, string>();

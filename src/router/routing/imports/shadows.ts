@@ -11,7 +11,7 @@ import type { StreamImport } from "./imports.ts";
 export const SHADOWED: number =
   (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
 
-/** The bit mask of the holders that shadow rows have. */
+/** The bit mask of the kinds of subscribers under which shadow rows are stored in the exporting account. */
 export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 
 /** The subscription behind a shadow row. */

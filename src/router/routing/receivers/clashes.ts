@@ -12,7 +12,8 @@ export interface Clashes {
   /** Whether the message must not pass to or from this gateway, because its reply names a consumer that
    *  clashes. */
   stopsReply(frame: Frame, gateway: string): boolean;
-  /** Returns the clash of the consumer to which the reply buf[from, to) belongs. */
+  /** If the reply buf[from, to) names a JetStream consumer that several regions claim, returns that name's
+   *  record. */
   ofReply(account: number, buf: Uint8Array, from: number, to: number): ClashingName | undefined;
   /** Call it after interest in the pattern buf[from, to) was stored as this row. */
   interestAdded(account: number, row: number, buf: Uint8Array, from: number, to: number): void;

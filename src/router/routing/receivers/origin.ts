@@ -19,9 +19,9 @@ export interface Origin {
   readonly isServiceRequest?: boolean;
 }
 
-/** @hot Whether the leaf node must not get a message from this sender. A stream import may bring a message
- *  back to the cluster that sent it, because that cluster has not seen the message in the importing account.
- *  But a hub never gets its own message back, because the hub would apply the import again. */
+/** @hot Whether the leaf node must not get a message from this sender. Through a stream import, a spoke's
+ *  cluster may get its own message back, because it has not seen the message in the importing account. A hub
+ *  must not, because it would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
   const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;

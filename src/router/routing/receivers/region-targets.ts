@@ -75,9 +75,9 @@ function oncePerRegion(withheld: readonly Withheld[], gateways: readonly Gateway
   );
 }
 
-/** Returns the groups that are not served yet, and adds them to `served`. This is a separate function so that
- *  no closure in addRegions() captures `served`: cached target sets store those closures, and would keep it
- *  in memory. */
+/** Returns the queue groups that are not in `served`, and adds them to it. This is a separate function so
+ *  that no closure in addRegions() captures `served`. Cached target sets store those closures, and would keep
+ *  `served` in memory. */
 function claim(queues: Iterable<number>, served: Set<number>): number[] {
   const own = [...queues].filter((queue) => !served.has(queue));
   for (const queue of own) served.add(queue);

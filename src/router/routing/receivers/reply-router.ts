@@ -85,8 +85,8 @@ export class ReplyRouter {
     return namesCluster(this.#prefixesOf(from), buf, replyFrom, replyTo);
   }
 
-  /** Returns where the response to a remembered request goes: to the region that the prefix names, or to the
-   *  leaf node from which the request came. */
+  /** Returns where a response goes whose request had its routing prefix removed here: to the region that the
+   *  prefix names, or to the leaf node from which the request came. */
   toRequester(account: number, { prefixed, leaf }: RoutedReply): ReplyDestination {
     if (leaf === 0) {
       const target = this.#regionOf(account, prefixed, 0, prefixed.length);
@@ -153,9 +153,10 @@ export class ReplyRouter {
   }
 }
 
-/** Classifies the interest in a response:
+/** Reports who has interest in a response, apart from its sender. The requester's side is the region or
+ *  connection that `destination` names.
  *
- *    - "none": nobody has interest except the sender and the requester's side.
+ *    - "none": nobody outside the requester's side has interest.
  *    - "others": other receivers have interest, but the requester's side has none.
  *    - "with requester": both other receivers and the requester's side have interest. */
 export function othersWant(

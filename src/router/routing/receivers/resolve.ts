@@ -34,7 +34,8 @@ import {
 
 const DOLLAR = 0x24;
 const ALL_HOLDERS: Holders = -1;
-/** The number of matched groups that a target set may have before it counts towards CACHED_GROUPS_MAX. */
+/** A target set for up to this many matching patterns and queue groups counts as small. Only the excess
+ *  counts towards the cache's limit, CACHED_GROUPS_MAX. */
 const USUAL_WEIGHT = 8;
 const NO_NAMES = new Uint8Array(0);
 
@@ -59,8 +60,9 @@ export class Resolver {
     plainRegions: new Set(),
     regionGroups: new Map(),
   };
-  /** True if a stream import renamed the subject being resolved. The set then cannot be shared: its checks
-   *  were made on the renamed subject, but sharing would repeat them on other subjects without renaming. */
+  /** True if a stream import renamed the subject being resolved. Other subjects then cannot share its target
+   *  set, because the set's recorded permission checks apply to the renamed subject, and would be repeated on
+   *  the wrong subject. */
   #isRenamed = false;
 
   constructor(private readonly host: RoutingHost) {
@@ -102,10 +104,9 @@ export class Resolver {
     for (const table of Object.values(this.#tables)) table.clear();
   }
 
-  /** Returns the regions that get the frame's message. Normally these are the set's gateways. But if all
-   *  local members of a queue group must be skipped, because they belong to the sender or its cluster, a
-   *  region serves that group instead. With `listed`, the message is only for the groups that its line
-   *  names. */
+  /** Returns the regions that get the frame's message, which are normally the set's gateways. A further
+   *  region may be needed for a queue group whose only local members are the sender or its leaf node cluster,
+   *  because these must be skipped. With `listed`, the message is only for the groups that its line names. */
   gatewaysFor(
     frame: Frame,
     set: TargetSet,
@@ -149,7 +150,7 @@ export class Resolver {
     return imports.withoutStreams;
   }
 
-  /** Builds the set from the matched interest, ignoring the rows of the `omitted` holders. */
+  /** Builds the target set from the matched interest, ignoring the kinds of subscribers in `omitted`. */
   #compile(
     account: number,
     source: Source,
@@ -255,8 +256,8 @@ export class Resolver {
       this.#groupOf(work, queue).leafs.push({ target, weight, origin });
   }
 
-  /** Adds the leaf node to a queue group. `there` has the subject as the leaf node gets it, which differs
-   *  from the subject in `work` if an import renames it. */
+  /** Adds the leaf node to a queue group. `work` holds the subject as published, and `there` the subject as
+   *  the leaf node gets it. They differ if an import renames the subject. */
   #addLeafToGroup(work: Work, there: Work, target: LeafTarget, queue: number, weight: number): void {
     // The weight is 0 while the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;

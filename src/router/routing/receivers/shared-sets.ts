@@ -14,7 +14,7 @@ import { hasWildcard } from "../../../protocol/subject/subject.ts";
 import { NONE, type TargetSet } from "./targets.ts";
 
 interface SharedSet {
-  /** See #sign(). */
+  /** The numbers that identify the receivers of these sets; see #sign(). */
   readonly signature: readonly number[];
   readonly version: number;
   /** The sets with this signature. They differ in the results of their checks. */
@@ -25,8 +25,8 @@ const SIGNATURES_MAX = 16_384;
 /** The maximum number of sets for one signature. With more, trying them would take longer than resolving the
  *  subject. */
 const VARIANTS_MAX = 8;
-/** The holders that are servers. Their rows are identified by the owner's id alone, and these ids are never
- *  reused. */
+/** The bit mask of the kinds of subscribers that are servers. A server's id is never reused, so that id alone
+ *  can stand for its interest in a signature. */
 const SERVERS =
   (1 << InterestKind.Gateway) |
   (1 << InterestKind.Spoke) |
@@ -41,7 +41,7 @@ export class SharedSets {
   readonly #signature: number[] = [];
   #length = 0;
   #hash = 0;
-  /** The sum of the weights of the sets that were stored since the last clearing. */
+  /** The total weight (a measure of size) of the sets that were stored since `#sets` was last cleared. */
   #weight = 0;
 
   constructor(
@@ -132,10 +132,12 @@ export class SharedSets {
   }
 }
 
-/** Reports whether a change of the group, whose pattern is buf[from, to), must invalidate its whole account.
- *  This is true for all wildcards, except a server's interest in one inbox. It is also true for the source
- *  subject of a mapping. The cache entry of a source subject checks only the generation counter of the mapped
- *  subject, so bumping the source subject's own counter would not invalidate that entry. */
+/** Reports whether a change of the group, whose pattern is buf[from, to), must invalidate all cached
+ *  receivers of its account. That is needed in two cases:
+ *
+ *    - The pattern has wildcards, and is not a server's plain interest in a single inbox.
+ *    - The pattern is the source subject of a mapping. Its cache entry checks the generation counter of the
+ *      mapped subject, so incrementing the source subject's counter would not invalidate it. */
 export function affectsAccount(
   store: InterestStore,
   group: number,

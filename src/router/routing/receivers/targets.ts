@@ -48,7 +48,8 @@ export interface RouteTable {
 export interface ServerMember {
   readonly target: LeafTarget | RouteTarget;
   readonly weight: number;
-  /** The members' leaf node cluster, which must not get its own messages back. It is "" for clients. */
+  /** The name of the leaf node cluster that the members are in, or "" if they are clients of the other
+   *  server. A message from that cluster must not be sent back to it. */
   readonly origin: string;
 }
 
@@ -100,7 +101,8 @@ export interface GatewayTarget {
   readonly account: Uint8Array;
   /** Whether the remote cluster has plain interest. */
   readonly plain: boolean;
-  /** The queue groups that this cluster serves, separated by spaces, or null if there are none. */
+  /** The names of the queue groups whose messages go to this remote cluster, separated by spaces, or null if
+   *  there are none. */
   readonly queues: Uint8Array | null;
 }
 
@@ -133,7 +135,7 @@ export interface ServiceRoute {
 export class ImportTargets {
   readonly clients: ImportedSubscription[] = [];
   readonly leafs: ImportedLeaf[] = [];
-  /** The members that the set's queue groups have in other accounts. */
+  /** For each queue group of the target set, its members in importing accounts. */
   readonly groups = new Map<QueueTarget, ImportedSubscription[]>();
   readonly services: ServiceRoute[] = [];
   /** Internal subscriptions of the system account. */
@@ -217,7 +219,7 @@ export class TargetSet {
   leafs: readonly LeafTarget[] = NONE;
   routes: readonly RouteTarget[] = NONE;
   gateways: readonly GatewayTarget[] = NONE;
-  /** It is null for nearly all subjects. */
+  /** The receivers in other accounts, and internal subscriptions. It is null for nearly all subjects. */
   imports: ImportTargets | null = null;
   /** Gateways without interest. */
   suppressed: readonly OutboundAccount[] = NONE;
@@ -230,14 +232,15 @@ export class TargetSet {
   clash: ClashingName | null = null;
   /** True if the subject's JetStream name keeps its messages from crossing any gateway. */
   isRegionLocal = false;
-  /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
-   *  subject. This holds even if the subscriber is not permitted to get this message. */
+  /** True if we have advertised plain interest that matches the subject to other regions. We must then not
+   *  answer them with "no interest", even if the subscriber is not permitted to get this message. */
   isAdvertised = false;
   /** Whether the subject has a reply tag to remove on the way to a region; see delivery/border.ts. */
   isTagged = false;
   /** Whether other subjects may use the same set; see shared-sets.ts. */
   isShared = false;
-  /** How much this set counts towards CACHED_GROUPS_MAX. It is 0 for nearly all subjects. */
+  /** A measure of the set's size, which counts towards the cache's limit CACHED_GROUPS_MAX. It is 0 unless
+   *  the subject matches unusually many patterns or queue groups. */
   weight = 0;
   readonly checks: SubjectCheck[] = [];
 }

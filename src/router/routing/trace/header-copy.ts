@@ -16,7 +16,8 @@ const SPARE_BYTES = 16;
 export class HeaderCopy {
   readonly #namePrefix: Uint8Array;
   readonly #copy = new Frame(NO_TOKENS);
-  /** The frame that was copied, and its `written` count at that time. */
+  /** The frame that was copied, and its `written` counter at that time. The counter shows whether the frame
+   *  has since been reused for another message. */
   #of: Frame | null = null;
   #written = 0;
   /** The first line of the header, which precedes the replaced one. */
@@ -32,8 +33,8 @@ export class HeaderCopy {
     this.#namePrefix = bytesOf(`${name}:`);
   }
 
-  /** Returns a copy of the message in which the header has only this value. The copy is valid until the next
-   *  call. Use moved() to convert a view's offsets to the copy. */
+  /** Returns a copy of the message in which `value` replaces all values of the named header. The copy is
+   *  valid until the next call. Use moved() to convert a view's offsets to the copy. */
   with(frame: Frame, value: string): Frame {
     const text = bytesOf(` ${value}\r\n`);
     const length = this.#namePrefix.length + text.length;

@@ -65,7 +65,8 @@ export class TraceWriter extends MessageWriter {
     const traced = this.#toServer(frame, target.session, frame.account);
     if (traced === null) return;
     const seen = moved(view, frame, traced);
-    // The trace destination acts like a reply, so under an allow list it needs a tag too.
+    // Trace reports are sent to the destination as responses are sent to a reply subject. Under an allow
+    // list, the destination therefore needs a reply tag too.
     const destination = bytesOf(this.trace.destination);
     const isTraced = frame.account === this.trace.account;
     const tagged = isTraced ? target.state.out.tagLeaving(destination, 0, destination.length) : null;

@@ -18,8 +18,8 @@ export const HOP = "Nats-Trace-Hop";
 /** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
  *  forwarding them. */
 const REPORTED_HEADER_BYTES_MAX = 4_096;
-/** The maximum length in characters of a hop number from a peer. It is limited because each event repeats
- *  it. */
+/** The maximum length in characters of a hop number from a peer. It is limited because each event in the
+ *  trace repeats the hop number. */
 const HOP_LENGTH_MAX = 128;
 
 /** Connection kinds as nats-server numbers them. */
