@@ -149,7 +149,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       );
   }
 
-  /** Whether this is the oldest of the siblings that can currently deliver messages. */
+  /** Whether this is the oldest of the local nats-server's outbound connections that can deliver messages
+   *  now. */
   get isOldestWorking(): boolean {
     const oldest = this.siblings.find(({ dialed }) => dialed.confirmed && dialed.disconnectedAt === NEVER);
     return oldest?.accepted === this.accepted;
@@ -222,9 +223,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     accepted.greeted(onLogin, now);
   }
 
-  /** Opens a dialed socket for a peer that was greeted with the INFO of a shared dial; see dial-limiter.ts.
-   *  The same URL may lead to a different server by now. As in a failover, that is acceptable if the server
-   *  has the same features. */
+  /** Opens this connection's own dialed socket after the login. Until now the peer has only seen the INFO of
+   *  a dial that several peers shared; see dial-limiter.ts. The same URL may lead to a different server by
+   *  now, which is acceptable if that server has the same features. */
   #dialAfterLogin(accepted: LoggedInSession, shared: GreetedSession, now: Millis): void {
     const greeted = (dialed: GreetedSession, at: Millis): void => {
       this.#attach(dialed);
@@ -403,10 +404,10 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   /** Discards the backlog after the dialing nats-server has closed the connection as stale. That server now
-   *  dials another peer. If the old peer was only paused, the backlog would later arrive behind newer
-   *  messages. A TCP reset discards it, including what the socket has buffered. But if the remote tunnel
-   *  still responds, it must receive the -ERR instead, so that it discards its own backlog. That is not
-   *  possible while messages are held. */
+   *  dials another peer, so the backlog could otherwise arrive behind newer messages.
+   *  If only the remote server is at fault, the socket stays open for the -ERR, which makes the remote tunnel
+   *  discard its own backlog too. Otherwise a TCP reset discards everything, including the socket's
+   *  buffer. */
   #discardBacklog(this: Admitted): void {
     const { dialed, failover } = this;
     if (failover?.isServerAtFault && dialed.disconnectedAt === NEVER) dialed.egress.dropQueued();

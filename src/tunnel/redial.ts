@@ -40,8 +40,8 @@ export function endEarlierConnections(tunnel: RedialContext, connection: Admitte
 }
 
 /** Sends a redial notice to every tunnel of this region, without waiting for an answer. It logs in with the
- *  new connection's credentials, because our own password may be a hash. If those credentials are valid only
- *  for that connection's region, it uses our own. */
+ *  new connection's credentials if all regions share them, because our own password may be stored as a hash.
+ *  If that connection's region has a login of its own, it uses our credentials instead. */
 function notifyTunnels({ options, cluster }: RedialContext, redial: object, asked: Connect): void {
   if (options.hop !== null || options.ownUrls.length < 2) return;
   const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };

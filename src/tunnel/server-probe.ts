@@ -34,8 +34,8 @@ const PROBE_GATEWAY = "isthmus-tunnel";
  *  three lines to the server's log and makes it send its interest. */
 const AFTER_CHANGE_MILLIS = { first: 1_000, second: 5_000 } as const;
 
-/** The intervals of routine probes. The shorter one applies while the server's statistics cannot be relied on
- *  to reveal a new server. */
+/** The intervals of routine probes. `unsure` applies while the server's STATSZ messages might not reveal a
+ *  new server: when they have stopped arriving, or a region was recently down. */
 const ASK_MILLIS = { sure: 300_000, unsure: 10_000 } as const;
 
 /** A server publishes its STATSZ message at least twice within this time. */
@@ -45,7 +45,7 @@ const PROBE_TIMEOUT_MILLIS: Millis = 5_000;
 
 const GOSSIP_COMMAND = 1;
 const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
-/** A longer STATSZ message is truncated. That of a server with 100 routes has 15 kB. */
+/** A longer STATSZ message is truncated. For comparison, a server with 100 routes sends 15 kB. */
 const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
@@ -65,8 +65,8 @@ export class ServerProbe {
   countedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The running server's last STATSZ message, or "" before the first. It is parsed only on demand. */
   #statsz = "";
-  /** How many regions are down, and when one was last down. While servers are leaving, the server count may
-   *  not reveal a new one. */
+  /** How many regions are down, and when one was last down. During an outage, departing servers can hide a
+   *  new one in the count of active servers. */
   #regionsDown = 0;
   #downAt: Millis = Number.NEGATIVE_INFINITY;
   #askedAt: Millis;

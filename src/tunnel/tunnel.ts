@@ -39,7 +39,8 @@ import { DialedSession } from "./sockets/dialed-session.ts";
 /** An estimate of the memory that a connection's two idle sessions use. */
 const CONNECTION_BYTES = 64 * 1024;
 
-/** With more pending sockets than this, extra ticks would cost too much, and none are scheduled. */
+/** While more sockets than this are in `pending`, no extra ticks are scheduled, because each tick visits all
+ *  of them. */
 const FLOOD_SOCKETS = 1_000;
 
 type Direction = TunnelConnection["direction"];
@@ -56,12 +57,12 @@ export class Tunnel {
   readonly serverProbe: ServerProbe | null;
   /** The gateway connections, from their admission until both of their sockets have closed. */
   readonly connections = new Set<AdmittedConnection>();
-  /** All other accepted sockets: peers that have not logged in yet, and tunnels that need no nats-server.
-   *  They are kept separately because anyone can open thousands of them, and `connections` is searched
-   *  often. */
+  /** The accepted sockets that are not in `connections`: peers that have not logged in, and tunnels that only
+   *  resume a link, announce a redial or send queries. Anyone can open thousands of these, which must not
+   *  slow down the frequent searches of `connections`. */
   readonly pending = new Set<TunnelConnection>();
-  /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped. Each detail names the socket on
-   *  which the part arrived. */
+  /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped, each with the name of the
+   *  socket on which it arrived. */
   readonly unknown: SeenNames = new SeenNames((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
@@ -156,7 +157,8 @@ export class Tunnel {
     for (const region of this.regions.values()) this.updateListener(region);
   }
 
-  /** Closes all sockets. Connections whose dialing tunnel fails over close one round trip later. */
+  /** Closes all sockets. An inbound connection from another tunnel may stay open for one more round trip, so
+   *  that the other tunnel can fail over without loss. */
   stop(): void {
     this.#isStarted = false;
     for (const destination of this.#destinations) destination.stop();
@@ -328,9 +330,10 @@ export class Tunnel {
     }
   }
 
-  /** Whether the co-located nats-server already has its connection to the region. The listener is closed
-   *  meanwhile, because other servers on this machine learn its URLs, and each dial to it would cost them a
-   *  second. A paused socket does not count, because its FIN may be waiting behind unread data. */
+  /** Whether the co-located nats-server already has its connection to the region. The region's listener is
+   *  then closed, because other servers on this machine also learn its URLs, and would lose a second on each
+   *  dial to it. A paused socket may already be closed, with its FIN behind unread data, so it does not
+   *  count. */
   #isInUse(region: string): boolean {
     const sockets = this.connectionsOf(region, "outbound").map(({ accepted }) => accepted);
     return sockets.length > 0 && sockets.every(({ closing, awaitsRoom }) => closing === null && !awaitsRoom);

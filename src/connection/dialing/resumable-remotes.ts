@@ -49,13 +49,13 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
   /** Why and when the last session ended; "" if none has. */
   lastClose = "";
   lastCloseAt: Millis = 0;
-  /** Describes the last session that was stalled when it ended, so that its replacement can inherit the
-   *  stall. */
+  /** The server and the times of the last session that ended while it was stalled. Monitoring can then report
+   *  the stall as continuing in the next session. */
   stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
   readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
 
-  /** `detail` is shown in the history. `isNew` is false if a standby's existing session becomes active again,
-   *  which does not count as a reconnect. */
+  /** Records that the peer accepted a connection. `detail` is shown in the history. `isNew` is false if a
+   *  standby sidecar becomes active on an existing session, which does not count as a reconnect. */
   override connected(log: Log, words: string, now: Millis, detail = "", isNew = true): void {
     super.connected(log, words, now);
     if (this.everConnected && isNew) this.reconnects++;
@@ -199,8 +199,8 @@ export abstract class ResumableRemotes<
     const { stalledSince: since } = session.progress;
     if (since !== NEVER) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
     this.closed(remote, session, reason, now);
-    // If a dial or handshake is in progress, it now leads to a new session, so no further dial is needed. The
-    // exception is a connection that was already passed to the resumable link: it ended with the link.
+    // A dial or handshake that is in progress will start a new session, so no further dial is needed. But if
+    // its connection was already passed to the resumable link, that connection has ended with the link.
     if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
     else if (next !== null) this.opened(remote, next);
   }

@@ -40,9 +40,9 @@ export function refusalOf(
   return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
 }
 
-/** Returns why a gateway may not use this name, or null if it may. A server of our own region needs an entry
- *  in `gateways` even without reject_unknown, because we trust it: it can become active in our place, and we
- *  record the incidents that it reports as our region's. */
+/** Returns why a gateway may not use this name, or null if it may. A server of our own region always needs an
+ *  entry in `gateways`, even without reject_unknown. Such a server is trusted: it can take over from us as
+ *  the active server, and can report incidents on behalf of our region. */
 function nameFault(options: GatewayOptions, gateway: string): string | null {
   const own = options.identity.gateway;
   const isListed = entryOf(options, gateway) !== undefined;

@@ -11,8 +11,8 @@ import type { LinkOptions } from "../../wan/queueing/options.ts";
 import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
 
 export interface RemoteOptions {
-  /** The name `west` also covers every server `west/…`. The same holds for the keys of all maps by remote
-   *  name. */
+  /** The remote's gateway name. The name `west` also matches every gateway named `west/…`, both here and in
+   *  the options that are keyed by remote name. */
   readonly name: string;
   readonly urls: readonly ServerUrl[];
 }
@@ -34,8 +34,8 @@ export interface GatewayOptions {
   readonly rejectUnknown: boolean;
   /** Which subjects may cross to and from each remote. */
   readonly rules: GatewayRuleOptions;
-  /** Whether a region has the same operator as we do. The identities of accounts are compared only with such
-   *  regions. The option is absent unless this server uses credentials to log in at a cluster. */
+  /** Whether a region has the same operator as we do, in which case we compare the identities of our accounts
+   *  with it. The option is present only if this server logs in to a cluster with credentials. */
   readonly sameOperator?: ByRemote<boolean>;
   /** The time limit for the peer's CONNECT and INFO. */
   readonly authTimeoutMillis: Millis;

@@ -46,9 +46,9 @@ export class RegionBudgets {
     for (const [key, budget] of this.#budgets) this.#configure(key, budget, "");
   }
 
-  /** Sets the limits of a budget. Regions that are not listed can impersonate each other, so they share one
-   *  budget. Its limits are multiplied by the number of such regions that were connected at the last login or
-   *  reload. `joining` is the gateway that is logging in now. */
+  /** Sets the limits of a budget. All unlisted regions share one budget, because they can impersonate each
+   *  other. That budget's limits are multiplied by the number of unlisted regions that are connected now,
+   *  including `joining`, the gateway that is logging in. */
   #configure(key: string, budget: RegionBudget, joining: string): void {
     const sharing = key === "" ? [...this.users()].filter((user) => user.budget === budget) : [];
     const regions = new Set([joining, ...sharing.map(({ gateway }) => gateway)].map(regionOf));
@@ -66,7 +66,7 @@ export class RegionBudgets {
 }
 
 /** Closes the connections that hold the most memory, until the rest are within the budget. There is no other
- *  way to free that memory: neither unread protocol lines nor the state of a compressor can be dropped. */
+ *  way to free that memory: neither unread control lines nor the state of a compressor can be dropped. */
 function closeLargest(budget: RegionBudget, users: BudgetUser[], now: Millis): void {
   let over = users.reduce((sum, { heldBytes }) => sum + heldBytes, -budget.connectionBytesMax);
   if (over <= 0) return;

@@ -37,14 +37,14 @@ export function denyWaiting(
     queue.drops.denied(frame.account, frame);
     return true;
   });
-  // Sort again, so that the output buffer notices that the queue has shrunk.
+  // Called only so that `egress` notices that the queue has shrunk.
   egress.sort(queue);
 }
 
 function denyingRule(frame: Frame, { before, after }: RulesChange): number {
   const { buf, subjectFrom, subjectTo } = frame;
-  // If the old rules do not allow the subject, the message must be a response: it passed because of its reply
-  // tag, which was removed before it was queued.
+  // A queued message whose subject the old rules deny must be a response. It was let through because of a tag
+  // in its subject that marked it as one, and that tag was removed before it was queued.
   const rule = before.passes(buf, subjectFrom, subjectTo)
     ? after.denyingRule(buf, subjectFrom, subjectTo)
     : after.ruleAgainstResponse(buf, subjectFrom, subjectTo);

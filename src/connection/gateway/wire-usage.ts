@@ -22,9 +22,9 @@ export interface Usage {
 }
 
 export interface ClusterUsage {
-  /** Includes interest, keepalives and other protocol lines. */
+  /** The cluster's total, including interest, keepalives and other control lines. */
   readonly all: Usage;
-  /** Messages with their protocol lines, by account name. */
+  /** The bytes of messages, including their control lines, by account name. */
   readonly accounts: Map<string, Usage>;
 }
 

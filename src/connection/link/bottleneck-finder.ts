@@ -8,7 +8,8 @@ import type { TcpInfo } from "../linux/socket-options.ts";
 /** Counts are compared over periods of this length. The reported cause changes only when two successive
  *  periods agree. */
 const PERIOD_MILLIS: Millis = 5_000;
-/** A limit counts if it kept the connection from sending for this fraction of a period. */
+/** The send buffer or the receive window is a bottleneck if it kept the connection from sending for this
+ *  fraction of a period. */
 const LIMITED_SHARE = 0.1;
 /** If fewer bytes than this are sent per round trip, a closed receive window means that the receiver reads
  *  slowly, not that its window is too small. */

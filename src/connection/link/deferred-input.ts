@@ -68,8 +68,8 @@ export class DeferredInput {
     this.#at -= bytes;
   }
 
-  /** Empties the buffer, and frees it unless `isReused` is set and it has the usual size. This invalidates
-   *  the results of take(). */
+  /** Empties the buffer, which invalidates the results of take(). Its memory is kept for later input only if
+   *  `isReused` is set and it has not grown beyond BUFFER_BYTES. */
   clear(isReused = false): void {
     this.#at = this.#end = 0;
     if (!isReused || this.#bytes.length > BUFFER_BYTES) this.#replace(NONE);

@@ -33,7 +33,8 @@ export abstract class LinkInput {
   isClosed = false;
   /** Whether the peer opened the connection. */
   isAccepted = false;
-  /** The budget that all of a driver's links share. If it is null, only the number of lines is limited. */
+  /** Limits the time that all links together spend on input in a turn. If it is null, only the number of
+   *  lines is limited. */
   inputBudget: InputBudget | null = null;
   /** If set, this function receives the input in place of the session. It handles whatever is not the NATS
    *  protocol, such as a proxy's response or a resumable link's frames. The chunk is valid only during the
@@ -115,9 +116,9 @@ export abstract class LinkInput {
     return this.isAccepted && this.session?.isUnauthenticated === true;
   }
 
-  /** Processes deferred input for `millis` or DRAIN_MILLIS, whichever is longer, or until the input budget
-   *  ends. A low-priority session processes only one chunk, so that messages that have meanwhile arrived on
-   *  other connections do not wait. Call it again as long as `hasDeferredInput` is true. */
+  /** Processes deferred input for `millis`, but at least for DRAIN_MILLIS. It stops early if the turn's input
+   *  budget ends. A low-priority session processes only one chunk, so that it does not delay other
+   *  connections. Call it again as long as `hasDeferredInput` is true. */
   drain(millis: Millis = 0): void {
     const { session } = this;
     if (session === null || this.isClosed) return this.#clear(false);
@@ -177,8 +178,8 @@ export abstract class LinkInput {
     }
   }
 
-  /** Processes up to `bytes` bytes of deferred input. Input that is already decoded cannot expand, so one
-   *  chunk of it has few enough lines, and only the time limit applies. */
+  /** Processes up to `bytes` bytes of deferred input. LINES_MAX does not apply to input that is already
+   *  decoded: it cannot expand any further, so the chunk's size limits its lines. */
   #readChunk(session: Session, bytes: number): void {
     this.#linesLeft = LINES_MAX;
     if (this.#plainInput.length > 0) {
@@ -203,9 +204,9 @@ export abstract class LinkInput {
     this.#plainInput.clear();
   }
 
-  /** Defers the input that the session left unread, and lifts the session's limit on lines. The limit must
-   *  not stay set, because other code makes the session read too, for example when a login check finishes.
-   *  That code would not defer what the session leaves unread. */
+  /** Defers the input that the session left unread, and lifts the session's limit on lines. The session also
+   *  reads outside this class, for example when a login check finishes. With a limit still set, it would then
+   *  leave input unread that nobody defers. */
   #deferRest(session: Session): void {
     this.#linesLeft = session.linesLeft;
     // Keep the handshake from timing out: the login continues on the resumable link, which the next flush

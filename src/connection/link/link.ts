@@ -31,7 +31,8 @@ export interface CarriedLink {
 }
 
 export class Link extends LinkInput {
-  /** The budget that all of a driver's links share. If it is null, no flush is postponed. */
+  /** Limits the time that all links together spend on output in a turn. If it is null, no flush is
+   *  postponed. */
   outputBudget: OutputBudget | null = null;
   /** Briefly delays flushes so that messages share a write. It is set only if the peer may be in another
    *  region. */
@@ -42,8 +43,8 @@ export class Link extends LinkInput {
   tcp: TcpConnection | null = null;
   /** Details of the current TLS session; null without TLS. */
   tls: TlsDetails | null = null;
-  /** Returns the current TLS settings for a new connection of this kind; null if Bun does not report this
-   *  connection's TLS state. */
+  /** Returns the TLS settings that a new connection of this kind would have to satisfy now. The field is null
+   *  if Bun does not report this connection's TLS state. */
   tlsPolicy: (() => TlsPolicy) | null = null;
   /** Begins TLS on the open transport. Calls secured() on success, and closes the link on failure. It is null
    *  if the transport does not support TLS. */

@@ -55,9 +55,9 @@ export function fdOf(transport: object): number {
 }
 
 /** Ends the output, and keeps reading until the peer has closed its end too. If we closed the socket fully,
- *  the system would answer further input with a reset. The peer would then lose an -ERR that it has not read
- *  yet, and a nats-server that is writing the CONNECT of a leaf node would never dial again (2.15,
- *  leafNodeResumeConnectProcess). */
+ *  the system would answer further input with a reset, and the peer would lose any -ERR that it has not read
+ *  yet. Also, nats-server 2.15 never dials again if it gets a reset while writing a leaf node's CONNECT
+ *  (leafNodeResumeConnectProcess). */
 export function closeInOrder(transport: Transport, isTls: boolean, clock: Clock): void {
   const isHalfClosed = !isTls && transport.shutdown !== undefined;
   if (isHalfClosed) {

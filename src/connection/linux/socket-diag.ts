@@ -17,7 +17,8 @@ const [AF_INET, AF_NETLINK, NETLINK_SOCK_DIAG] = [2, 16, 4];
 /** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC. A read never has to wait, because the kernel produces its
  *  response during that call. */
 const SOCKET_TYPE = 2 | 0o4000 | 0o2000000;
-/** Unlike its successor, this request lists IPv4 and IPv6 in one pass over the kernel's table. */
+/** Unlike the newer SOCK_DIAG_BY_FAMILY, this request lists IPv4 and IPv6 in one pass over the kernel's
+ *  table. */
 const TCPDIAG_GETSOCK = 18;
 /** NLM_F_REQUEST and NLM_F_DUMP. */
 const REQUEST_FLAGS = 0x301;

@@ -9,7 +9,7 @@ import { INPUT_MILLIS } from "../link/input-budget.ts";
 import type { Link } from "../link/link.ts";
 import type { Driver } from "./driver.ts";
 
-/** The usual time that one turn spends on deferred input, for all links together. */
+/** The minimum time that one turn allows for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
 
 /** Once this many links have deferred input, a link that has not logged in is closed if it has more than
@@ -51,9 +51,9 @@ export class DeferredLinks {
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
    *  consumer.
    *
-   *  A tunnel's socket is not paused while the receiving link is congested. That socket carries all accounts,
-   *  and a flow gets its fair share only once its messages are in the queue. If the link has room, the CPU is
-   *  the bottleneck, and queueing would only add to its load. */
+   *  The exception is a tunnel's socket whose receiver is congested. That socket carries all accounts, so it
+   *  must be read for the fair queue to share the link between them. Without congestion it is paused like any
+   *  other, because the CPU is then the bottleneck, and queueing would only add to its load. */
   stall(sender: Link, receiver: Link): void {
     if (receiver.isBlocked && sender.session?.source.isTunneled === true) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;

@@ -186,10 +186,10 @@ export class DialAttempt {
  *  limit is exceeded, all of its names are forgotten. */
 const NAMES_MAX = 1_000;
 
-/** Yields the addresses of `endpoint` in the order in which to try them, and records each in the remote's
- *  `outage`. The first attempt keeps the system's order, and later attempts begin with the address that was
- *  used last. After a failed attempt they begin with the next address, so that an address that accepts
- *  connections and then closes them cannot keep us from trying the others. */
+/** Yields the addresses of `endpoint` in the order in which to try them, and records each in `outage`. The
+ *  first attempt uses the system's order. After a success, the next attempt begins with the same address.
+ *  After a failure it begins with the following one, so that an address that accepts connections and then
+ *  closes them cannot keep us from trying the others. */
 function* rotated(addresses: readonly string[], endpoint: string, outage: Outage): Generator<string> {
   const { lastAddresses, attempts } = outage;
   if (lastAddresses.size > NAMES_MAX) lastAddresses.clear();

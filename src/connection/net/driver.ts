@@ -254,8 +254,8 @@ export class Driver implements TickerHost {
       const egress = list[i]!;
       const isSmall = egress.sendableBytes < leastBytes;
       const link = isSmall ? undefined : this.#links.get(egress);
-      // Skip links with deferred input. Flushing may close their session, which would then process its last
-      // received bytes while another session is in the middle of a message.
+      // Skip links with deferred input. A flush may close such a link, which then processes that input at
+      // once, while another session is in the middle of a message.
       if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
       else {
         egress.dirty = false;

@@ -17,9 +17,9 @@ export class DueSessions {
     this.#sessions.add(session);
   }
 
-  /** Yields the sessions for this tick. A session stays due for the next tick if it has pending output, if
-   *  its peer has logged in and may be in another region, if it has a resumable link, or if its deadline
-   *  comes before the next sweep. `all` lists the open sessions. */
+  /** Yields the sessions for this tick. `all` lists the open sessions. A session stays due for the next tick
+   *  in four cases: it has pending output; its peer has logged in and may be in another region; it has a
+   *  resumable link; or its deadline comes before the next check of all sessions. */
   *take(all: Iterable<Session>, now: Millis): Generator<Session, void> {
     if (now >= this.#sweepsAt) {
       this.#sweepsAt = now + SWEEP_MILLIS;

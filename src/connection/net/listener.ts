@@ -157,8 +157,8 @@ export class Listener implements PortOwner {
     this.driver.planTurn();
     if (!outputBudget.isQueued(begin)) return;
     socket.pause();
-    // Even a paused socket may deliver input, if its peer has closed the connection. That input needs a
-    // session, so begin the session at once. A peer that has closed cannot finish a TLS handshake.
+    // Even a paused socket may deliver input, if its peer has closed the connection. Without TLS, begin the
+    // session at once to read that input. With TLS, just close, because the handshake can no longer finish.
     link.input = (chunk) => {
       if (needsTls) return link.close("Client Closed");
       outputBudget.run(begin, true);

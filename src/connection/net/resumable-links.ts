@@ -26,9 +26,9 @@ type Dialing = Extract<ResumableRequest, { side: "dialer" }>;
 /** Maximum number of accepted links that are disconnected and wait to be resumed. Each keeps its session,
  *  which may hold the whole interest of a region. Above the limit, links are evicted; see excessOf(). */
 const DISCONNECTED_COUNT_MAX = 1_000;
-/** Maximum bytes of unacknowledged and pending output that the disconnected, accepted links hold together.
- *  The link with the most bytes is not counted, so this limit never evicts a lone link whose buffers are
- *  configured to be larger. Checked at each tick. */
+/** Maximum total bytes of unacknowledged and pending output in accepted links that are disconnected. It is
+ *  checked at each tick. The largest link is left out of the total, so that a single link may be configured
+ *  with larger buffers. */
 const DISCONNECTED_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Maximum number of resumable links of leaf nodes. A hub already stops offering resumable links at half this
@@ -224,10 +224,10 @@ export class ResumableLinks {
   }
 }
 
-/** Estimates the round-trip time of the network path alone. PINGs are delayed by load at both ends, so only
- *  the fastest PING counts. Until the first PONG, the session's age is used instead. The kernel's minimum
- *  round-trip time reveals when a resumed link takes a longer path, but it cannot replace the PINGs, because
- *  it measures only as far as the first proxy. */
+/** Estimates the round-trip time of the network path alone. It uses the fastest PING, because load at either
+ *  end delays the others, or the session's age until the first PONG. The kernel's minimum round-trip time
+ *  serves as a lower bound, which reveals when a resumed link takes a longer path. That time alone would not
+ *  do, because it is measured only as far as the first proxy. */
 function distanceOf({ keepalive, progress, startedAt }: Session, now: Millis): Millis {
   return Math.max(keepalive.shortestMillis || now - startedAt, progress.tcp?.shortestRttMillis ?? 0);
 }

@@ -88,9 +88,9 @@ export class ResumableTransport implements Transport, CarriedLink {
   #isFull = false;
   /** When the link lost its connection; NEVER while it has a connection that can send. */
   #disconnectedAt: Millis = NEVER;
-  /** When a connection was lost, and how far the peer had acknowledged by then. It is reset to null once the
-   *  peer acknowledges more, or nothing is outstanding. This keeps a link that makes no progress from
-   *  resuming forever. */
+  /** When a connection was lost, and how many bytes the peer had acknowledged by then. It is used to give up
+   *  on a link that keeps resuming without progress. It becomes null once the peer acknowledges more, or
+   *  nothing is outstanding. */
   #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
   readonly #silence = new SilenceWatch();
   #acknowledgedAt: Millis = 0;
@@ -103,7 +103,7 @@ export class ResumableTransport implements Transport, CarriedLink {
   /** See ResumableRequest. */
   keepsSilentSocket = false;
   readonly chunkBytes = PLAIN_BYTES_MAX;
-  /** Compressing this many chunks takes about the output budget of one turn. */
+  /** The most chunks that one write may offer. Compressing them takes about one turn's time for output. */
   readonly chunksMax = 4;
 
   constructor(
@@ -277,7 +277,7 @@ export class ResumableTransport implements Transport, CarriedLink {
   }
 
   /** Runs the link's timers. Call it several times per second, or at the time that idleUntil() returns.
-   *  `load` comes from ThreadLoad. */
+   *  `load` says how busy this thread is; see ThreadLoad. */
   tick(now: Millis, load = 0): void {
     const { resumeMillisMax, unacknowledgedBytesMax } = this.options();
     if (now - this.#disconnectedAt >= resumeMillisMax)
@@ -325,9 +325,10 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.#afterInput(link, this.#resumable.feed(input, this.#deliver));
   }
 
-  /** Whether the peer has reset the connection while this process may have been paused. The input is then
-   *  discarded: either the peer resumes the link and sends it again, or it has failed over, and newer
-   *  messages have already arrived by another path. Only tunnels reset a socket for that reason. */
+  /** Whether the peer has reset the connection after a long gap in our reads, as when this process was
+   *  paused. The unread input must then be discarded. If the peer resumes the link, it sends that input
+   *  again. If it has failed over, newer messages have already arrived by another path. This applies only to
+   *  tunnels. */
   #isAbandoned(link: Link): boolean {
     if (!this.keepsSilentSocket) return false;
     const [before, now] = [this.#readAt, this.clock.now()];
@@ -339,8 +340,8 @@ export class ResumableTransport implements Transport, CarriedLink {
     // The session may have closed the connection meanwhile.
     if (link !== this.#connection) return;
     this.marks.acknowledge(this.#resumable.acknowledged);
-    // Only the end that sends a gateway's messages needs many compression contexts. Other peers must not be
-    // able to exhaust the pool.
+    // Only the sender of a gateway's messages may take several encoders. Otherwise a peer that dials us could
+    // empty the shared EncoderPool.
     if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
     this.#silence.restart(NEVER);
     if (ending === "closed") return this.giveUp("");
@@ -441,7 +442,8 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.#resumable.isPaused = false;
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
-    // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
+    // The session may resume us while a chunk is being delivered. `hasUnread` is false then, and the loop
+    // that is delivering continues by itself.
     if (this.#resumable.hasUnread)
       this.#afterInput(this.#connection, this.#resumable.readBuffered(this.#deliver));
     if (this.#resumable.isPaused) return;

@@ -5,19 +5,19 @@
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 
 const TICK_MILLIS: Millis = 100;
-/** While the host is at rest, a tick is postponed by up to this time. */
+/** While the host is idle ("at rest"), a tick is postponed by up to this time. */
 const REST_MILLIS: Millis = 900;
-/** If there are more turns than this between two ticks, the rest ends. So under load, ticks are regular, and
- *  the ticker saves the call to idleUntil() after each turn. */
+/** After more turns than this between two ticks, the next tick is no longer postponed. Under load, this saves
+ *  the call to idleUntil() after each turn. */
 const REST_TURNS_MAX = 16;
 
 /** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
  *  before any input is processed. */
 const LATE_MILLIS: Millis = 250;
-/** LATE_MILLIS counts from the end of the last tick, unless that tick took longer than this. If it counted
- *  from the tick's start, a server with little CPU time would always be late, and would run a tick before
- *  each read. SLOW_TICK_MILLIS plus LATE_MILLIS must stay well below REPLACEABLE_MILLIS in
- *  router/sidecar/failover/times.ts. */
+/** LATE_MILLIS is counted from the end of the last tick, or a server with little CPU time would always be
+ *  late and would run a tick before each read. The exception is a tick that took longer than this limit,
+ *  because the process may have been stopped during it. This limit plus LATE_MILLIS must stay well below
+ *  REPLACEABLE_MILLIS in router/sidecar/failover/times.ts. */
 const SLOW_TICK_MILLIS: Millis = 750;
 
 export interface TickerHost {
@@ -41,9 +41,9 @@ export class Ticker {
   busyMillis: Millis = 0;
   #busyUntil: Millis = 0;
   #cancel = (): void => {};
-  /** It is null while the ticker is stopped. */
+  /** The callback that runs after each regular tick; null while the ticker is stopped. */
   #everyTick: ((now: Millis) => void) | null = null;
-  /** When the next tick is due without a rest, and by how much it is postponed. */
+  /** When the next tick would normally be due, and by how much it is postponed because the host is idle. */
   #regularAt: Millis = 0;
   #restMillis: Millis = 0;
   /** The turns since the last regular tick. */
@@ -87,8 +87,8 @@ export class Ticker {
     });
   }
 
-  /** Call it after each turn. Postpones the next tick while the host is at rest, and brings it forward again
-   *  when the rest ends. */
+  /** Call it after each turn. Postpones the next tick while the host is idle, and brings it forward again
+   *  when the host has work to do. */
   review(): void {
     if (++this.#turns > REST_TURNS_MAX) this.#mayRest = false;
     const [now, regularAt] = [this.clock.now(), this.#regularAt];

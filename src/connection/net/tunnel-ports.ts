@@ -32,8 +32,8 @@ class TunnelListener extends Listener {
   }
 }
 
-/** The TLS context of a loopback listener. It admits only a peer that holds the loopback hop's key, and
- *  ignores the validity dates of the peer's certificate; see appliance/server-certificate.ts. */
+/** The TLS context of a listener for the co-located nats-server. It admits only a peer with the pinned key,
+ *  and ignores the validity dates of that peer's certificate; see appliance/server-certificate.ts. */
 class LoopbackTls extends TlsContext {
   constructor(key: string, ca: string, hosts: readonly string[]) {
     const [cert, pinned] = [issue(key, "leaf", hosts), [keyDigestOf(new X509Certificate(ca))]];

@@ -18,8 +18,8 @@ export function tunnelSocket(name: string, folder = TUNNELS_FOLDER): string {
   return `${folder}/${name}/admin.sock`;
 }
 
-/** Returns the path of the file in which `isthmus tunnel run` records why it is in bypass. It writes this
- *  file instead of listening on `socket`. */
+/** Returns the path of the file in which `isthmus tunnel run` records why the nats-server is bypassing the
+ *  tunnel. In that case it writes this file instead of listening on `socket`. */
 export function bypassNoteOf(socket: string): string {
   return `${socket}.bypass`;
 }

@@ -193,7 +193,7 @@ class WebSocketLink extends Link {
       data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),
       close: () => session.close("Client Closed"),
-      // Each frame costs as much as a line, even an empty one.
+      // Each frame, even an empty one, counts as one line towards the session's limit for this turn.
       mayContinue: () => --session.linesLeft > 0,
       messageBytesMax: () => (session.isUnauthenticated ? S2_UNKNOWN_BLOCK_BYTES_MAX : MESSAGE_BYTES_MAX),
     });

@@ -80,7 +80,7 @@ interface SessionFastPath {
   onMaxMessages(subscription: { readonly delivered: number }): void;
 }
 
-/** A row of the interest store whose holder is one of the kinds in InterestKind. */
+/** One subscription in the interest store. InterestKind lists who may hold it. */
 export interface Interest extends InterestRow {
   holder: InterestKind;
 }
@@ -92,9 +92,9 @@ export interface SharedInterest {
   add(interest: Interest): number;
   /** Like add(), but also returns 0 if the owner already has a row with this pattern, queue and holder. */
   addOnce(interest: Interest): number;
-  /** Lets the batch reader store a gateway's next interest lines without a queue group, and returns the
-   *  number of bytes read. Reads nothing if the account has leaf nodes, because each line must then be passed
-   *  on to them. `room` is the maximum that the new rows may cost; see InterestBatchReader. */
+  /** Stores a gateway's next non-queue interest lines in one batch, and returns the number of bytes read.
+   *  Reads nothing if the account has leaf nodes, because each line must then be passed on to them. `room` is
+   *  how much of the interest budget the new rows may use; see InterestBatchReader. */
   receiveInterest(owner: number, room: number): number;
   /** Removes a row. Set `isSilent` if another member of the same queue group is removed next: only that later
    *  removal then advertises the new weight. */

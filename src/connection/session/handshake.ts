@@ -92,8 +92,8 @@ export abstract class Handshake<
     this.session.close("Authentication Failure", "Authorization Violation");
   }
 
-  /** An unauthenticated peer gets an authorization error for every fault but a long line. Source: gateway.md
-   *  §1.4. */
+  /** Closes an unauthenticated connection whose input is invalid. The -ERR reports an authorization
+   *  violation, unless the line was too long. Source: gateway.md §1.4. */
   refuseFault(): void {
     const { fault } = this.session.reader;
     if (fault === "line-too-long") this.session.closeForFault(fault);

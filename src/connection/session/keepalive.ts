@@ -25,7 +25,7 @@ interface Output {
   readonly blockedSince: Millis;
 }
 
-/** Returns the output position at which all protocol lines written so far will have been sent. */
+/** Returns the output position at which all control lines written so far will have been sent. */
 export function endOfLines({ egress }: Output): number {
   return egress.sentBytes + egress.bytesBeforeLines;
 }
@@ -51,8 +51,8 @@ export class Keepalive {
   /** The number of PINGs sent on this connection, and the number of PONGs received. */
   pings = 0;
   pongs = 0;
-  /** The sequence number of the last PING that was sent with `syncs`; see asked(). Its PONG confirms that the
-   *  peer has read all earlier output. */
+  /** The sequence number of the last PING whose PONG must confirm that the peer has read all earlier output;
+   *  see asked(). */
   #syncPing = 0;
   /** The sequence number of the PING whose delay is being measured for monitoring; 0 for none. One PING is
    *  timed at a time. Its PONG is recognized by counting, so it may arrive after further PINGs were sent. */
@@ -113,8 +113,8 @@ export class Keepalive {
     return "ping";
   }
 
-  /** Counts a PING that was written, by the keepalive or for any other reason. With `syncs`, `isSynced` is
-   *  false until the peer answers this PING. That answer shows that the peer has read all earlier output. */
+  /** Counts a PING that was written, for any reason. Pass `syncs` to learn when the peer has read all earlier
+   *  output: `isSynced` is then false until the peer answers this PING. */
   asked(syncs = false): void {
     this.pings++;
     if (syncs) this.#syncPing = this.pings;
@@ -132,7 +132,7 @@ export class Keepalive {
     this.#pingSentAt = NEVER;
   }
 
-  /** Records that the transport has taken all protocol lines, PING included. */
+  /** Records that the transport has taken all control lines, including the PING. */
   flushed(now: Millis): void {
     if (this.#pingSentAt === NEVER && this.#unanswered > 0) this.#pingSentAt = now;
     if (this.#timedPing !== 0) this.#timedSentAt = Math.min(this.#timedSentAt, now);

@@ -74,10 +74,10 @@ export class PasswordChecks {
     };
   }
 
-  /** Like checkFor(), but a password that has matched before needs no further check. Otherwise wrong
-   *  passwords from a region's own address, such as that of a load balancer, would delay the region's logins
-   *  beyond their timeout. Do not use it for clients: the quick answer lets a peer test guesses as fast as if
-   *  the password were stored in plain text. */
+  /** Like checkFor(), but accepts a password at once if it has matched before. Without this shortcut, an
+   *  attacker who shares a region's address, as behind a load balancer, could delay the region's logins until
+   *  they time out. Do not use it for clients: the quick answer lets a peer test guesses as fast as if the
+   *  password were stored in plain text. */
   checkForGateway(from: Waiter): AskPassword {
     const check = this.checkFor(from);
     return (given, wanted) => {

@@ -221,19 +221,19 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     return id;
   }
 
-  /** Closes the connection if the peer makes us write protocol lines, such as PONGs, but does not read them.
-   *  Call it after writing control lines. */
+  /** Closes the connection if the peer makes us write control lines, such as PONGs, but does not read them.
+   *  Call it after writing such lines. */
   enforcePendingMax(): void {
-    // Messages in the queue are not counted here: it has its own limits.
+    // Queued messages are not counted here, because the queue has its own limits.
     const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
     if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
       this.close("Slow Consumer (Pending Bytes)", null, true);
   }
 }
 
-/** Less input than this is read as quickly by the slow path. */
+/** The minimum input for trying the fast path. The slow path reads shorter input just as quickly. */
 const WORTH_BYTES = 16;
-/** Maximum number of messages between two attempts. All messages in between take the slow path. */
+/** The most messages that take the slow path before the fast path is tried again. */
 const PAUSE_MAX = 7;
 
 /** Decides whether trying the fast path is worthwhile. The fast path is skipped for very short input, and is

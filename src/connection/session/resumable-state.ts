@@ -31,13 +31,13 @@ export type ResumableRequest = {
   readonly options: () => ResumableOptions;
   /** Says which accounts' messages the link carries; see carriedBy() in wan/compression/line-owners.ts. */
   readonly carries: Carries;
-  /** Reserves the resources for receiving on a new link, and returns the resulting limits. `release` is
-   *  called when the link ends. It is absent if this end receives no messages. */
+  /** Reserves the resources for receiving on a new link. Returns the resulting limits, and a `release`
+   *  function that is called when the link ends. `reserve` is absent if this end receives no messages. */
   readonly reserve?: () => Limits & { release?(): void };
-  /** If true, the link keeps its socket open while the peer is silent, as plain TCP does. The session can
-   *  then distinguish a dead peer, whose socket is reset, from a paused peer, but it must limit the wait
-   *  itself. If this process was paused, such a link also discards the input of a socket that has been
-   *  reset. */
+  /** If true, the link keeps its socket open while the peer is silent, as plain TCP does, and the session
+   *  must limit the wait itself. This lets the session tell a dead peer, whose socket is reset, from a paused
+   *  one.
+   *  Such a link also discards its unread input if the socket was reset while this process was paused. */
   readonly keepsSilentSocket?: boolean;
 } & (
   | {

@@ -29,8 +29,8 @@ export interface RoutedReply extends Pick<ReplyPath, "prefixBytes" | "leaf"> {
   /** The number of echoes that are still expected. An echo is a response that we sent to the requester's
    *  cluster, and that this cluster forwards back to us for other subscribers. */
   echoesDue: number;
-  /** The gateway to which the response was sent; only messages from its region count as echoes. It is null if
-   *  the reply subject is an inbox, and messages from any region then count as echoes. */
+  /** The gateway to which the response was sent. Only messages from its region count as echoes. For an inbox
+   *  subject it is null, which means that an echo may come from any region. */
   echoesFrom: string | null;
 }
 

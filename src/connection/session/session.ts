@@ -64,8 +64,8 @@ export abstract class Session {
   readonly log: Log;
   readonly counters = makeCounters();
   readonly keepalive: Keepalive;
-  /** The routing prefixes that we removed from the reply subjects of requests to this client or hub. A spoke
-   *  needs no entry, because it gets reply subjects with their prefix. */
+  /** The routing prefixes that we removed from the reply subjects of requests to this client or hub. It stays
+   *  empty if the peer is a spoke, because spokes receive reply subjects with their prefix. */
   readonly prefixed = new RoutedReplies();
   startedAt: Millis = 0;
   lastActivity: Millis = 0;
@@ -81,8 +81,8 @@ export abstract class Session {
   ended = false;
   /** Bytes that were pending when the transport closed. They are lost. */
   lostBytes = 0;
-  /** Messages from this connection are not sent to connections with the same origin. "" means that only this
-   *  connection itself is excluded. */
+  /** Identifies where this connection's messages come from, to prevent loops. They are never sent to a
+   *  connection with the same key. If it is "", they are withheld only from this connection itself. */
   originKey = "";
   /** Set to request TLS. The driver then flushes pending bytes, starts TLS and calls tlsEstablished(). */
   wantsTls = false;
@@ -97,8 +97,8 @@ export abstract class Session {
   readonly pendingAge = new PendingAge();
   /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
   readonly progress = new LinkProgress();
-  /** Whether the peer is a region or leaf node that is restricted by an allow list. A backlog of messages for
-   *  such a peer never makes us pause their senders. */
+  /** Whether the peer is a region or leaf node that is restricted by an allow list. If such a peer reads
+   *  slowly, we never pause the connections that send messages to it. */
   isUntrusted = false;
   readonly source = new MessageSource();
   /** If true, input is read in small chunks, and other connections are read in between. */

@@ -32,7 +32,7 @@ export type ServerNames = readonly [name: string] | readonly [name: string, host
 export interface SecureSocket {
   readonly authorized: boolean;
   getPeerX509Certificate?(): X509Certificate | undefined;
-  /** With false, Bun's sockets return the whole chain: the opposite of node:tls. */
+  /** With the argument false, Bun's sockets return the whole chain. In node:tls, that takes true. */
   getPeerCertificate?(isAbbreviated: false): ChainLink | null | undefined;
   getCipher(): { readonly name?: string | null; readonly standardName?: string | null } | undefined;
   getTLSVersion(): string | null;
@@ -108,9 +108,9 @@ export class TlsContext {
     return this.#notAfter;
   }
 
-  /** Options for Bun.connect, with the same certificate as `server`. Bun can verify only one name, and
-   *  accepts no wildcard certificate for a name of two labels. So if there are two names, or the name has two
-   *  labels, Bun is told to leave the connection open, and refusalOfServer() decides. */
+  /** Options for Bun.connect, with the same certificate as `server`. Bun's check of the server's name fails
+   *  us in two cases: it takes only one name, and it accepts no wildcard for a name of two labels, such as
+   *  `a.b`. In those cases Bun is told to leave the connection open, and refusalOfServer() decides. */
   client([serverName, other = serverName]: ServerNames): TLSOptions {
     const options = this.verifiedClient(serverName);
     const canBunDecide = other === serverName && !TWO_LABELS.test(serverName);
@@ -122,10 +122,10 @@ export class TlsContext {
     return { ...bunOptions(this.#options), serverName, rejectUnauthorized: !this.#options.insecure };
   }
 
-  /** Client options for a WebSocket. Bun passes the peer's certificate only to checkServerIdentity, which
-   *  replaces Bun's own check of the name. Bun calls that function only for certificates that verify. Without
-   *  the call we cannot compare pins, so the peer is then refused if any are configured. Call `refusal` once
-   *  the connection is open: it returns the reason to close it, or null. */
+  /** Client options for a WebSocket. Call `refusal` once the connection is open: it returns the reason to
+   *  close it, or null. Bun shows us the peer's certificate only in checkServerIdentity, and calls that only
+   *  for certificates that verify. So if keys are pinned, a peer whose certificate does not verify is
+   *  refused. */
   webSocketClient(names: ServerNames): { readonly tls: TLSOptions; refusal(): string | null } {
     const { pinned, insecure, ca } = this.#options;
     let refusal = pinned.length === 0 ? null : NOT_PINNED;

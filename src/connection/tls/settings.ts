@@ -11,7 +11,8 @@ export type HandshakeFirst = boolean | Millis;
 
 /** A listener's TLS settings. */
 export interface ListenerTls {
-  /** It is null without TLS. Each handshake uses the context's current certificate. */
+  /** The listener's TLS context, or null without TLS. Each handshake uses the context's current
+   *  certificate. */
   readonly context: TlsContext | null;
   readonly handshakeFirst: HandshakeFirst;
   /** Whether clients that do not start TLS are accepted unencrypted. The default is false. It has no effect

@@ -51,19 +51,21 @@ export function unsupportedInChain({ cert, ca }: TlsFiles): string | null {
 function unsupportedInAny(certificate: X509Certificate): string | null {
   if (!hasKnownKey(certificate)) return "has an unknown type of key";
   if (hasWeakKey(certificate)) return "has an RSA key of less than 1024 bits";
-  // BoringSSL refuses every IP address under a constraint, and matches the other kinds by other rules.
+  // If a CA has name constraints for IP addresses, BoringSSL refuses every address. It also matches the other
+  // kinds of non-DNS names differently from Go.
   const subtrees = childrenOf(extensionOf(certificate, "nameConstraints")).flatMap(childrenOf);
   if (subtrees.some((subtree) => childrenOf(subtree)[0]?.tag !== DNS_NAME_TAG))
     return "has name constraints for something other than DNS names, such as IP addresses";
-  // BoringSSL accepts such a root as a CA, and Go does not.
+  // BoringSSL accepts a root that has keyCertSign but no basic constraints as a CA, and Go does not.
   const signsCertificates = ((keyUsageOf(certificate) ?? 0) & KEY_CERT_SIGN) !== 0;
   if (signsCertificates && extensionOf(certificate, "basicConstraints") === undefined)
     return "has the key usage keyCertSign without basic constraints";
   return reliesOnAnyPurpose(certificate) ? ANY_PURPOSE : null;
 }
 
-/** Go tries each CA with the issuer's name. BoringSSL also compares key identifiers, and can mistake a
- *  certificate that is named like its CA for a self-signed one. */
+/** Returns why BoringSSL would not find the certificate's CA, or null if it would. Go simply tries each CA
+ *  with the issuer's name. BoringSSL also compares key identifiers, and can mistake a certificate that is
+ *  named like its CA for a self-signed one. */
 function wrongIssuerOf(certificate: X509Certificate, all: readonly X509Certificate[]): string | null {
   if (certificate.verify(certificate.publicKey)) return null;
   if (!certificate.ca && certificate.subject === certificate.issuer) return "has the same subject as its CA";
@@ -72,12 +74,12 @@ function wrongIssuerOf(certificate: X509Certificate, all: readonly X509Certifica
   return isFound ? null : "has an issuer or authority key identifier that does not match its CA";
 }
 
-/** The content of a bit string begins with its number of unused bits. */
+/** Returns the first byte of the key usage flags. In DER, it follows a byte that counts the unused bits. */
 function keyUsageOf(certificate: X509Certificate): number | undefined {
   return extensionOf(certificate, "keyUsage")?.content[1];
 }
 
-/** Bun's `keyUsage` lists the extended key usages. */
+/** Despite its name, Bun's `keyUsage` lists the extended key usages. */
 function reliesOnAnyPurpose({ keyUsage: purposes = [] }: X509Certificate): boolean {
   return purposes.includes(PURPOSES.any) && PURPOSES.needed.some((oid) => !purposes.includes(oid));
 }

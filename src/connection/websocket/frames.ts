@@ -123,7 +123,7 @@ export class FrameReader {
   #lengthOf(length: number): number {
     if (length < 126) return length;
     const view = new DataView(this.#header.buffer);
-    // Lengths that a number cannot represent exactly are far above every limit.
+    // Number() may round a huge length, which is harmless, because such a length exceeds every limit.
     return length === 126 ? view.getUint16(2) : Number(view.getBigUint64(2));
   }
 

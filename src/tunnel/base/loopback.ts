@@ -9,8 +9,8 @@ import { digest } from "../../lib/digest.ts";
  *  and dial them on their own hosts. The port is privileged so that no ordinary user can listen there. */
 export const LOOPBACK_PORT = 722;
 
-/** A nats-server may not be allowed to bind a privileged port, so it listens on SERVER_PORT instead. That is
- *  safe because it never advertises its loopback address. */
+/** Ports below this number are privileged, and a nats-server may not be allowed to bind them. It then listens
+ *  on SERVER_PORT instead. That is safe because it never advertises its loopback address. */
 const PRIVILEGED_PORTS = 1_024;
 const SERVER_PORT = 7219;
 
@@ -50,8 +50,8 @@ export function hopUrls(hop: LoopbackHop, region: string, count = SPELLINGS): st
   return Array.from({ length: count }, (_, zeros) => `${host}:${"0".repeat(zeros)}${port}`);
 }
 
-/** Whether an address, given as `host` or `host:port`, is in the range that any host uses for its loopback
- *  hop. */
+/** Whether an address, given as `host` or `host:port`, is in 127.192.0.0/10, from which all tunnels take
+ *  their loopback addresses. */
 export function isOnHop(address: string): boolean {
   return IN_RANGE.test(address);
 }

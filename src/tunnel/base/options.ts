@@ -6,8 +6,8 @@ import type { Millis } from "../../lib/clock.ts";
 import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {
-  /** The loopback hop to the co-located nats-server, or null if the tunnel runs on a dedicated host. `hosts`
-   *  and `ports` are used only on a dedicated host. */
+  /** The settings of the loopback connection to the co-located nats-server. It is null on a dedicated host,
+   *  which uses `hosts` and `ports` instead. */
   readonly hop: LoopbackHop | null;
   /** The gateway URLs of the local cluster's nats-servers. */
   readonly clusterUrls: readonly ServerUrl[];

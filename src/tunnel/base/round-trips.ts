@@ -9,7 +9,7 @@ export const WINDOW_MILLIS: Millis = 15_000;
 /** A peer that is silent for this long has a real problem, rather than the brief stall of a busy machine. */
 export const SILENT_MILLIS: Millis = 5_000;
 
-/** Only samples of at least this length are kept, which also limits their number. */
+/** A round trip counts as slow from this length on. Only slow samples are kept, so there are few of them. */
 const KEPT_MILLIS: Millis = 500;
 
 /** How long a slow sample still counts as the current delay. */
@@ -54,8 +54,8 @@ export class RoundTrips {
     return Math.max(this.pendingMillis(now), isFresh ? last.millis : 0);
   }
 
-  /** Returns the second longest delay within WINDOW_MILLIS, counting the unanswered PING. A delay must thus
-   *  occur twice to show here. Returns 0 if there is no slow sample. */
+  /** Returns the second longest delay within WINDOW_MILLIS, so that a single slow PING is ignored. The
+   *  unanswered PING counts as a sample. Returns 0 if there is no slow sample. */
   repeatedMillis(now: Millis): Millis {
     const all = [...this.#recent(now).map(({ millis }) => millis), this.pendingMillis(now)];
     return all.sort((a, b) => b - a)[1] ?? 0;

@@ -19,7 +19,7 @@ export interface SeenName {
 export class SeenNames {
   readonly #all = new Map<string, SeenName>();
 
-  /** `isNew` is called when a name is added, unless the list is full. */
+  /** `isNew` is called for each new name, as long as the list is not full. */
   constructor(private readonly isNew: (name: string, detail: string) => void) {}
 
   note(text: string, detail: string, now: Millis): void {

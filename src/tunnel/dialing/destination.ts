@@ -24,15 +24,14 @@ const AVOIDED_MILLIS: Millis = 30_000;
 /** The sort rank of a failed URL. It is higher than any possible number of connections to a working URL. */
 const AVOIDED_RANK = 2 ** 32;
 
-/** A dial that fails within this time was refused, which is cheap to repeat, so its URL is not avoided.
- *  During a rolling restart, the server at that URL is back soon. Avoiding it would send the connections to
- *  the servers that restart next, where they would break again. */
+/** A dial that fails within this time counts as refused. Its URL keeps its place in the dial order, because
+ *  another try is cheap. During a rolling restart, that server is back soon, and preferring the others would
+ *  send connections to the servers that restart next. */
 const REFUSED_MILLIS: Millis = 500;
 
-/** The interval of fast probing. While the co-located nats-server is down, the tunnel must find it within the
- *  second between its start and its first dial; see server-probe.ts. A region is also probed this often early
- *  in an outage, because the server's dials to a discovered region are refused until the tunnel knows that
- *  the region is back. */
+/** The interval between probes in two urgent cases. A co-located nats-server that starts must be found within
+ *  a second, before its first dial; see server-probe.ts. And early in a region's outage, its return must be
+ *  noticed quickly, because the tunnel refuses the server's dials to a discovered region until then. */
 const PROBE_MILLIS: Millis = 200;
 
 /** An outage counts as recent until this many attempts have failed. */
@@ -41,8 +40,8 @@ const RECENT_OUTAGE_ATTEMPTS = 300;
 /** While the co-located nats-server is down, only one failed probe per minute is logged. */
 const PROBES_PER_LOG_LINE = 60_000 / PROBE_MILLIS;
 
-/** The failures that mean that no peer answered. Behind a proxy or a service mesh, the socket opens even
- *  then, and is closed later. */
+/** The failure reasons which mean that no peer answered. They include closed sockets, because a proxy or a
+ *  service mesh accepts the connection even if nothing is behind it. */
 const UNANSWERED: readonly DownReason[] = ["Dial Failed", "Client Closed", "Read Error", "Stale Connection"];
 
 const HOST_NAME = /^[\w.-]{1,253}$/;
@@ -228,7 +227,8 @@ export class Destination extends ResumableRemote<never> {
       const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
       const isAvoided = now - failedAt < AVOIDED_MILLIS;
       if (isAvoided) return AVOIDED_RANK + failedAt;
-      // A learned URL has no credentials, and our own password may be a hash, which cannot be used to log in.
+      // Prefer the configured URLs. A URL from gossip has no credentials, so we would log in with our own
+      // password, which fails if it is stored as a hash.
       const mayBeRefused = hasLogin && !this.#configured.includes(url);
       return (mayBeRefused ? AVOIDED_RANK / 2 : 0) + (this.#uses.get(urlKey(url))?.size ?? 0);
     };

@@ -11,8 +11,8 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { DialEvents } from "./dial.ts";
 
-/** This many peers per window get a dedicated dial. Each dial holds a file descriptor until the login
- *  timeout, so together they must fit into the reserve in connection/net/descriptors.ts. */
+/** In each time window, this many peers get a dial of their own. Each dial holds a file descriptor until the
+ *  login timeout, so together they must fit into the reserve in connection/net/descriptors.ts. */
 const DEDICATED_DIALS_MAX = 10;
 const WINDOW_MILLIS: Millis = 1_000;
 

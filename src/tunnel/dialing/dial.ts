@@ -44,7 +44,8 @@ export class Dial implements SocketDial {
     private readonly events: DialEvents,
     readonly firstLine: string | null = null,
   ) {
-    // This name selects the TLS settings. The local region's name would select those of the loopback hop.
+    // `remote` selects the TLS settings. The local region's name would select the settings for the loopback
+    // connection to the nats-server, which are wrong for the region's public addresses.
     this.remote = destination.isLocalRegion ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);

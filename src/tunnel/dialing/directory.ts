@@ -10,8 +10,8 @@ import { SeenNames } from "../base/seen-names.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination, type DestinationContext } from "./destination.ts";
 
-/** How long an unlisted region is remembered. A refused region redials every second, but gossip mentions a
- *  region again only when a new connection is made. */
+/** How long to remember a region that the tunnel does not serve, depending on how we heard of it. A refused
+ *  region redials every second, but gossip mentions a region again only when a new connection is made. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
 interface DirectoryContext extends DestinationContext {

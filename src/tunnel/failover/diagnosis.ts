@@ -7,8 +7,8 @@ import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { TunnelFailover } from "./failover.ts";
 
-/** Round-trip times that indicate a local proxy: TCP measures less than `tcp`, while every end-to-end
- *  heartbeat takes more than `heartbeat`. */
+/** A TCP round trip below `tcp`, while every end-to-end heartbeat takes longer than `heartbeat`, indicates
+ *  that the socket ends at a nearby proxy. */
 const LAN_MILLIS = { tcp: 2, heartbeat: 10 } as const;
 
 /** The parts of an outbound connection that the diagnosis examines. */
@@ -26,7 +26,8 @@ export function suspectOf(connection: Evidence): SuspectedHop {
   if (failover.isServerAtFault) return "remote server";
   if (failover.resumedAt > relay.toAcceptor.unansweredSince && progress.tcp?.isStuck) return "mtu";
   const silentProcess = peerTunnel === null ? "remote server" : "remote tunnel";
-  // If another server answers, the network works. A host that acknowledges nothing is down as a whole.
+  // If another server answers, the network works. If our peer's host then acknowledges no TCP segments, the
+  // whole host is down, including its nats-server.
   if (failover.hasOtherAnswered) return progress.tcp?.isStuck ? "remote server" : silentProcess;
   const hasOthers = realUrlsIn(greeting).length > 1;
   // A frozen process does not reset its sockets. If the process has died, its host refuses the next dial.

@@ -2,8 +2,9 @@
 // the same peer, fail over to another server in the region, or close the connection. The local nats-server
 // notices only the last of these.
 //
-// The transitions are in the table in states.ts. This file raises the events and acts on each new state. The
-// peer is whatever answers the dialed socket: usually a remote tunnel, but possibly a nats-server.
+// The transitions are in the table in states.ts. This file applies them and acts on each new state. Events
+// come from its own timers, the dialed socket, the connection and the search for a peer. The peer is whatever
+// answers the dialed socket: usually a remote tunnel, but possibly a nats-server.
 // Specification: docs/develop/protocol/tunnel.md §6.
 
 import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
@@ -67,8 +68,8 @@ export class TunnelFailover implements SocketFailover {
   state: FailoverState = "Connected";
   /** Since when messages have been held, or NEVER while they are being sent. */
   heldSince: Millis = NEVER;
-  /** When the current fault began, which is earlier than it was detected. It is NEVER while messages are
-   *  being sent. */
+  /** When the current fault began, as opposed to when it was detected. It is NEVER while messages are being
+   *  sent. */
   faultSince: Millis = NEVER;
   /** When the peer last recovered from a silence or a disconnect. */
   resumedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -349,9 +350,10 @@ export class TunnelFailover implements SocketFailover {
     session.logIn(connection, now);
   }
 
-  /** Closes the connection at once if its peer is lost and the whole region is down, so that callers get "no
-   *  responders" as they do with gateways. A silent peer is not lost, even if dials are refused: an ICMP
-   *  error from a router looks the same as a refusal. */
+  /** Closes the connection at once if the whole region is down, so that clients get "no responders" as they
+   *  do with plain gateways. This applies only after the peer's socket has failed or the peer was abandoned.
+   *  While the peer is merely silent, refused dials prove nothing: an ICMP error looks the same as a
+   *  refusal. */
   dialFailed(now: Millis): void {
     const outcome = this.#search?.outcome ?? "open";
     const isDown = this.state === "Failed" ? outcome !== "open" : this.wasReset && outcome === "refused";
@@ -441,8 +443,8 @@ export class TunnelFailover implements SocketFailover {
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
       this.relay.toAcceptor.sendHeartbeat(this.sent.mark(), now);
-      // One connection pings the local server on behalf of all its connections. A connection with a backlog
-      // pings it too, because backpressure may be holding the server up.
+      // Ping the local nats-server too. Normally only its oldest working connection does so. A connection
+      // with a backlog always does, because backpressure may be holding the server up.
       if (this.connection.isOldestWorking || this.queue.bytes > 0)
         this.relay.toDialer.sendHeartbeat(() => {}, now);
       this.#heartbeatMessages = this.session.sentMessages;

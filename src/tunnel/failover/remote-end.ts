@@ -75,8 +75,8 @@ export class RemoteEnd {
   serverClosed(now: Millis): void {
     const isFirstReturn = this.#beginReturning(now);
     this.notify("closed");
-    // If messages have already been returned, the unsent ones are older, and returning them now would reorder
-    // them.
+    // Return the messages that were never written to the server, but only if none has been returned yet. They
+    // are older than any returned message, and would otherwise be reordered.
     if (isFirstReturn)
       for (const message of takeUnsentMessages(this.dialed.egress)) this.accepted.egress.bytes(message);
     this.#finish();

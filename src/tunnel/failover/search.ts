@@ -17,8 +17,8 @@ import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { FailoverState } from "./states.ts";
 
 /** The interval between rounds of dials. Rounds overlap, so that a lost SYN or a silent URL causes no delay.
- *  A server in lame duck mode may be the only one for minutes, so that search slows down after
- *  URGENT_MILLIS. */
+ *  A search for the replacement of a server in lame duck mode may find none for minutes, so it uses the slow
+ *  interval after URGENT_MILLIS. */
 const ROUND_MILLIS = { urgent: 250, slow: 2_000 } as const;
 const URGENT_MILLIS: Millis = 5_000;
 
@@ -31,15 +31,16 @@ const PENDING_MILLIS: Millis = 1_000;
 const OTHERS_PER_ROUND = 2;
 const PEER_DIALS_MAX = 4;
 
-/** A URL may lead to a load balancer, so a single dial proves little. The current peer is abandoned only
- *  after this many dials have missed it, and a region with one URL counts as down only after this many have
- *  failed. All dials after the first are made in parallel. */
+/** How many dials it takes to judge a URL, which may lead to a load balancer. The current peer is abandoned
+ *  only after this many dials have not reached it. Likewise, a region with one URL is down only after this
+ *  many have failed. All dials after the first are made in parallel. */
 const BALANCED_DIALS = 8;
 
 /** The current peer gets this much more time to answer than another peer needed. */
 const GRACE_MILLIS: Millis = 800;
 
-/** How long a candidate's socket remains usable. By default, an acceptor waits 2 s for the CONNECT. */
+/** How long the socket to a possible new peer remains usable. By default, that peer waits 2 s for our
+ *  CONNECT. */
 const CANDIDATE_MILLIS: Millis = 1_000;
 
 /** If an attempt to resume the link has no result within this time, the search starts again. */
@@ -76,8 +77,8 @@ export class PeerSearch {
   /** The times of the first and the latest answer in an unbroken series of answers from other peers. The
    *  network is known to have worked in between. */
   #answers: { readonly firstAt: Millis; readonly lastAt: Millis } | null = null;
-  /** The number of dials to the peer's URL that have missed the peer, counted from the first one that reached
-   *  a different process. */
+  /** The number of dials to the current peer's URL that did not reach that peer. Counting starts when a
+   *  different process answers there. */
   #misses = 0;
 
   /** Begins the first round. */
@@ -159,9 +160,9 @@ export class PeerSearch {
     return this.failover.isRedialingPeer ? others : [...others, url];
   }
 
-  /** Filters out the URLs at which the login would be refused. A URL from gossip has no credentials, so it is
-   *  dialed with our own. That fails if the region expects different ones, which the current peer's URL
-   *  reveals. */
+  /** Removes the URLs at which our login would be refused. A URL from gossip has no credentials, so we would
+   *  log in there with our own. If the current peer's URL has different credentials, the region evidently
+   *  expects those instead. */
   #usable(urls: readonly ServerUrl[]): readonly ServerUrl[] {
     const { dial, tunnel } = this.session;
     const accepted = loginFor(dial.url, tunnel.options);
@@ -181,7 +182,8 @@ export class PeerSearch {
       this.#peerDials.delete(dial);
       this.#dialFailed(first.url, failure, now);
       if (failure.kind === "timeout") return;
-      // A refusal proves something only after another peer has shown that the network works.
+      // A failed dial shows that the peer is down only if the network worked, that is, if another peer had
+      // already answered when the dial began.
       const isProof = dialedAt >= (this.#answers?.firstAt ?? NEVER);
       if (isProof && this.#candidate !== null) this.#peerIsUnreachable(this.#candidate.session, now);
       else if (this.#misses > 0) this.#missed(now);
@@ -195,7 +197,8 @@ export class PeerSearch {
     if (session.hasPeerOf(next) && failover.isRedialingPeer) return this.#peerAnswered(next, now);
     next.reset("Client Closed");
     const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
-    // If the name is the same, the peer has restarted. Otherwise it may be healthy behind a load balancer.
+    // A new process with the peer's name means that the peer has restarted. With another name, a load
+    // balancer may have chosen a different server while the peer is still healthy.
     if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
     else if (failover.isRedialingPeer && failover.mayLeavePeer(now)) this.#missed(now);
   }
@@ -277,8 +280,8 @@ export class PeerSearch {
   }
 }
 
-/** Dials the session's peer once, and resumes the link on the new socket if `isNeeded` still returns true. It
- *  replaces a socket that may be stalled while messages continue to be sent. */
+/** Replaces a socket that may be stalled, without holding messages. Dials the session's peer once, and
+ *  resumes the link on the new socket if `isNeeded` still returns true. */
 export function replaceSocket(
   destination: Destination,
   session: GreetedSession,

@@ -8,20 +8,21 @@ import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
-/** The memory limit for returned messages, which is far more than a link can have in flight. Messages over
- *  the limit are dropped and counted as unconfirmed. */
+/** The memory limit for undelivered messages that the remote tunnel returns. It is far more than a link can
+ *  have in flight. Messages over the limit are dropped and counted as unconfirmed. */
 const RETURNED_BYTES_MAX = 128 * 1024 * 1024;
 
 export class SentMessages {
-  /** Whether the remote tunnel has reported that its server read every message that was not returned. */
+  /** Whether the remote tunnel has reported that its server read all our messages, apart from those that the
+   *  tunnel sent back to us. */
   isDelivered = false;
-  /** The number of sent messages that have been confirmed, or settled by an earlier failover. */
+  /** The number of sent messages that are accounted for, either by a PONG or by an earlier failover. */
   #confirmed = 0;
   /** The position in the output at which the unconfirmed messages begin. */
   #confirmedBytes = 0;
   #returnedMessages = 0;
   #returnedBytes = 0;
-  /** It becomes false when a returned message is dropped for lack of memory. */
+  /** Whether all returned messages so far have fit into RETURNED_BYTES_MAX. */
   #hasRoom = true;
 
   constructor(
@@ -43,7 +44,7 @@ export class SentMessages {
     };
   }
 
-  /** The number of bytes sent, without the fragments of messages that are still in flight. A PING does not
+  /** The number of bytes sent, excluding the fragments of messages that are only partly sent. A PING cannot
    *  confirm such a message, so its fragments count as coming after the PING. */
   get #bytesBeforeInFlight(): number {
     const { sentBytes } = this.session.egress;

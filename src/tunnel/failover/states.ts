@@ -1,5 +1,6 @@
-// The failover state machine of an outbound connection, as a table. failover.ts raises the events and acts on
-// the states. Specification: docs/develop/protocol/tunnel.md §6.
+// The failover state machine of an outbound connection, as a table. TunnelFailover.on() in failover.ts
+// applies it. Events are raised by failover.ts, search.ts, ../connection.ts and ../sockets/dialed-session.ts.
+// Specification: docs/develop/protocol/tunnel.md §6.
 
 /**
  * Messages are sent only in the first two states, and are held in the queue in all others.
@@ -37,7 +38,8 @@ export type FailoverState =
  * - FailedOver: the session has taken over the socket to that peer.
  * - Confirmed: the new peer has accepted the login.
  * - Down: no server in the region accepts connections.
- * - Late: the state's time limit has expired.
+ * - Late: the state's time limit has expired. In Settling, this is not a failure: the wait for the old
+ *   server's messages is over, and the connection becomes Connected.
  */
 export type FailoverEvent =
   | ("leaving" | "stopped")

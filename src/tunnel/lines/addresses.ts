@@ -15,7 +15,7 @@ export function hasAddresses(info: Fields): boolean {
   return info.has("gateway_urls") || info.has("gateway_url");
 }
 
-/** Returns the URLs in the INFO as `host:port`, except for loopback hop addresses. */
+/** Returns the URLs in the INFO as `host:port`, except for the loopback addresses of co-located tunnels. */
 export function realUrlsIn(info: Fields): string[] {
   return gatewayInfo(info).urls.filter((url) => !isOnHop(url));
 }

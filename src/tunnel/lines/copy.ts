@@ -1,4 +1,4 @@
-// Copies a parsed message or protocol line to the output of the other socket. Input in nats-server's own
+// Copies a parsed message or control line to the output of the other socket. Input in nats-server's own
 // format is copied unchanged. Anything else is normalized to an upper-case verb and single spaces, because
 // the WAN queue parses the output again and expects that format.
 
@@ -68,7 +68,7 @@ export function takeUnsentMessages(egress: Egress): Uint8Array[] {
   return messages;
 }
 
-/** @hot Appends the protocol line in `frame` to `egress`. `op` must be +OK, RS+, RS-, A+ or A-. */
+/** @hot Appends the control line in `frame` to `egress`. `op` must be +OK, RS+, RS-, A+ or A-. */
 export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
   const verb = VERBS[op]!;
   const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);

@@ -26,7 +26,7 @@ export class TunnelAccount {
   messages = 0;
   /** The payload bytes forwarded, including headers. */
   bytes = 0;
-  /** The bytes forwarded, including protocol lines, before compression and TLS. */
+  /** The bytes forwarded, including control lines, before compression and TLS. */
   wireBytes = 0;
   /** The number of denied messages by rule name, or null if none has been denied. */
   denied: Map<string, number> | null = null;
@@ -105,7 +105,7 @@ export class TunnelAccounts {
     return account;
   }
 
-  /** Advances the account's interest mode for a protocol line from the accepting nats-server. */
+  /** Advances the account's interest mode for a control line from the accepting nats-server. */
   heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
     const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
     if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);

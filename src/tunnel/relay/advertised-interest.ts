@@ -35,8 +35,8 @@ const [PLAIN, GROUP] = [0, 1];
 const [ALL, GROUPS] = [0b11, 0b10];
 
 /**
- * Flags that are stored in a row's weight. Its tag holds the number of failovers at the time when the
- * acceptor last sent the subscription.
+ * The flags of a subscription, which are kept in the `weight` field of its row. The row's `tag` field says
+ * how many failovers had happened when the accepting nats-server last sent the subscription.
  *
  * - ADVERTISED: the dialer currently knows the subscription.
  * - PASSED: it is an allowed non-queue subscription, which is charged to a separate memory budget.
@@ -58,8 +58,8 @@ export interface InterestScope {
 }
 
 export class AdvertisedInterest implements InterestOwner {
-  /** The accounts with a denied subscription or a queue group that there was no room to store. A change of
-   *  their rules requires a new connection. */
+  /** The accounts for which a denied subscription or a queue group could not be stored, for lack of room. If
+   *  their rules change, the connection must be replaced. */
   readonly forgotten = new Set<TunnelAccount>();
   readonly region: string;
   #health: ConnectionHealth = ConnectionHealth.Good;
@@ -74,7 +74,7 @@ export class AdvertisedInterest implements InterestOwner {
   /** The accounts that have ever had a row, by ID. */
   readonly #accounts = new Map<number, TunnelAccount>();
   readonly #charges: readonly [correctable: Charge, passed: Charge];
-  /** A bit mask of the row classes that still need to be reviewed. */
+  /** Which rows still need to be reviewed, as a bit mask of PLAIN and GROUP. */
   #dueMask = 0;
   #isReviewing = false;
   #isClosed = false;
@@ -83,8 +83,7 @@ export class AdvertisedInterest implements InterestOwner {
   readonly #line: InterestRow;
   readonly #untracked: UntrackedInterest;
 
-  /** `permanentGap` is a reason why the stored interest will be incomplete for the whole life of the
-   *  connection, or null. */
+  /** `permanentGap` says why this connection will never store all of its interest, or is null if it can. */
   constructor(
     private readonly cache: TunnelInterestCache,
     private readonly scope: InterestScope,
@@ -205,8 +204,9 @@ export class AdvertisedInterest implements InterestOwner {
     this.#review(GROUPS);
   }
 
-  /** Withdraws the subscriptions that consumers deliver to, until setReachable() is called. Returns false if
-   *  the stored interest is incomplete. Only closing the connection can then stop the consumers. */
+  /** Pauses JetStream consumers until setReachable() is called, by withdrawing the subscriptions that they
+   *  deliver to. Returns false if the stored interest is incomplete, in which case only closing the
+   *  connection can stop them. */
   setUnreachable(): boolean {
     this.#isUnreachable = true;
     return this.#deliveries.isEmpty || this.#suspendDeliveries();

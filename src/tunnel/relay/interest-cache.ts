@@ -8,8 +8,8 @@ import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
 import type { TunnelHost } from "../base/host.ts";
 
-/** The limits of one slice. Most steps take a microsecond, but matching a subject against an account with
- *  very many wildcard subscriptions can take milliseconds. */
+/** The limits of one slice of a long task, in steps and in time. Most steps take a microsecond, but matching
+ *  a subject against an account with very many wildcard subscriptions can take milliseconds. */
 const SLICE_STEPS = 4_096;
 const SLICE_MILLIS: Millis = 5;
 
@@ -20,7 +20,7 @@ export type ConnectionHealth = (typeof ConnectionHealth)[keyof typeof Connection
 /** What the cache needs from each connection's AdvertisedInterest. */
 export interface InterestOwner {
   readonly region: string;
-  /** It is Down for any connection on which the local nats-server cannot send messages. */
+  /** How well the connection delivers messages. It is Down if the local nats-server cannot send on it. */
   readonly health: ConnectionHealth;
   isAdvertised(row: number): boolean;
   /** Called when the queue groups of other connections have changed. */
@@ -70,9 +70,9 @@ export class TunnelInterestCache {
     return false;
   }
 
-  /** Advertises the row's queue group again on the connections that had withdrawn it in favor of this row.
-   *  This cannot wait for the next tick, because a nats-server drops messages for a group that no region
-   *  has. */
+  /** Call it when this row can no longer serve its queue group. Other connections that had withdrawn the same
+   *  group advertise it again. This cannot wait for the next tick, because a nats-server drops messages for a
+   *  group that no region has. */
   restoreOthers(account: number, row: number): void {
     const { store } = this;
     const others: number[] = [];
@@ -81,9 +81,9 @@ export class TunnelInterestCache {
     for (const other of others) this.owners.get(store.rowOwner(other))?.reviewRow(account, other);
   }
 
-  /** Schedules an immediate review of all queue groups. A failed connection may close before the next regular
-   *  tick. If other connections had withdrawn groups in its favor, no region would have those groups until
-   *  then. */
+  /** Schedules an immediate review of all queue groups. Other connections may have withdrawn groups because
+   *  this one served them better. If it closed before the next regular tick, no region would offer those
+   *  groups until that tick. */
   healthChanged(): void {
     this.haveGroupsChanged = true;
     this.host.world.wakeIn?.(1);

@@ -20,7 +20,7 @@ export class Pings {
   #received = 0;
   /** The unanswered heartbeats, oldest first, with their sequence numbers. */
   #own: { readonly number: number; readonly answered: () => void }[] = [];
-  /** The number of PONGs that the sender is still waiting for. */
+  /** The number of forwarded PINGs whose PONG the sending nats-server is still waiting for. */
   #expected = 0;
 
   constructor(

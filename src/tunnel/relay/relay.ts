@@ -35,7 +35,7 @@ const CROSSINGS = {
 export interface RelayContext extends TunnelContext {
   readonly interestCache: TunnelInterestCache;
   readonly directory: Pick<Directory, "heard" | "unlisted">;
-  /** These two observe the messages that the local nats-servers send in the system account. */
+  /** `serverProbe` and `departures` observe the local nats-servers' messages in the system account. */
   readonly serverProbe: { observe(frame: Frame, now: Millis): void } | null;
   readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
 }
@@ -105,8 +105,9 @@ export class Relay {
     };
   }
 
-  /** Applies the current rules, including to messages that are already queued. Returns false if the dialer's
-   *  interest can only be corrected by a new connection. */
+  /** Applies the current rules, including to messages that are already queued. Returns false if the
+   *  connection must be replaced, because an account's rules changed and some of its interest was not
+   *  stored. */
   reviewRules(now: Millis): boolean {
     const { accounts } = this;
     const changes = accounts.setRules(this.#rules());
@@ -159,7 +160,7 @@ export class Relay {
     else if (to.takesLines) copyLine(op, this.#host.frame, to.egress);
   }
 
-  /** Handles a protocol line other than INFO from the accepting nats-server, and forwards it unless it is
+  /** Handles a control line other than INFO from the accepting nats-server, and forwards it unless it is
    *  interest that must be withheld. */
   passFromAcceptor(op: Op, now: Millis): void {
     const { accounts } = this;
@@ -197,7 +198,8 @@ export class Relay {
     const addresses = isPassed ? addressesTowards(to.side, fields, tunnel.options) : null;
     if (addresses !== null) to.egress.text(lineOf("INFO", fields, addresses));
     else if (to.side === "wan") tunnel.directory.unlisted.note(gateway, "", now);
-    // The dialer's first INFO identifies its server, so it is forwarded without its URLs instead of dropped.
+    // The dialer's first INFO cannot be dropped, because it identifies the server. Forward it without its
+    // URLs.
     else if (to === this.dialed)
       to.egress.text(lineOf("INFO", fields, { gateway_urls: undefined, gateway_url: undefined }));
   }

@@ -77,8 +77,8 @@ export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
   /** The peer's login, or null until it has been accepted. */
   login: TunnelLogin | null = null;
-  /** Reserves memory from the region's budget while a large message arrives. It is null on the cluster
-   *  side. */
+  /** Reserves memory from the region's budget while a large message arrives. It is null if the peer is a
+   *  local nats-server. */
   arriving: UnfinishedMessage | null = null;
   /** Whether the peer of the resumable link has acknowledged nothing for several seconds. */
   isOverdue = false;
@@ -116,9 +116,9 @@ export class AcceptedSession extends TunnelSession {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** Reading also pauses while the WAN queue is at its share of `max_backlog`, while a large message waits
-   *  for memory, and while the login is being decided. The last is needed because a nats-server sends
-   *  messages right after its INFO. */
+  /** Adds three reasons to pause reading: the WAN queue has reached its share of `max_backlog`, a large
+   *  message is waiting for memory, or the login is undecided. A nats-server does not wait for that decision,
+   *  and sends messages right after its INFO. */
   override get awaitsRoom(): boolean {
     const isFull = this.opposite?.egress.queue?.isOverBound === true;
     const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || isFull;
@@ -223,8 +223,8 @@ const LOGIN_STEPS: HandshakeTable<LoginStep, "Open", ActionOf<LoginHandshake>> =
 };
 
 class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
-  /** It is null until the peer has been sent an INFO. Only a tunnel that needs no nats-server may log in
-   *  before that. */
+  /** Called when the peer logs in to open a gateway connection. It is null until the peer has been sent an
+   *  INFO. Before that, only a tunnel may log in: to resume a link, announce a redial or send queries. */
   onLogin: LoginListener | null = null;
 
   startTimer(now: Millis): void {
@@ -263,8 +263,8 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
     else acceptLink(session, null);
   }
 
-  /** Drops the dialed socket, and sends an INFO of the tunnel's own unless the peer already has one. A tunnel
-   *  that needs no nats-server may send its CONNECT without waiting for an INFO. */
+  /** Greets a tunnel whose request involves no nats-server, and drops the dialed socket. Such a peer may log
+   *  in before it has received an INFO, in which case this tunnel sends one of its own. */
   #greetAlone(): void {
     const { connection, egress } = this.session;
     const { options } = this.session.tunnel;

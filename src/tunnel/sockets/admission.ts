@@ -47,7 +47,7 @@ export function refusalAt(
   };
   if (gateway === "") return wrong("only gateways may connect to this port");
   const { hop } = options;
-  // On the loopback hop, the TLS certificate has already authenticated the peer.
+  // The co-located nats-server has already been authenticated by its TLS certificate.
   const isProven = hop !== null && direction === "outbound";
   const refusal = isProven ? null : (hop === null ? loginRefusal : serverRefusal)(options, login, matches);
   if (refusal === "waits") return refusal;

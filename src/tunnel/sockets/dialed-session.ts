@@ -41,10 +41,9 @@ import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
 
-/** Returns how long to wait for the peer's first INFO. A local nats-server sends it at once. Across the WAN,
- *  a service mesh may hold the connection while it waits for the dialer's first byte, by default for up to 10
- *  s. A nats-server waits 45 s and then tries another URL. Our dial must fail before that, or a silent URL
- *  would never be avoided. */
+/** Returns how long to wait for the peer's first INFO. A local nats-server sends it at once, but a service
+ *  mesh on the WAN may delay it by 10 s while it waits for our first byte. The wait must end before the
+ *  dialing nats-server gives up after 45 s, or we would never learn to avoid a silent URL. */
 function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
   if (destination.side === "cluster") return 2_000;
   return firstLine === null ? 12_000 : 8_000;
@@ -145,8 +144,9 @@ export class DialedSession extends TunnelSession implements Successor {
     this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
   }
 
-  /** There is no limit while messages are being returned. The accepted socket must then keep reading, to
-   *  receive the notice `release`, however much is pending for the server. */
+  /** The backpressure limit. It is lifted while undelivered messages are being returned to the dialing
+   *  tunnel, because the accepted socket must then keep reading until that tunnel's notice `release`
+   *  arrives. */
   get unsortedBytesMax(): number {
     return this.connection?.remoteEnd?.isReturning ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
   }
@@ -274,10 +274,10 @@ export class DialedSession extends TunnelSession implements Successor {
     return true;
   }
 
-  /** Counts the unconfirmed messages, unless the close was orderly. After an orderly close by our side, a
-   *  working peer still delivers everything that it was sent. In any other case, only a PONG proves that a
-   *  message has arrived: a remote tunnel acknowledges a message before its server has read it, and discards
-   *  it if the connection turns out to be stale. */
+  /** Counts the messages that may have been lost. None are lost if we closed in an orderly way and the peer
+   *  works. In any other case, only a PONG proves that a message has arrived. A remote tunnel's
+   *  acknowledgement does not, because that tunnel may still discard the message before its server has read
+   *  it. */
   override lost(reason: CloseReason, now: Millis): void {
     const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
     const isOrderly = !hasFailed && !this.abort && this.closing !== "Stale Connection";

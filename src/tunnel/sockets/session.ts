@@ -111,10 +111,9 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     return aliveAt(this, this.core.now()) + SILENT_MILLIS;
   }
 
-  /** Returns the fields of the INFO that was just parsed. If it is malformed, it closes the connection as a
-   *  nats-server would, and returns null. It does the same if the first INFO has an unknown command: that
-   *  INFO cannot simply be dropped, because a nats-server would then take the peer's name from the next
-   *  one. */
+  /** Returns the fields of the INFO that was just parsed. Closes the connection and returns null if the INFO
+   *  is malformed, or if it is the first INFO and has an unknown command. A first INFO cannot simply be
+   *  dropped, because a nats-server would then take the peer's name from the next one. */
   readInfo(which: "first" | "later"): Fields | null {
     const fields = this.readDocument(READERS.INFO);
     if (fields === null) return null;
