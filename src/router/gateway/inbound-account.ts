@@ -31,7 +31,7 @@ export interface InboundAccount {
   messages: number;
   /** Payload bytes, including headers. */
   bytes: number;
-  /** Message bytes including their protocol lines, before compression and TLS. */
+  /** Message bytes including their control lines, before compression and TLS. */
   wireBytes: number;
   /** Messages that had no receiver here. */
   undelivered: number;
@@ -189,8 +189,8 @@ export function changeInboundRules(
     interestSender.writeLine(false, account, KEEPS_OPTIMISTIC, 0, KEEPS_OPTIMISTIC.length, 0);
   // Switch to interest-only. The snapshot cancels every RS- and A- that the region got in optimistic mode.
   if (core.hasAccount(account)) session.switchAccount(account, cause);
-  // A review sends the region the difference between the old and the new rules. A newly added account that
-  // the old rules denied needs no review, because its queue groups are sent along with the snapshot.
+  // review() advertises and withdraws the interest that the change of rules affects. Skip it for a newly
+  // added account that was denied until now: switchAccount() already sends all of its interest.
   const isNew = cause === "account-added" && !hasSnapshot;
   if (!before.isClosed || !isNew) interestSender.review(account, before, hasSnapshot);
 }

@@ -31,7 +31,7 @@ export class InboundMemory {
   }
 
   /** Bytes that the connection holds in addition to those already charged to the budget. An inbound
-   *  connection sends no messages, so its pending output consists of protocol lines. */
+   *  connection sends no messages, so its pending output consists of control lines. */
   get heldBytes(): number {
     const { reader, egress, resumable, accounts } = this.session;
     // While a message waits for room, count only the bytes received: the unused rest of its buffer takes no
@@ -56,8 +56,8 @@ export class InboundMemory {
     this.tables.clear();
   }
 
-  /** @hot Decides whether to buffer the incomplete message in the frame; `bytes` includes its protocol line.
-   *  A message that is not buffered is counted here, as denied or dropped. */
+  /** @hot Decides whether to buffer the incomplete message in the frame; `bytes` includes its control line. A
+   *  message that is not buffered is counted here, as denied or dropped. */
   keeps(bytes: number, now: Millis): boolean {
     const { session } = this;
     // Skip a denied message without buffering its payload, unless an observer needs to see that payload.

@@ -220,8 +220,8 @@ export class GatewayInbound extends ProtocolSession {
 
   /** Handles a message for an account that does not exist here. */
   refuseAccount(name: string): void {
-    // Send no A- once the snapshot has begun. If the account were added again, the remote would ignore its
-    // interest, because the start command is never sent twice (gateway.md §3.7).
+    // Send no A- once the account's snapshot has begun. Only a second snapshot could undo that A- if the
+    // account is added again, and a connection never gets a second one (gateway.md §3.7).
     const mode = this.accounts.get(this.core.accounts.idOf(name))?.mode;
     if (mode === "Transitioning" || mode === "InterestOnly") return;
     if (this.memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
@@ -301,8 +301,8 @@ export class GatewayInbound extends ProtocolSession {
     this.interestSender.continueSlice();
   }
 
-  /** Sends our interest in responses that carry the region's reply tag. Snapshots do not include this
-   *  interest, because it is not in the store. */
+  /** Advertises interest in the responses to our requests to this region, whose reply subjects we mark with a
+   *  tag. Snapshots do not include this interest, because it is not in the store. */
   #sendResponsePatterns(account: number): void {
     if (!this.host.takesResponses(account)) return;
     for (const pattern of this.accounts.state(account).in.responsePatterns)

@@ -34,7 +34,8 @@ const HOLDERS = RECEIVERS.region.interest;
 /** Length of `RS+ ` and of the space after the account. */
 const HEAD_BYTES = 5;
 
-/** WebAssembly searches this many rows for the cost of one subject in a slice's work limit. */
+/** A slice of a snapshot may search only a limited number of subjects. This many rows count as one subject if
+ *  WebAssembly searches them. */
 const ROWS_PER_SUBJECT = 8;
 
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {

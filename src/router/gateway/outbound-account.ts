@@ -15,8 +15,8 @@ export interface OutboundAccount {
   mode: OutboundMode;
   /** The last change of the mode. */
   changed: ModeChange | null;
-  /** If true, we send the remote every subject for which it has sent no RS-. The flag applies only until the
-   *  remote's snapshot is complete. It is false for a peer with gateway_iom, unless that peer has sent A+. */
+  /** Whether, until the remote's snapshot is complete, we send it every subject for which it has sent no RS-.
+   *  For a peer with gateway_iom, it starts as false and becomes true only with an A+. */
   optimistic: boolean;
   noInterest: ReadonlySet<string>;
   plainRows: number;
@@ -24,7 +24,7 @@ export interface OutboundAccount {
   messages: number;
   /** Payload bytes, including headers. */
   bytes: number;
-  /** Message bytes including their protocol lines, before compression and TLS. */
+  /** Message bytes including their control lines, before compression and TLS. */
   wireBytes: number;
   /** Messages that were not sent because the remote has no interest in them. */
   suppressed: number;
@@ -74,9 +74,8 @@ export function shownMode(
   return mode === "Transitioning" ? "Transitioning" : "Optimistic";
 }
 
-/** `#numbers` has two numbers for each account id. The first is the account's row count plus one, and the
- *  second is the time when its snapshot was received. A first number of 0 means that the account is not
- *  stored in this form. */
+/** The entries per account id in `OutboundAccounts.#numbers`. The first is the account's number of interest
+ *  rows plus one, or 0 if the account is not stored there. The second is when its snapshot was received. */
 const NUMBERS = 2;
 
 /** The accounts of an outbound connection. Most accounts become interest-only once and then do not change for

@@ -8,11 +8,12 @@ import type { GatewayOutbound } from "./outbound.ts";
 export class OutboundMemory {
   readonly interest: InterestCharge;
   readonly tables: Charge;
-  /** Pays for interest that the rules deny, which is retained in case a reload allows it. */
+  /** The memory charged for interest that the rules deny. We keep such interest in case a reload allows
+   *  it. */
   readonly withheld: Charge;
-  /** The accounts in which denied interest was discarded because `withheld` had no room for it. The id 0
-   *  means that there was no room even for a denied account's name. If such an account's rules change, only a
-   *  new connection brings the discarded interest back. */
+  /** The ids of the accounts whose denied interest we discarded for lack of memory. If a reload allows that
+   *  interest, we must reconnect to get it again. The id 0 stands for accounts of which we could not even
+   *  store the name. */
   readonly forgotten = new Set<number>();
   /** The configuration keys of the limits that have refused interest. A peer sends its interest only once, so
    *  the refused interest stays missing until this connection ends. */

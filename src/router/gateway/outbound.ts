@@ -389,13 +389,12 @@ class OrderedPongs {
   }
 }
 
-/** A point in the output of a connection. Protocol lines overtake the messages that wait in its queue, so a
+/** A point in the output of a connection. Control lines overtake the messages that wait in its queue, so a
  *  line that must arrive after earlier messages is written only when its barrier is passed. */
 class OutputBarrier {
   readonly #position: number;
-  /** When isPassed() first found messages in the queue; NEVER until then. By that time, each message before
-   *  the barrier had either been sent or moved to the queue. So once the queue holds only newer messages, the
-   *  barrier is passed. */
+  /** When isPassed() first found messages in the queue; NEVER until then. Any message that enters the queue
+   *  after this time is behind the barrier, so the barrier is passed once only such messages remain. */
   #sortedAt: Millis = NEVER;
 
   constructor(private readonly egress: Egress) {

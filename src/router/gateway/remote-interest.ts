@@ -196,7 +196,7 @@ export class RemoteInterest {
       const { account } = state;
       const whose = this.core.hasAccount(account) ? ` of account "${this.core.accounts.text(account)}"` : "";
       if (added) this.session.warnOfLimit(`queue groups${whose}`);
-      // The line may still have a record: withheld interest is kept by the group's name, without an id.
+      // The group has no id, but we may still hold the line: denied interest is kept by the group's name.
       else this.rows.dropRecord(state, 0);
       return;
     }
@@ -218,8 +218,8 @@ export class RemoteInterest {
     const account = this.accountOf(frame.buf, frame.lineFrom, frame.lineTo);
     const state = this.#select(account);
     if (state === null) return;
-    // If there are queue rows, A- only clears the no-interest subjects, and A+ changes nothing (gateway.md
-    // §3.3).
+    // If the remote has queue groups in the account, A- only clears the no-interest subjects, and A+ changes
+    // nothing (gateway.md §3.3).
     if (state.queueRows === 0) this.#apply(state, this.#transition(state, what), now);
     else if (what === "A-") clearNoInterest(state, this.session.memory.tables);
     generations.bump(account);
@@ -258,8 +258,8 @@ export class RemoteInterest {
   readonly #peek = (buf: Uint8Array, from: number, to: number): number =>
     this.accountOf(buf, from, to, false);
 
-  /** For an account that this server does not have, returns the part of the budget that pays for it:
-   *  `withheld` if the rules deny the account, and `tables` otherwise. */
+  /** Returns the memory budget to charge for an account that this server does not have: `withheld` if the
+   *  rules deny the account, and `tables` otherwise. */
   #chargeOf(buf: Uint8Array, from: number, to: number): Charge {
     const { withheld, tables } = this.session.memory;
     return this.rules.closes(buf, from, to) ? withheld : tables;

@@ -19,17 +19,20 @@ import type { OutboundMemory } from "./outbound-memory.ts";
  *  subjects, only those subjects are invalidated. Otherwise the whole account is. */
 const NO_INTEREST_FEW = 32;
 const NOTHING = new Uint8Array(0);
-/** A row's tag is a reference count: each record adds PART to the tags of its parts. ONLY_PART is added too
- *  if the remote has not sent the row's exact pattern in a line of its own. Rows from a batch have the tag
- *  0. */
+/** A row's tag says why the row exists. Each line that is stored as narrower patterns adds PART to the tags
+ *  of those patterns' rows. ONLY_PART is set unless the remote has also sent the row's own pattern. Rows from
+ *  the batch reader have the tag 0. */
 const ONLY_PART = 1;
 const PART = 2;
 /** An estimate of the memory for one record, without its text. */
 const RECORD_BYTES = 128;
 
-/** - withheld: the line is denied, and has no rows.
- *  - tagged: the line is interest in an inbox. The charge for its row with the reply tag covers the record.
- *  - wide: the line is stored as its allowed parts. The record is charged and counted like one more row. */
+/** Why an interest line is not stored as the remote sent it.
+ *  - withheld: the rules deny the line, so it has no rows.
+ *  - tagged: the line is interest in an inbox, and is stored with the region's reply tag inserted. Only its
+ *    row is charged to the budget.
+ *  - wide: the rules allow only parts of the pattern, which become rows. The line itself is charged and
+ *    counted like one more row. */
 type RecordKind = "withheld" | "tagged" | "wide";
 
 /** The patterns that are stored in place of a line. */
@@ -141,7 +144,8 @@ export class RemoteRows {
       return true;
     }
     if (hasRoom) this.#release(interest);
-    // Nothing was added: either the row exists already, or the budget or the limit on match cost refused it.
+    // Nothing was added. Either the row exists already, or the budget has no room for it, or it would make
+    // the account's interest too costly to match.
     const row = store.find(interest);
     if (row !== 0) store.setRowTag(row, isPart ? store.rowTag(row) + PART : store.rowTag(row) & ~ONLY_PART);
     else if (!hasRoom) this.#refuse(interest);
@@ -273,8 +277,9 @@ export class RemoteRows {
     return plainRows > 0 || this.#records.has(account);
   }
 
-  /** Removes all plain rows. This is rare: after a second start, or after A- or A+ following a snapshot
-   *  (gateway.md §3.7). It walks through all subjects of the account, and yields after each. */
+  /** Removes all rows without a queue group. This is rare: it follows a second start command, or an A- or A+
+   *  after a snapshot (gateway.md §3.7). It walks through all subjects of the account, and yields after
+   *  each. */
   *dropPlain(state: OutboundAccount): Generator<void, void> {
     const { store, interest } = this.core;
     using cursor = store.cursor(state.account);

@@ -84,9 +84,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.#assignUrls();
   }
 
-  /** Whether a discovered region is kept after a reload. Any peer may have announced that region's address,
-   *  so the server at that address may be an impostor. The reload must not give such a server the rights of a
-   *  new entry in `gateways`, or let it escape new rules. */
+  /** Whether to keep a discovered region after a reload. Its address came from gossip, so the server there
+   *  may be an impostor. It is dropped if it would otherwise gain the rights of a new entry in `gateways`, or
+   *  escape new rules. */
   #keeps({ name, session, state }: GatewayRemote): boolean {
     const entry = entryOf(this.options, name);
     const isHarmless = !distinguishesRegions(this.options);
@@ -173,9 +173,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       known.urls.add(source, texts, this.limits.urlsMaxOf(name));
   }
 
-  /** Like learn(), for gossip that may come from another region. If regions have rules or logins of their
-   *  own, the gossip is ignored. Otherwise its sender could invent a region at its own address. It would then
-   *  bypass the rules that apply to it, and we would send it the login that is meant for other regions. */
+  /** Like learn(), for gossip that may come from another region. Such gossip is ignored if regions have their
+   *  own rules or logins. A region could use it to announce an invented region at its own address, and so
+   *  bypass its rules and receive the login that is meant for other regions. */
   learnFromRegion(name: string, texts: readonly string[], now: Millis): void {
     const { options } = this;
     if (!distinguishesRegions(options)) return this.learn(name, texts, now);

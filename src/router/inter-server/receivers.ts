@@ -61,8 +61,8 @@ export const RECEIVERS = {
   region:        row("yes", "yes",    "yes",    "yes", "yes",     "no",  "no",   "hidden"),
 } as const;
 
-/** Returns the row for a source of messages. Leaf nodes use the row and the cached receivers of clients,
- *  because the rows of leaf nodes differ from it only in the interest that the sender gets. */
+/** Returns the row of RECEIVERS for a source of messages. Messages from leaf nodes go to the same receivers
+ *  as messages from clients, so both use the `client` row and share cached results. */
 export function receiversOf(source: Source): Receivers {
   if (source === Source.Route) return RECEIVERS.route;
   if (source === Source.Gateway) return RECEIVERS.region;

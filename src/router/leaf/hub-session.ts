@@ -106,7 +106,7 @@ export abstract class HubSession extends LeafSession {
     return this.#loopSubjects > 1;
   }
 
-  /** Whether the output has messages, and not only protocol lines. */
+  /** Whether the output has messages, and not only control lines. */
   get hasPendingMessages(): boolean {
     return this.counters[Count.OutMessages]! > this.#flushedMessages;
   }
@@ -163,9 +163,9 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
-  /** Sets the kinds of `Echo` interest that are kept out of the store. The cluster may have learned such
-   *  interest from another server that advertised it for the regions, and the regions must not get their own
-   *  interest back (rule 11 of src/router/sidecar/failover/failover.ts). */
+  /** Sets which kinds of the hub's interest are kept out of the store; `echoes` has bits of `Echo`. The
+   *  cluster may have learned such interest from the other regions, through another sidecar. If we stored it,
+   *  those regions would get their own interest back. */
   withhold(echoes: number): void {
     if (echoes === this.#echoes) return;
     this.#echoes = echoes;
@@ -235,11 +235,10 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
-  /** Whether to ignore a loop detection subject from the hub (rule 11 of
-   *  src/router/sidecar/failover/failover.ts). While a route is down, the cluster may still hold such a
-   *  subject that it learned from the other server of our region. If we passed it on, the region that it came
-   *  from would see a loop and disconnect from its own cluster. Loops through this server are still detected,
-   *  by our own loop detection subject. */
+  /** Whether to ignore a loop detection subject from the hub. While a route is down, the cluster may still
+   *  hold such a subject that it learned from the other server of our region. If we passed it on, the region
+   *  that it came from would see a loop and disconnect from its own cluster. Loops through this server are
+   *  still detected, by our own loop detection subject. */
   #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
     return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);
   }

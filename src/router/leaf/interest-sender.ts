@@ -14,7 +14,7 @@ import type { LeafSession } from "./session.ts";
  *  before 2.1.2. */
 const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
 
-/** Selects all kinds of holders. `weightFor` then decides whose interest this particular leaf node gets. */
+/** Selects the interest of all kinds of subscribers. `weightFor` then decides which of it this peer gets. */
 const ALL_HOLDERS = -1;
 
 /** Maximum number of hidden subjects that one step of a snapshot skips. Skipping this many takes about as
@@ -88,8 +88,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     this.pump();
   }
 
-  /** Skips subjects whose holders are all hidden from the peer. For an isolated leaf node, that is nearly
-   *  every subject. */
+  /** Skips subjects that have only subscribers whose interest this peer does not get. For an isolated leaf
+   *  node, that is nearly every subject. */
   protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
     const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);

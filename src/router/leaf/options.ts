@@ -65,7 +65,8 @@ export interface LeafListenOptions {
   readonly isolate: boolean;
   readonly tlsRequired: boolean;
   readonly tlsVerify: boolean;
-  /** TLS begins before INFO: always, never, or if a first byte arrives within this time. */
+  /** Whether TLS begins before INFO. A number means: wait this long for the leaf node to begin TLS, and send
+   *  INFO first if it does not. */
   readonly handshakeFirst: boolean | Millis;
   /** The user is taken from the leaf node's TLS certificate. */
   readonly verifyAndMap: boolean;

@@ -37,12 +37,12 @@ export class RefusedInterest {
   #unconfirmedBytes = 0;
   /** The number of errors since the last PONG. */
   #errors = 0;
-  /** Refused lines by subject and queue group. Lines for subjects below `$LDS.` are sent again first, because
-   *  the election needs them. */
+  /** The refused lines, by subject and queue group. `#urgent` holds those below `$LDS.`, which are sent again
+   *  first because the election of the active sidecar depends on them. */
   readonly #urgent = new Map<string, string>();
   readonly #others = new Map<string, string>();
   #refusedBytes = 0;
-  /** More lines were refused than can be kept. */
+  /** Whether we have discarded refused lines for lack of room. */
   #hasForgotten = false;
   /** The number of lines for which the hub may have room. */
   #room = 0;

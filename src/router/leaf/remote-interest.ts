@@ -42,8 +42,8 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
     ? "full"
     : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
   if (row === "full") session.refuseInterest();
-  // Only a new row counts as recent interest. A reply subject gets a routing prefix while it matches recent
-  // interest, so if changes of weight counted too, it could keep getting the prefix for ever.
+  // A reply subject gets a gateway routing prefix while it matches recently added interest. A change of
+  // weight must not count as such an addition, or the subject could keep getting the prefix for ever.
   if (row === "new" && core.hasGateways)
     core.recentInterest(session.account, buf, from, to, session.lastActivity);
 }

@@ -40,8 +40,8 @@ const PAUSE_MILLIS_MIN: Millis = 10;
  *  The pause keeps many leaf nodes from dialing that server at once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
-/** The longest expected stall, as a multiple of a login's duration. A standby's snapshot is twice as large as
- *  the active server's, and the hub may build two snapshots at once. */
+/** How long a hub may stall, as a multiple of the duration of our last login. A standby's interest snapshot
+ *  is twice as large as the active server's, and the hub may build two snapshots at once. */
 const STALL_PER_LOGIN = 4;
 
 const NAMED_URLS_MAX = 3;
@@ -148,8 +148,8 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
-  /** Records that the connection is open as a standby, and forwards nothing. `why` is "" if this server is a
-   *  standby only because of our region's election. */
+  /** Records that the connection is open as a standby, and forwards nothing. `why` is the reason to log; it
+   *  is "" in the normal case, in which the election has made this server the standby. */
   standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;

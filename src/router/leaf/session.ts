@@ -66,7 +66,7 @@ export abstract class LeafSession extends CompressibleSession {
   /** Subjects that we may send to the peer, and that it may send to us. */
   out = SubjectFilter.ALL;
   in = SubjectFilter.ALL;
-  /** The part of `in` that our own deny_imports sets. */
+  /** Subjects that our own deny_imports lets the peer send. Unlike `in`, it ignores the hub's permissions. */
   imports = SubjectFilter.ALL;
   /** The subscribe permissions that name queue groups, which limit what may be sent to those groups. */
   groups = SubscribeFilter.ALL;
@@ -106,15 +106,15 @@ export abstract class LeafSession extends CompressibleSession {
   /** Whether this server dialed the connection. */
   abstract readonly solicited: boolean;
 
-  /** Each end has its own table of transitions, and handles -ERR in its own way. */
+  /** The handshake and the handling of -ERR differ between accepted and solicited connections. */
   protected abstract readonly handshake: { takes(op: Op, now: Millis): boolean };
   protected abstract onError(text: string): void;
   /** The deadline for the next step of the handshake. If it passes, onHandshakeDue() is called. */
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
 
-  /** `in` and `out` without the ImportRule. That rule applies only to a message's own subject, and not to the
-   *  subjects in its reply or headers. */
+  /** The filters for the subjects in a message's reply and headers. Unlike `in` and `out`, they do not block
+   *  the subjects that the cluster imports (import-rule.ts). */
   get permitted(): { readonly in: SubjectFilter; readonly out: SubjectFilter } {
     return this;
   }
@@ -339,9 +339,10 @@ export abstract class LeafSession extends CompressibleSession {
 }
 
 /** @hot Whether the peer may send us a message with this subject. `_R_.` passes unchecked, as in nats-server
- *  2.15.4 (leafnode.md §8). A routed reply is checked by the subject after its prefixes. If it comes from a
- *  hub that we dialed, only our own deny_imports applies, because the message was already checked at its
- *  origin. A peer that connected to us and merely claims to be a hub is held to its login's permissions. */
+ *  2.15.4 (leafnode.md §8). A routed reply is checked without its routing prefixes.
+ *
+ *  A routed reply from a hub that we dialed need only pass our own deny_imports, because it was already
+ *  checked at its origin. A peer that dialed us gets no such exception, even if it claims to be a hub. */
 function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = afterPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;

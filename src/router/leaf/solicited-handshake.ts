@@ -99,7 +99,8 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const info = this.#info!;
     const { compression, firstInfoTimeoutMillis } = session.options;
-    // A fence only logs in, and setting up compression would cost the hub more than the login itself.
+    // A fence connection (fence.ts) closes right after its login. It stays uncompressed, because setting up
+    // compression would cost the hub more than the login itself.
     const isOff = session.transport.webSocket || session.fence !== null || this.#isResumable(info);
     const agreed = session.agreeOn(isOff ? "off" : compression.mode, info.compression ?? "");
     if (agreed === null) return;
@@ -113,10 +114,9 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     this.on("Compressed", now);
   }
 
-  /** Whether the connection will be a resumable link. Such a link has its own compression. A server with
-   *  gateways never uses a resumable link to its hub, because that server may have a standby. The standby
-   *  waits until the hub notices that the active server's connection is lost, and a resumable link would make
-   *  the hub notice later. */
+  /** Whether the connection will be a resumable link, which has its own compression. Never true on a server
+   *  with gateways, which may have a standby: a resumable link would delay the failover, because the hub
+   *  would take longer to notice that the active server is gone. */
   #isResumable({ resumableVersion }: LeafInfo): boolean {
     const { session } = this;
     if (session.fence !== null) return false;

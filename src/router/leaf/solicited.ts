@@ -157,8 +157,8 @@ export class LeafSolicited extends HubSession {
   follow(rule: ImportRule): void {
     const { interestSender, rule: old } = this;
     const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
-    // A rule that allows more subjects must wait until no snapshot is in progress. Before that, we cannot
-    // tell which interest lines the hub already has, and the hub would count a repeated line twice.
+    // Postpone a rule that allows more subjects while a snapshot is in progress. We could not tell which
+    // interest lines the hub already has, and the hub would count a repeated line twice.
     if (allowsMore && !interestSender.isIdle) return;
     this.rule = rule;
     const before = this.#setFilters();

@@ -185,7 +185,8 @@ export class Gateways implements GatewayHost {
     egress.text(gossipLine(`GW${serverId}`, name, urls));
   }
 
-  /** Another server of this cluster announced a region. A nats-server only relays the regions' gossip. */
+  /** Handles a region that another server of this cluster has announced. A nats-server merely relays what
+   *  other regions told it, so its announcement is trusted no more than their gossip. */
   advertisedByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
     if (isIsthmus) this.remotes.learn(name, urls, now);
     else this.remotes.learnFromRegion(name, urls, now);
@@ -311,7 +312,7 @@ export class Gateways implements GatewayHost {
 
   outboundResumed(session: GatewayOutbound, now: Millis): void {
     this.remotes.resumed(session, now);
-    // Leaf nodes that connected meanwhile have not received the region's loop detection subjects.
+    // Leaf nodes that connected during the outage have not received the region's loop detection subjects.
     for (const leaf of this.core.leafs?.all ?? [])
       if (leaf.startedAt + LEAF_HANDSHAKE_MILLIS >= session.disconnectedAt) leaf.sendLoopSubjectsAgain();
   }

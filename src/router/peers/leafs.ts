@@ -112,10 +112,9 @@ export class Leafs implements LeafHost {
     return this.#open(session);
   }
 
-  /** Returns the limits for a connection to a hub. If the hub is our own cluster and this server is not one
-   *  of a pair, the PING interval is capped, because only PINGs can then detect a frozen cluster. On a server
-   *  with gateways, every remote counts as our own cluster. Otherwise only a remote with `hub: true` does,
-   *  because any other remote may be behind a slow link. */
+  /** Returns the limits for a connection to a hub. A server without a failover peer can detect that its own
+   *  cluster has frozen only by PINGs, so their interval is capped. A remote counts as our own cluster if
+   *  this server has gateways or the remote has `hub: true`. Other remotes may be behind a slow link. */
   #limitsOf({ hub }: LeafRemoteOptions): LeafLimits {
     const { limits } = this.options;
     const isCapped = this.core.pair === null && (this.core.hasGateways || hub);

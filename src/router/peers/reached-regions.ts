@@ -13,7 +13,7 @@ import type { RouteSession } from "../route/session.ts";
 import type { PeerContext } from "./context.ts";
 import type { Routes } from "./routes.ts";
 
-/** Maximum number of regions in a presence subscription, which must fit into a protocol line. */
+/** Maximum number of regions in a presence subscription, which must fit into a control line. */
 const HASHES_MAX = 128;
 
 /** The current gateway connections and options; `Gateways` implements it. */

@@ -32,8 +32,8 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   const own = options.identity.gateway;
   const dialed = liveNames(outbounds.filter(({ confirmed }) => confirmed));
   const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
-  // A region connects to any one server of our cluster. A nats-server does not report its inbound gateways,
-  // so assume that it has one from every gateway that we have dialed.
+  // A region may connect to any server of our cluster, so add the inbound gateways of the other servers. A
+  // nats-server does not report those. We assume that every gateway we have dialed is connected to it.
   for (const { isIsthmus, regionServers } of routes.servers)
     for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
   const names = [...new Set([...remotes.all.keys(), ...accepted])].filter((name) => !isOwnRegion(own, name));

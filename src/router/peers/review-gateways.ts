@@ -125,9 +125,8 @@ export function reconnects(session: GatewaySession, change: OptionsChange): bool
  *  docs/develop/decisions/0057-rules-change-on-open-connections.md. */
 function canChangeRules(session: GatewaySession, { after }: OptionsChange): boolean {
   const { gateway, memory, core } = session;
-  // A connection keeps its original budget, which may be the budget that all unlisted regions share, and
-  // takes `isUntrusted` from it. So it must reconnect if that budget and its region now differ in
-  // `isUntrusted`.
+  // A connection is treated as trusted or untrusted according to its budget, and cannot change budgets while
+  // it is open. So it must reconnect if the new options trust its region but not that budget, or vice versa.
   const { isUntrusted } = optionsOf(after.budgets, gateway);
   if (optionsOf(after.budgets, memory.budget.region).isUntrusted !== isUntrusted) return false;
   return !(session instanceof GatewayOutbound && session.lacksInterestFor(rulesOf(after, gateway, core)));

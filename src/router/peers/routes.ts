@@ -101,7 +101,7 @@ export class Routes implements RouteHost, RouteTable {
     return Math.min(this.remotes.deadline, this.#poolCheck.deadline);
   }
 
-  /** One connection to each other server, for protocol lines that concern no particular account. */
+  /** One connection to each other server, for control lines that concern no particular account. */
   get servers(): readonly RouteSession[] {
     return [...new Map(this.ready.map((session) => [session.serverId, session])).values()];
   }

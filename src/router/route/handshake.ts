@@ -152,8 +152,8 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const { slot } = solicited ?? info;
     if (share.size === 0) {
       if (typeof slot === "number") return true;
-      // A nats-server may open a dedicated route although we use none. Our INFO says that we use none, but
-      // the nats-server reads that part of it only after compression is negotiated.
+      // A nats-server may open a dedicated route even though our INFO says that we use none, because it reads
+      // that part of the INFO only after compression is negotiated.
       const text = `Not possible to have a dedicated route for account "${slot}" between those servers`;
       session.close("Protocol Violation", text);
       return false;

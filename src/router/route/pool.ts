@@ -30,8 +30,8 @@ export class PoolShare {
     return slot === (this.dedicated.has(name) ? name : poolIndex(accounts.bytes(account), size));
   }
 
-  /** Returns the account's name for protocol lines on this connection. It is empty on a dedicated route,
-   *  whose lines omit the account. */
+  /** Returns the account's name for control lines on this connection. It is empty on a dedicated route, whose
+   *  lines omit the account. */
   nameOf(account: number): Uint8Array {
     return typeof this.slot === "string" ? NOTHING : this.accounts.bytes(account);
   }

@@ -12,8 +12,9 @@ import type { GossipMode, PoolSlot } from "../../protocol/route-documents.ts";
 import type { RouteOptions } from "./options.ts";
 import type { RouteSession, Solicited } from "./session.ts";
 
-/** A connection to dial; with a pool there are several to one server. In state "joined", another route to
- *  that server already exists. In state "itself", the URL leads to this server. */
+/** One route that we dial. With a pool, there are several to the same server. It has two extra states:
+ *  "joined" if another route to that server already exists, and "itself" if the URL leads to our own
+ *  server. */
 export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> implements Solicited {
   url: ServerUrl;
   isExplicit: boolean;

@@ -213,7 +213,7 @@ export class AccountIdentities implements IdentityEvents {
     const isOurs = this.#own.has(name) || this.#last.has(name);
     if (isNew && !(isOurs && this.#shares(session.gateway, name))) return;
     known.set(name, identity);
-    // Send our identity again: the remote server may have ignored the first one for lack of the account.
+    // Send our identity again: the remote server ignored it if it did not have the account at the time.
     const back = isNew
       ? this.gateways.outbounds.find(({ gateway }) => gateway === session.gateway)
       : undefined;
@@ -258,8 +258,8 @@ export class AccountIdentities implements IdentityEvents {
   }
 
   /** Whether other servers suggest that the account's identity should be `key`: the peer or a region has
-   *  `key`, and no region has our current identity. The test runs both with and without the untrusted
-   *  regions, so that such a region cannot veto the change by sending our current identity. */
+   *  `key`, and no region has our current identity. An untrusted region can support the change, but cannot
+   *  veto it by sending our current identity. */
   isExpected(name: string, key: string): boolean {
     return [this.#trustedStatements(name), this.#regionStatements(name)].some((regions) => {
       const isUsed = regions.some(({ identity }) => identity === this.keyOf(name));

@@ -10,9 +10,9 @@ const GLOBAL_ACCOUNT = "$G";
 
 type Remote = Pick<LeafRemoteOptions, "account" | "remoteAccount" | "credentialsFile" | "hub" | "inspect">;
 
-/** Returns a sentence that says why the remote must not forward; null if it may. `actual` is the cluster's
- *  name for the login's account, which is a public key in operator mode, or "" if it is unknown. Without
- *  gateways, only `remote_account` is checked, because the local name is then private, as in nats-server. */
+/** Returns a sentence that says why the remote must not forward; null if it may. `actual` is the account in
+ *  which the cluster has placed our login, or "" if that is unknown. A server without gateways checks only
+ *  `remote_account`: as in nats-server, its local account names need not match the cluster's. */
 export function wrongAccount(remote: Remote, actual: string, hasGateways: boolean): string | null {
   const { account, remoteAccount = null } = remote;
   const expected = remoteAccount ?? account;

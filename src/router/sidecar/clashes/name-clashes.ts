@@ -19,7 +19,7 @@ import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
 import { Clash, type Serving, type Standing } from "./clash.ts";
 
-/** A remembered clash is compared with the interest this often. */
+/** The interval at which each known clash is checked against the current interest. */
 const REVIEW_MILLIS: Millis = 5_000;
 
 const OWN_HOLDERS = [InterestKind.Hub, InterestKind.Spoke, InterestKind.Route];

@@ -1,9 +1,9 @@
 // Uses the cluster as the election's witness, across all our leaf node connections to it. PINGs check that
 // the cluster responds, and probes find out which server is active.
 //
-// Rule 13: a PONG can wait behind any number of messages, so all input from a hub is a sign of life too. But
-// input does not show that the hub reads what we send. So while a PONG is late, we send probes. If the hub
-// reads them, it passes them to the peer, whose connection does not have our backlog of input. The peer then
+// A PONG can wait behind any number of messages, so all input from a hub is a sign of life too. But input
+// does not show that the hub reads what we send. So while a PONG is late, we send probes. If the hub reads
+// them, it passes them to the peer, whose connection does not have our backlog of input. The peer then
 // confirms the probes in its heartbeats.
 
 import { aliveAt, awaitsFlush, endOfLines } from "../../../connection/session/keepalive.ts";
@@ -18,8 +18,8 @@ import { HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.t
 const WITNESSES = 4;
 /** A hub that sends data, but has read none of ours for this time, counts as unresponsive. */
 const UNREAD_MILLIS: Millis = 3_000;
-/** If a hub has read nothing for this time, a standby closes the connection and tries another server. It
- *  waits longer for a hub that the peer's login can stall for longer. */
+/** If a hub has read nothing for this time, a standby closes the connection and tries another server. The
+ *  remote's `stallMillis` applies instead if it is longer, because a login can stall a healthy hub. */
 const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
@@ -42,7 +42,7 @@ interface Check {
   quietMillis: Millis;
   /** `session.blockedSince` at the previous step. It advances when the hub reads. */
   blockedSince: Millis;
-  /** The round of probes that was sent just before the PING; 0 for none. */
+  /** The number of the probe round that was sent just before the last PING; 0 for none. */
   round: number;
   /** Whether the connection has been marked as a standby for monitoring. */
   standsBy: boolean;
@@ -61,10 +61,10 @@ export class Cluster {
   #round = 1;
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
   #othersPingedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** For each server: the account in which its latest probe arrived, and the account of its latest reply
-   *  without a valid MAC. See confirms(). */
+  /** The account in which each server's latest probe or unauthenticated reply arrived. The key is `probe
+   *  <gateway>` or `reply <gateway>`. See confirms(). */
   readonly #lastAccounts = new Map<string, number>();
-  /** Rule 13: the nonces of the peer's latest probes, for our heartbeats. */
+  /** The nonces of the peer's latest probes. Our heartbeats list them to confirm that they arrived. */
   peerProbes: readonly string[] = [];
   /** The nonces of our probes that the peer's latest heartbeat has confirmed. */
   #confirmedProbes: readonly string[] = [];
@@ -134,10 +134,11 @@ export class Cluster {
     return !this.shows(gateway) && this.#all.some(({ hub }) => hub.removed.has(gateway));
   }
 
-  /** Rule 8: whether a probe or reply may count in the election. A reply with a valid MAC always counts. A
-   *  leaf node can forge other replies and replay probes, but only in its own account, whereas a real server
-   *  appears in several accounts. So such an event counts only if the server's previous event of that kind
-   *  arrived in another account, or if the cluster responds to us in no other account. */
+  /** Whether a probe or reply may count in the election. A reply with a valid MAC always counts.
+   *
+   *  Any other event could be forged by a leaf node, but only in that leaf node's own account. So it counts
+   *  only if the same server's previous event of that kind arrived in a different account. This check is
+   *  skipped if the cluster responds to us in no other account. */
   confirms({ gateway, presence, isAuthentic }: PresenceEvent, account: number): boolean {
     if (isAuthentic && presence.term !== null) return true;
     const accounts = this.#lastAccounts;
@@ -172,9 +173,9 @@ export class Cluster {
       check.blockedSince = session.blockedSince;
       if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
       check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
-      // Count only the hub's silence if the peer cannot confirm probes, or if we have paused our input for
-      // backpressure. Count nothing while our input is deferred for lack of time. With unread input, the
-      // delay of the PONG is our own, and another server of the cluster would be no faster.
+      // A late PONG is not the hub's fault while we leave its input unread. If backpressure has paused our
+      // input, count only the time in which the hub was silent. Do the same if the peer cannot confirm our
+      // probes. If we have put off reading for lack of time, count nothing.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
       const isStuck = check.isWithdrawing && !isAlive(check);
@@ -225,7 +226,8 @@ export class Cluster {
     check.pingEnd = endOfLines(check.session);
   }
 
-  /** The connections for the next round of probes. Prefers accounts that have a credible claim. */
+  /** Returns the connections on which to send the next probes. Prefers accounts in which another server is
+   *  known to have a genuine presence subscription. */
   #witnesses(now: Millis): readonly Check[] {
     if (now - this.#probedAt < HEARTBEAT_MILLIS || !this.election.needsProbes(now)) return [];
     const idle = this.#all.filter(isIdle);
@@ -247,10 +249,12 @@ export class Cluster {
     this.election.onProbeRead();
   }
 
-  /** Rule 14: stops forwarding. Each connection stays open if possible, and is closed otherwise. Pending
-   *  messages could arrive after the peer's newer ones, so they are dropped and counted, unless this server
-   *  yields: the peer then waits for them. Messages that are already in the kernel can be dropped only by a
-   *  reset, so advanceTimers() resets a connection on which the hub does not confirm the withdrawal. */
+  /** Stops forwarding, and keeps each connection open if possible.
+   *
+   *  If this server yields, the peer waits until our pending messages are delivered. Otherwise they are
+   *  dropped and counted, because they could arrive after the peer's newer ones. Only a reset drops messages
+   *  that are already in the kernel, so advanceTimers() later resets each connection whose hub does not
+   *  respond. */
   standDown(isYielding: boolean, now: Millis): void {
     for (const check of this.#all) {
       const { hub, session } = check;
@@ -297,9 +301,9 @@ function isIdle({ session }: Check): boolean {
   return !session.isChecking;
 }
 
-/** Rule 13: uses probes to check that a hub reads our output. `late` lists the connections to that hub that
- *  have input but no PONG, and they take turns probing. One probe that the peer has confirmed counts for all
- *  of them, because a thousand accounts can be late together. */
+/** Uses probes to check that a hub reads our output. `late` lists the connections to that hub that have input
+ *  but no PONG, and they take turns probing. One probe that the peer has confirmed counts for all of them,
+ *  because a thousand accounts can be late together. */
 function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
   const isConfirmed = ({ hub, sentAt }: Check): boolean =>
     confirmed.some((nonce) => hub.hasProbed(nonce, sentAt));

@@ -42,8 +42,8 @@ export class Conflicts {
     if (claims.length > 0 && now - hub.probedAt >= probeMillis) hub.probe(now);
     if (alive !== undefined) this.#record(hub, alive.gateway, now);
     if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;
-    // If the user has permissions, wait for a probe reply even though we see no claim: for such a user a hub
-    // sends no existing presence subscriptions, but it does pass on probe replies.
+    // If our user has permissions, the hub does not send us existing presence subscriptions, so an empty
+    // `claims` proves nothing. The hub still passes on replies to probes, so wait for one.
     const mayHaveConflict = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
     return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
   }
@@ -58,9 +58,9 @@ export class Conflicts {
     for (const inbound of this.host.inbounds()) inbound.close("Cluster Name Conflict");
   }
 
-  /** The configuration error, with advice, if conflicts keep this server from forwarding all of its accounts.
-   *  It is null if only some accounts have a conflict: a leaf node can pose as a conflicting server in its
-   *  own account, and that must not make the whole server unhealthy. */
+  /** The configuration error, with advice, if every account is blocked by a conflicting server; otherwise
+   *  null. A conflict in only some accounts must not make the whole server unhealthy, because a leaf node can
+   *  fake one in its own account. */
   get problem(): string | null {
     const hubs = [...this.hubs.values()].filter(({ regions }) => regions.length > 0);
     return hubs.every(({ conflict }) => conflict?.problem != null)

@@ -1,6 +1,6 @@
-// Backs off yields to a better standby when they repeat for the same cause. Some faults follow the
-// active role: for example, a region may refuse whichever server is active. The standby then always looks
-// better, and the two servers would swap roles without end.
+// Slows down repeated failovers. The active server *yields* its role to a standby that is better connected.
+// But some faults follow the active role: for example, a region may refuse whichever server is active.
+// Without a growing pause between yields, the two servers would then swap roles without end.
 //
 // Each cause has its own pause, so that one account or region cannot delay a yield that another needs.
 
@@ -47,10 +47,10 @@ export class Damping {
     return all.map(([cause, { count, at }]) => [cause, count, at]);
   }
 
-  /** Adopts the counts in the peer's report that are higher than ours. The report was written at `theirTime`
-   *  on the peer's clock, and no earlier than `ourTime` on ours. Its times are converted as if it was written
-   *  at `ourTime`, so a yield never looks newer than it is. Otherwise the two servers could keep an
-   *  entry alive forever by reporting it to each other. */
+  /** Adopts the peer's yield counts where they are higher than ours. `theirTime` is when the peer wrote the
+   *  report, on its clock. `ourTime` is the earliest that this can have been on our clock. Converting with
+   *  the earliest time never makes a yield look newer than it is, so the two servers cannot keep an entry
+   *  alive by reporting it to each other. */
   merge(report: readonly DampedCause[], theirTime: Millis, ourTime: Millis): void {
     for (const [cause, count, at] of report)
       if (count > this.#countOf(cause, ourTime))

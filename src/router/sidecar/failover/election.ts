@@ -2,7 +2,6 @@
 // in the cluster, and the time. It does no I/O; pair.ts acts on the role. The active server stays active
 // until it fails or yields, or until the standby is better connected (reach.ts). If neither server is active,
 // the better one takes over. If both are, the one with the later term stays. The smaller name breaks ties.
-// "Rule N" refers to the list in failover.ts.
 
 import { assert } from "../../../lib/assert.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -72,24 +71,26 @@ export class Election {
   /** Why the role last changed. The cause says what happened to the previously active server, which may be
    *  this one. */
   cause: ChangeCause = "start";
-  /** A server that becomes active takes the highest term that it knows, plus one. */
+  /** The number of the election term. A server that becomes active takes the highest that it knows, plus
+   *  one. */
   term = 0;
   /** The other server of the region; null until they have met. */
   peer: Peer | null = null;
-  /** Rule 1: the peer that this server has replaced, for as long as it may still be connected to the cluster
-   *  as the active server. Otherwise null. */
+  /** The peer from which this server took over, while that peer may still be forwarding and so must be
+   *  disconnected from the cluster (fence.ts). Otherwise null. */
   replaced: Peer | null = null;
   /** True from a yield until the peer has taken over, but for at most DEFER_MILLIS. */
   isYielding = false;
   readonly damping = new Damping();
   #steppedAt: Millis;
   #readUntil = LONG_AGO;
-  /** How long the leader has been silent, this server has been degraded, and there has been no leader. */
+  /** Three timers: how long the active peer has been silent, how long this server has been without its
+   *  cluster or worse connected than the standby, and how long no server has been active. */
   #silentMillis = 0;
   #degradedMillis = 0;
   #leaderlessMillis = 0;
-  /** How many of our probes the cluster has read since the leader's last sign of life (`#unansweredProbes`),
-   *  and since this process last stalled or lost the cluster (`#awakeProbes`). */
+  /** How many of our probes the cluster has read since the active peer's last sign of life
+   *  (`#unansweredProbes`), and since this process last stalled or lost the cluster (`#awakeProbes`). */
   #unansweredProbes = 0;
   #awakeProbes = 0;
   /** When the last heartbeat, probe or reply of the peer arrived. */
@@ -100,7 +101,8 @@ export class Election {
   #precededAt = LONG_AGO;
   /** The last step at which this server forwarded. */
   #forwardedAt = LONG_AGO;
-  /** The name of a third server in the region (possibly this one), and when a heartbeat last showed it. */
+  /** A region should have only two servers. This is the name of a surplus third one, which may be this
+   *  server, and the time of the last heartbeat that revealed it. */
   #third = { name: "", at: LONG_AGO };
   /** The cause of a yield that was requested for the next step. */
   #planned: PlannedCause | null = null;
@@ -114,8 +116,7 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  /** The *leader* of a standby is its peer, which was active when it was last seen. It is null in the other
-   *  roles. */
+  /** On a standby, the peer that it regards as the active server. It is null in the other roles. */
   get leader(): Peer | null {
     return this.role === "standby" ? this.peer : null;
   }
@@ -137,7 +138,7 @@ export class Election {
   third(now: Millis): string {
     const { name, at } = this.#third;
     if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
-    // This server is the third: wait long enough for the survivor of the pair to take over first.
+    // If we are the surplus server, keep that status long enough for the pair's survivor to take over first.
     return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
   }
 
@@ -175,7 +176,8 @@ export class Election {
     if (!this.#isPaired(now)) {
       const acceptsUs = this.#acceptsUs(heartbeat);
       if (!acceptsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
-      // A third server follows only an active server. An idle one may be one of the pair, just restarted.
+      // A surplus third server pairs only with an active server. An idle server may belong to the existing
+      // pair, and have just restarted.
       if (heartbeat.role === "active" || (acceptsUs && !this.#isThird(now))) this.#adopt(name);
     } else if (name !== this.peer!.name) this.#third = { name, at: now };
     if (name !== this.peer?.name) return false;
@@ -192,7 +194,8 @@ export class Election {
     const { peer, role } = this;
     this.#peerAliveAt = now;
     if (presence.term === null) this.#probedAt = now;
-    // Rule 8: an event without a valid MAC counts only if we have no heartbeat and know no active server.
+    // An event without a valid MAC may be forged. Use it only if we have no recent heartbeat and do not know
+    // which server is active.
     const knowsLeader =
       peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
     const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
@@ -229,7 +232,7 @@ export class Election {
 
   // ---- outputs ----
 
-  /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
+  /** Whether to send probes through the cluster, because no heartbeat says which server is active. */
   needsProbes(now: Millis): boolean {
     if (this.role === "active") return false;
     return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, SUSPECT_MILLIS) === null;
@@ -245,7 +248,8 @@ export class Election {
     return now - this.#probedAt < SUSPECT_MILLIS;
   }
 
-  /** Rule 4: how far `readUntil` has advanced since the last step, capped so that a stall does not count. */
+  /** Returns the time to add to the timers: how far `readUntil` has advanced since the last step. It is
+   *  capped, so that a stall of this process does not count as silence of another server. */
   awakeMillis(readUntil: Millis): Millis {
     return Math.min(readUntil - this.#readUntil, STEP_MILLIS_MAX);
   }
@@ -300,12 +304,13 @@ export class Election {
     if (isReplaced || now - this.since >= DEFER_MILLIS) this.isYielding = false;
     const awake = this.awakeMillis(seen.readUntil);
     const hasNoCluster = reach.accountsUp === 0;
-    // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
+    // After a long stall of this process, start counting silence anew. The active peer may have sent
+    // heartbeats meanwhile, which are now too old to count as signs of life.
     if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
     if (now - this.#steppedAt > STEP_MILLIS_MAX || hasNoCluster) this.#awakeProbes = 0;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
     if (leader?.isForwarding === true && now - leader.seenAt < SUSPECT_MILLIS) this.#unansweredProbes = 0;
-    // Rule 5: restart the counts, because pending probes reach the leader only when the cluster is back.
+    // Without the cluster, our probes cannot reach the active peer, so its silence proves nothing.
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
     this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
     const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
@@ -327,7 +332,8 @@ export class Election {
   #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
     const { peer, leader } = this;
     if (reach.accountsUp === 0 || this.#isThird(now)) return null;
-    // Rules 4 and 5: the cluster must have read enough of our probes, some of them after our last stall.
+    // Unanswered probes prove something only if the cluster has read enough of them, including some after
+    // this process last stalled.
     const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
     const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
     if (leader === null) {
@@ -339,19 +345,19 @@ export class Election {
         ? this.cause
         : null;
     }
-    // A heartbeat in which the leader says that it has stood down is trusted for longer after unanswered
-    // probes, because the leader would have replied if it had become active again.
+    // The active peer may have said in a heartbeat that it has stood down. If it has also ignored our probes,
+    // we accept an older heartbeat, because it would have replied had it become active again.
     const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : SUSPECT_MILLIS);
-    // "start": the leader has restarted, so its old process is gone.
+    // The cause "start" means that the peer has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
-    // Any subscription in the leader's name rules out "gone": a restarted leader has a new MAC key.
+    // Check unauthenticated presence subscriptions too: a restarted peer has a MAC key that we do not know.
     const isLeader = (name: string): boolean => name === leader.name;
     if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
     return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
   }
 
-  /** Whether this server may take over now. If both could, a server that yields goes last. Otherwise the
-   *  better one goes first, and then the smaller name. */
+  /** Whether this server may take over now. If both servers could, one that has just yielded lets the other
+   *  go first. Otherwise the better connected server goes first, and the smaller name breaks a tie. */
   #isOurTurn({ now, reach }: Situation): boolean {
     if (this.#leaderlessMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < SUSPECT_MILLIS) return false;
@@ -370,7 +376,8 @@ export class Election {
     if (now - this.#steppedAt >= REPLACEABLE_MILLIS || isCutOff) return "silent";
     const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
-    // Rule 6: all our connections to the cluster were lost, and a new one is waiting to forward.
+    // We lost all connections to the cluster and have just reconnected. The peer may have taken over
+    // meanwhile.
     const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
     return isBack && !this.#isPeerIdle(now) ? "gone" : null;
   }
@@ -385,7 +392,8 @@ export class Election {
     return this.#degradedMillis >= DEGRADED_MILLIS;
   }
 
-  /** Rule 12: whether the standby is better, for a cause that is not damped. */
+  /** Whether the standby has a region or account that we are missing, and we may yield for it now. Repeated
+   *  yields for the same cause must wait (damping.ts). */
   #isWorse(seen: Situation): boolean {
     return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
   }
@@ -393,7 +401,7 @@ export class Election {
   /** If the standby is better, lists the regions and accounts that we are missing. Only a recent heartbeat
    *  counts as evidence. */
   #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
-    // Rule 14: ignore down accounts while logins progress. A failover would slow both servers' logins.
+    // Ignore down accounts while logins make progress. A failover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
     const standby = this.#eligibleStandby(now, DEGRADED_MILLIS);
     if (standby === null || compareReach(reach, standby) <= 0) return [];

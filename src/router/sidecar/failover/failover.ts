@@ -14,7 +14,7 @@
 // Peers send each other heartbeats (peer.ts). When those stop, the cluster is the witness: the active server
 // has a presence subscription there, and replies to probes (hub.ts, cluster.ts).
 //
-// Comments refer to the following rules, which docs/develop/decisions/0016-one-active-server.md explains.
+// The code follows these rules, which docs/develop/decisions/0016-one-active-server.md explains.
 //   1. Fence a server that may still be connected to the cluster before forwarding in its place.
 //   2. When heartbeats stop, probe at the cluster.
 //   3. A heartbeat echoes our last timestamp, and its age is measured from that timestamp.

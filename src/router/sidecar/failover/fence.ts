@@ -68,8 +68,8 @@ export class Fencing {
     if (!session.ready) session.startForwarding(now);
   }
 
-  /** Call it when a presence subscription has arrived. If there is a credible rival, withholding starts at
-   *  once, because the rival's interest follows its presence subscription and would arrive before the next
+  /** Call it when a presence subscription has arrived. If it shows a genuine rival, we start to withhold the
+   *  hub's interest at once: the rival's interest comes next, and would arrive before the election's next
    *  step. */
   onPresence(hub: Hub, now: Millis): void {
     if (!hub.isAdmitted || this.election.role !== "active") return;
@@ -81,8 +81,8 @@ export class Fencing {
     this.#claimEndedAt = now;
   }
 
-  /** Rule 11: the cluster may still have the interest that a rival advertised for the other regions.
-   *  Withholds such interest until `until`, so that it is not sent back to those regions. */
+  /** The cluster may still have the interest that a rival advertised for the other regions. Withholds such
+   *  interest until `until`, so that it is not sent back to those regions. */
   #withhold(hub: Hub, until: Millis, now: Millis): void {
     const { session, fence } = hub;
     fence.withholdsUntil = until;
@@ -92,8 +92,8 @@ export class Fencing {
     else session.withhold(now < fence.peerClaimedAt + FORGET_MILLIS ? Echo.Names : 0);
   }
 
-  /** Rule 1: fences each rival once per term. The replaced server is fenced even if it has no presence
-   *  subscription. */
+  /** Fences each rival once per election term. The server that we have replaced is fenced even if it has no
+   *  presence subscription. */
   #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { replaced, term } = this.election;
     // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. With
@@ -114,10 +114,10 @@ export class Fencing {
     if (targets.length > 0) this.#fence(hub, targets, now);
   }
 
-  /** Rules 1 and 8: repeats the fence each second while a rival remains. If the two servers know each other's
-   *  MAC key, the election ends their conflict within the first second. If they do not, the server with the
-   *  smaller login name fences at once, while the other waits a second, so that they do not fence each other.
-   *  The fenced server reconnects, but does not forward, because the winner replies to its probes. */
+  /** Repeats the fence each second while a rival remains. The two servers must not fence each other. If they
+   *  know each other's MAC key, the election ends their conflict before the first second is over. If they do
+   *  not, the server with the smaller login name fences at once, while the other waits a second. The fenced
+   *  server reconnects, but does not forward, because the winner replies to its probes. */
   #fenceAgain(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { rivalSince, latest } = hub.fence;
     const goesFirst = ({ hasReplied, isAuthentic, presence }: Claim): boolean =>
@@ -158,10 +158,9 @@ export class Fencing {
       .slice(0, RIVALS_MAX);
   }
 
-  /** Whether the peer needs no fence, because the cluster has removed its claim to the account, and the peer
-   *  has either reported that it stood down or closed its gateway connections. This matters with many
-   *  accounts, where a crashed peer can count as silent before we have read the removals of all its
-   *  claims. */
+  /** Whether the peer needs no fence in this account. The cluster must have removed the peer's claim, and the
+   *  peer must have stood down or closed its gateway connections. This saves fences when a peer with many
+   *  accounts crashes, because we may take over before we have read the removals of all its claims. */
   #isDisconnected(hub: Hub, { gateway }: Target, now: Millis): boolean {
     const { peer } = this.election;
     if (peer?.name !== gateway || !hub.removed.has(gateway)) return false;

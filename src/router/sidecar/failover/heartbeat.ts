@@ -25,9 +25,9 @@ export interface HeartbeatState extends Reach, HubLogin {
   /** The key for the MACs of the server's presence subscriptions and reply tags. Random, and new with each
    *  start. */
   readonly key: string;
-  /** Rule 13: the nonces of the peer's latest probes that reached this server through the cluster. Absent if
-   *  this server does not see the active server's presence subscriptions, and so cannot see its probes
-   *  either. */
+  /** The nonces of the receiver's latest probes that have reached the sender through the cluster. Absent if
+   *  the sender cannot see probes, which it assumes if it sees no presence subscription of the active
+   *  server. */
   readonly probes?: readonly string[];
   /** The next part of the list of JetStream name clashes. Only the active server sends it. */
   readonly clashes?: readonly ReportedClash[];

@@ -16,8 +16,8 @@ export interface FailoverHost {
   readonly log: Log;
   /** Requests a tick after this delay. */
   wakeIn(millis: Millis): void;
-  /** Rule 4: input that arrived before this time has been read, so another server's silence counts only up to
-   *  this time. */
+  /** Returns the time up to which we have read all input. Another server counts as silent only up to this
+   *  time, because its later messages may still be in our sockets. */
   readUntil(): Millis;
 
   // ---- this server ----
@@ -55,6 +55,7 @@ export interface FailoverHost {
   /** Whether the remote server has advertised interest outside the system account, which a standby does
    *  not. */
   wantsMessages(outbound: GatewayOutbound): boolean;
-  /** Returns `Presence.regions` for the account; empty if its messages can cross to no region. */
+  /** Returns the hashes of our region and of the regions that exchange the account's messages with it, for a
+   *  presence subscription. The list is empty if the messages can cross to no region. */
   regionHashes(account: number): readonly string[];
 }

@@ -27,8 +27,8 @@ export interface Claim {
   unansweredProbes: number;
   /** Whether one of the claim's subscriptions had a valid MAC. */
   isAuthentic: boolean;
-  /** The claim was fenced, and another fence would not help: if the subscription still exists, it belongs to
-   *  an ordinary client of the cluster, which a fence cannot close. */
+  /** Whether to stop fencing this claim. A subscription that has survived a fence belongs to an ordinary
+   *  client of the cluster, which no fence can disconnect. */
   isFenced: boolean;
 }
 
@@ -63,15 +63,15 @@ export class Hub {
   conflict: { readonly gateway: string; seenAt: Millis; readonly problem: string | null } | null = null;
   /** The state that fence.ts keeps for this connection. */
   readonly fence = {
-    /** The last term in which this connection has begun its initial fencing, or found none needed. */
+    /** The last election term in which we checked this account for rival servers, and fenced any we found. */
     term: -1,
     /** When the latest fence began, and how many of its logins are still in progress. */
     latest: { at: Number.NEGATIVE_INFINITY, running: 0 },
     /** Since when a rival has claimed the account; NEVER while there is no rival. */
     rivalSince: NEVER,
     withholdsUntil: 0,
-    /** When the peer last claimed the account. If a route of the cluster is cut, the peer's interest remains
-     *  in the cluster for as long as its claim does. */
+    /** When we last saw the peer's claim to this account. While that claim exists, the cluster may also hold
+     *  the peer's old interest, for example after one of the cluster's routes has failed. */
     peerClaimedAt: Number.NEGATIVE_INFINITY,
   };
   readonly #claims = new Map<string, Claim>();

@@ -32,8 +32,9 @@ const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
  *  counts. */
 const DOWN_NAMED_MAX = 16;
 
-/** How long an active server with a standby delays its PONGs; see pongDelayOf(). It exceeds the difference
- *  between a region's round trips to the two servers, but is less than the round trip to most regions. */
+/** How long the active server delays its PONGs to regions, so that its standby looks nearer; see
+ *  pongDelayOf(). The delay must outweigh any real difference in distance between the two servers, yet stay
+ *  below the round trip to most regions. */
 const LATE_PONG_MILLIS: Millis = 20;
 
 /** After this time, nats-servers have closed their connections to a silent server. */
@@ -85,9 +86,9 @@ export class Pair {
     return this.deadline !== NEVER && this.election.isYielding;
   }
 
-  /** Whether the peer may soon forward, so that its messages could overtake those still buffered on a
-   *  connection that closes now. A server that is still active after its stop could not yield, so it expects
-   *  a takeover only from a peer that probes through the cluster. */
+  /** Whether the peer may soon forward, in which case its messages could overtake those that we still buffer.
+   *  If we have stopped without being able to yield, we expect a takeover only if the peer has just
+   *  probed. */
   get mayBeReplaced(): boolean {
     if (!this.isForwarding) return this.#drain !== null;
     const now = this.host.core.now();
@@ -146,7 +147,8 @@ export class Pair {
     if (this.#drain !== null) this.stepSoon(DRAIN_STEP_MILLIS);
   }
 
-  /** Updates each connection to the cluster for the current role. With nothing to do, scans are rarer. */
+  /** Updates each connection to the cluster for the current role, and schedules the next scan. That scan
+   *  comes later if all connections are settled. */
   #scan(now: Millis): void {
     const { cluster, election } = this;
     if (election.role === "standby") cluster.standBy(now);

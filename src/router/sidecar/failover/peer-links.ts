@@ -45,16 +45,16 @@ export class PeerLinks {
     return [...this.#links.values()].some(({ received }) => received !== null && received.key === key);
   }
 
-  /** Records a heartbeat. Returns null if the connection leads to another region. Returns "repeat" if the
-   *  connection's previous heartbeat had the same state and echoed `since` or later, so that no early step is
-   *  needed. Otherwise returns "news". */
+  /** Records a heartbeat. Returns "repeat" if it tells the election nothing new: the connection's previous
+   *  heartbeat had the same state, and its `echo` was no older than `since`. Returns "news" for any other
+   *  heartbeat, and null if the connection leads to another region. */
   onHeartbeat(session: PeerSession, heartbeat: Heartbeat, since: Millis): "news" | "repeat" | null {
     const link = this.#links.get(session);
     if (link === undefined) return null;
     const state = JSON.stringify({ ...heartbeat, time: 0, echo: 0 });
     const echo = link.received?.echo ?? Number.NEGATIVE_INFINITY;
     const isRepeat = state === link.receivedState && echo >= since;
-    // Answer with the next step, because a peer whose role has changed waits for a fresh echo.
+    // A peer whose role has changed waits for our next heartbeat, so make that heartbeat due now.
     if (link.received?.role !== heartbeat.role) link.sent = "";
     link.received = heartbeat;
     link.receivedState = state;

@@ -8,7 +8,7 @@ import type { PresenceEvent } from "./hub.ts";
 import { FAILOVER_TIMEOUT_MILLIS } from "./times.ts";
 
 export class Peer {
-  /** The peer's latest heartbeat. The peer wrote it after `heartbeatAt` on our clock. */
+  /** The peer's latest heartbeat, and the earliest time on our clock at which it can have been written. */
   heartbeat: Heartbeat | null = null;
   heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
   /** Whether the peer has had a gateway connection to us without interruption since that heartbeat. */
@@ -26,7 +26,8 @@ export class Peer {
 
   onHeartbeat(heartbeat: Heartbeat, now: Millis): void {
     if (heartbeat.echo === null) return;
-    // Rule 3: after a network failure, seconds of old heartbeats arrive at once. The echo shows their age.
+    // After a network failure, seconds of old heartbeats arrive at once. So date each heartbeat by `echo`,
+    // the last of our timestamps that the peer had received, and not by its arrival.
     const at = Math.min(heartbeat.echo, now);
     // Ignore outdated heartbeats: each arrives on two connections, and one of these may predate a restart.
     const isSameProcess = heartbeat.key === this.heartbeat?.key;

@@ -17,7 +17,7 @@ import type { HubIdentity } from "../../leaf/fence.ts";
 
 const TOKENS = 8;
 const EMPTY = "-";
-/** Longer subjects are ignored, so that a reply always fits into a protocol line. */
+/** Longer subjects are ignored, so that a reply always fits into a control line. */
 const SUBJECT_CHARACTERS_MAX = 2_048;
 const NONCE = /^\w{1,32}$/;
 

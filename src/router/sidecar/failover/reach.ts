@@ -29,8 +29,8 @@ export function compareReach(one: Reach, other: Reach): number {
   return shortfall(one, other) - shortfall(other, one);
 }
 
-/** Counts what `one` is missing and `other` has. Rule 9: only regions and accounts that both have configured
- *  count, because a reload reaches one server before the other. */
+/** Counts what `one` is missing and `other` has. Only regions and accounts that both have configured count,
+ *  because a reload reaches one server before the other. */
 function shortfall(one: Reach, other: Reach): number {
   return regionsBehind(one, other).length + accountsBehind(one, other);
 }
@@ -72,9 +72,9 @@ export class OwnReach {
     return down.map(({ options }) => options.account);
   }
 
-  /** Measures the reach for a step. On a standby, `suspect` lists the regions that the active server is
-   *  missing. A standby's links have no traffic and look healthy long after a failure, so the links to these
-   *  regions get a PING. */
+  /** Measures which regions and accounts this server reaches. On a standby, `suspect` lists the regions that
+   *  the active server has lost. We PING those regions, because a standby's idle links look healthy long
+   *  after a failure. */
   review(isForwarding: boolean, suspect: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
     const isNew = (region: string): boolean => suspect.includes(region) && !this.#suspect.includes(region);
@@ -85,8 +85,9 @@ export class OwnReach {
     return reach;
   }
 
-  /** Sorts the configured regions into reached and missing. A connected region that the active server is
-   *  missing is in neither list until it has answered our PING and has been connected for RETURN_MILLIS. */
+  /** Sorts the configured regions into reached and missing. If the active server has lost a region, a
+   *  standby's connection to it does not count at once. The region stays in neither list until it has
+   *  answered our PING and has been connected for RETURN_MILLIS. */
   #regions(): Pick<Reach, "reaches" | "missing"> {
     const { host } = this;
     const since = host.core.now() - UNREACHABLE_MILLIS;

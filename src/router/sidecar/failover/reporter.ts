@@ -58,7 +58,8 @@ export class Reporter {
     this.#since = election.since;
   }
 
-  /** Call it after each step. `showsLeader`: the cluster has a presence subscription of the leader. */
+  /** Call it after each step of the election. `showsLeader` is true if this server is a standby and sees the
+   *  active server's presence subscription in the cluster. */
   update(reach: Reach, showsLeader: boolean, now: Millis): void {
     const active = this.#activeAt(now);
     const third = this.election.third(now);

@@ -11,16 +11,16 @@ export const HEARTBEAT_MILLIS: Millis = 150;
  *  number. That is at each step with 100 accounts, and once a second with 1,000. */
 export const SCAN_MILLIS_PER_HUB: Millis = 1;
 
-/** A standby begins to probe after the leader has been silent for this long. A connection to the cluster
- *  counts as down after the cluster has been silent on it for this long. */
+/** A standby begins to probe after the active server has been silent for this long. A connection to the
+ *  cluster counts as down after the cluster has been silent on it for this long. */
 export const SUSPECT_MILLIS: Millis = 1_000;
 
-/** Rule 7: a standby takes over after the leader has been silent for this long. A timeout of half this length
+/** A standby takes over after the active server has been silent for this long. A timeout of half this length
  *  causes false alarms on a busy machine. */
 export const FAILOVER_TIMEOUT_MILLIS: Millis = 2_000;
 
-/** Rule 5: before a failover, the cluster must have read this many of our probes in a row without a reply
- *  from the peer. That takes about 1 s. */
+/** Before a failover, the cluster must have read this many of our probes in a row without a reply from the
+ *  peer. That takes about 1 s. */
 export const PROBES_MIN = 5;
 
 /** Number of unanswered probes that a candidate needs before it becomes active, if the peer has a presence
@@ -32,8 +32,9 @@ export const PROBES_WITH_PRESENCE = 11;
  *  sends us the peer's presence subscription before it confirms the second probe. */
 export const AWAKE_PROBES = 2;
 
-/** After this many unanswered probes, AWAKE_PROBES is waived, because on a slow machine every step may count
- *  as a stall. Sending them takes longer than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
+/** After this many unanswered probes, a server may take over without waiting for AWAKE_PROBES. On a slow
+ *  machine, every step may count as a stall, so it would otherwise wait for ever. Sending this many probes
+ *  takes longer than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
 export const PROBES_DESPITE_STALLS = 30;
 
 /** If more time than this passes between two steps, the excess counts as a stall of this process. */
@@ -48,16 +49,16 @@ export const REPLACEABLE_MILLIS: Millis = 1_600;
  *  has it. */
 export const DEGRADED_MILLIS: Millis = 1_000;
 
-/** Accounts do not count as missing while their logins wait in a queue that has advanced within this time.
- *  The time is enough to finish the last logins, and to retry one that was late. */
+/** While logins at the cluster are queued, down accounts cause no failover for this long after each
+ *  successful login. The time is enough to finish the last logins, and to retry one that was late. */
 export const LOGINS_MILLIS: Millis = 3_000;
 
-/** The pause after the second yield to a better standby for one cause. It doubles with each further one,
- *  up to the maximum. */
+/** The pause before the active server may yield a third time for the same missing region or account. It
+ *  doubles with each further yield, up to the maximum. */
 export const DAMPING_MILLIS_MIN: Millis = 15_000;
 export const DAMPING_MILLIS_MAX: Millis = 300_000;
 
-/** A cause is forgotten after this time without a yield for it. */
+/** The count of yields for a missing region or account is reset after this time without such a yield. */
 export const DAMPING_FORGET_MILLIS: Millis = 900_000;
 
 /** If both servers have lost a region and the standby reconnects first, the active server gets this time to
@@ -65,7 +66,7 @@ export const DAMPING_FORGET_MILLIS: Millis = 900_000;
  *  would drop. */
 export const RETURN_MILLIS: Millis = 3_000;
 
-/** While there is no leader, a server waits this long for a better peer to take over. */
+/** While no server is active, a server waits this long for a better connected peer to take over. */
 export const DEFER_MILLIS: Millis = 3_000;
 
 /** A peer that has been silent for this long is not expected to take over, and another server may take its

@@ -20,10 +20,10 @@ const ROUND_REQUESTS_MAX = 10;
 /** The poll interval grows with the size of the response, which is large for a service with thousands of open
  *  requests. */
 const POLL_MILLIS_PER_BYTE = 0.01;
-/** After its first login, an account waits this long for a result, and then forwards without one. */
+/** After its first login, an account waits this long for its imports to be read, and then forwards anyway. */
 const FIRST_RESULT_MILLIS: Millis = 3_000;
-/** An account waits this long instead while its request is pending. A nats-server answers in order, so the
- *  response may be queued behind a large response for another account. */
+/** Replaces FIRST_RESULT_MILLIS while the request for the account's imports is pending. A nats-server answers
+ *  in order, so the response may be queued behind a large response for another account. */
 const PENDING_RESULT_MILLIS: Millis = 15_000;
 
 const NO_RESPONSE = "the cluster does not respond";
@@ -159,7 +159,8 @@ export class Inspector {
     this.#link?.forget(String(session.id));
   }
 
-  /** Call it before a connection begins to forward. Returns true if it must wait for its first result. */
+  /** Call it before a connection begins to forward. Returns true if it must wait, because its account's
+   *  imports have not been read yet. */
   isAwaited(session: HubSession, now: Millis): boolean {
     const account = this.#accounts.get(keyOf(session));
     if (account?.details === null) {
