@@ -77,7 +77,7 @@ export abstract class BaseCore {
     return this.ownAccounts.has(account);
   }
 
-  /** Returns a new id, unique among connections and owners of interest. */
+  /** Returns a new id for a connection, or for anything else that owns entries in the interest store. */
   nextId(): number {
     return ++this.#lastId;
   }

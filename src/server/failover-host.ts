@@ -16,7 +16,8 @@ interface Dependencies {
   readonly inspector: Inspector;
   readonly clients: Clients;
   readonly rulesDigest: RulesDigest;
-  /** It is null without gateways. The server then uses the failover only for its MAC key, `Failover.key`. */
+  /** It is null without gateways. Such a server never fails over, and only needs the MAC key
+   *  `Failover.key`. */
   readonly gateways: Gateways | null;
   readonly leafs: Leafs | null;
 }

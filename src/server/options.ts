@@ -31,7 +31,8 @@ export interface CoreOptions {
   readonly credentialsFiles?: readonly CredentialsStatus[];
   /** It is absent or null if this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
-  /** Maximum match cost of each account; see src/access/budgets/match-budget.ts. */
+  /** Limits the work that one account's subscriptions can cause for matching one message; see
+   *  src/access/budgets/match-budget.ts. */
   readonly matchCostMax: number;
   /** The maximum bytes of queued messages, for all links together. The default is BACKLOG_BYTES_MAX. */
   readonly backlogBytesMax?: number;

@@ -20,7 +20,7 @@ export interface ServerReport {
   /** The sender's gateway name. It is taken from the connection, regardless of the name in the report. */
   readonly gateway: string;
   readonly report: Report;
-  /** The sender's `reporter`. */
+  /** The sender's name in lists of problems and losses; see `RegionView.reporter`. */
   readonly server: string;
   /** The connection on which the report arrived, or null for this server's own report. */
   readonly session: GatewayOutbound | null;

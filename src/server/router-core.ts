@@ -75,7 +75,8 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly subscriptions: SubscriptionTable = new SubscriptionTable(this.store);
 
   readonly isTunnel = false;
-  /** A router is never quiet, so monitoring samples it every second; see TunnelCore.isQuiet. */
+  /** Always false, so that monitoring samples a router every second. Only an idle tunnel is sampled less
+   *  often. */
   readonly isQuiet = false;
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();

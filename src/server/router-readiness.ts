@@ -34,8 +34,8 @@ interface Dependencies {
 }
 
 export class Readiness {
-  /** It is never reset to false. A later outage, such as the loss of the cluster, would affect both servers
-   *  of the region, and a load balancer would then remove both. */
+  /** Whether this server has ever been ready. It is never reset, because a later outage, such as the loss of
+   *  the cluster, would affect both servers of the region. A load balancer would then remove both. */
   #isReady = false;
   #completeSince: Millis = NEVER;
   #reviewAt: Millis = 0;
@@ -62,8 +62,8 @@ export class Readiness {
     return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
   }
 
-  /** Returns what this server would have to wait for if it had never been ready; null if nothing is
-   *  missing. */
+  /** Returns the first requirement for readiness that is not met now, or null if all are met. Unlike
+   *  whyNot(), it keeps checking after the server has become ready. */
   missing(): string | null {
     const { pair } = this.core;
     return this.#whyNoCluster() ?? (pair === null ? this.#behindCluster() : this.#behindPeer(pair));
@@ -83,9 +83,9 @@ export class Readiness {
   #whyNoCluster(): string | null {
     const { pair, failover, options } = this.core;
     const hubs = this.#hubs;
-    // An unusable credentials file of one account is not checked here if other accounts have remotes:
-    // #behindPeer() reports it if the peer has that account. An unusable folder or `inspect` file belongs to
-    // no account and cannot be compared with the peer, so it always prevents readiness.
+    // Two kinds of unusable credentials prevent readiness here: a folder or `inspect` file, which belongs to
+    // no account, and any file if there is no remote at all. The file of a single account is otherwise left
+    // to #behindPeer(), which reports it only if the peer has that account.
     const unusable = options.credentialsFiles?.find(
       ({ account, fault }) => fault !== null && (account === null || hubs.length === 0),
     );

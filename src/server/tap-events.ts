@@ -42,7 +42,8 @@ const INTEREST: Record<Kind, readonly [wanted: string, unwanted: string]> = {
 
 const HIDDEN = "…";
 
-/** Returns the event for a frame that was read; null if the operation is not a complete protocol line. */
+/** Returns the event for a message or control line that was read; null if the input is incomplete or
+ *  invalid. */
 export function readEvent(session: Session, op: Op, frame: Frame, ownAccount: string): TapEvent | null {
   if (op === Op.Message) return readMessage(session, frame, ownAccount);
   if (op === Op.Starved || op === Op.Broken) return null;

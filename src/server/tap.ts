@@ -111,8 +111,8 @@ export class Tap {
     });
   }
 
-  /** Whether to parse the traffic into events. Over the rate limit it is not parsed, and counts as dropped.
-   *  With a filter it is always parsed, because only matching events count as shown or dropped. */
+  /** Whether to parse this traffic. Without a filter, traffic over the rate limit is dropped unparsed. With
+   *  one, we must parse it to see whether it counts. */
   #mayShow(): boolean {
     if (this.#isOver) return false;
     if (this.options.account !== null || this.#pattern !== null || this.#hasRoom()) return true;

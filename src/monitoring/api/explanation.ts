@@ -125,8 +125,8 @@ function receiverRow(receiver: ExplainedReceiver): ExplanationLine {
 }
 
 /**
- * Returns one sentence for all servers of a region. The sentence describes the server that has interest, if
- * there is one, because a standby never has any.
+ * Returns one sentence for all servers of a region. It describes the server that gets the message or has
+ * interest in it, rather than a standby, which never has interest.
  */
 function regionRow(name: string, gateways: readonly ExplainedRegion[]): ExplanationLine {
   const rank = ({ sends, by, reason }: ExplainedRegion): number =>

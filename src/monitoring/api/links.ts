@@ -115,7 +115,7 @@ export function busiestOf(links: readonly LinkSummary[]): LinkSummary | null {
 
 /**
  * Returns the account with the most messages to this gateway. `gatewayz` must list the accounts sorted by
- * messages. The system account is the last choice.
+ * messages. The system account is returned only if there is no other.
  */
 export function busiestAccount(gatewayz: Gatewayz, gateway: string, systemAccount: string): string {
   const accounts = gatewayz.outbound_gateways?.[gateway]?.accounts ?? [];

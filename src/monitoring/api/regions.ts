@@ -22,7 +22,8 @@ export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | unde
   return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(combined);
 }
 
-/** Uses only the best link's counts, because a link to a standby counts every message as suppressed. */
+/** Combines the links to a region's servers. The counts come from the best link alone, because a link to a
+ *  standby counts every message as suppressed. */
 function combined(servers: readonly LinkSummary[]): RegionLink {
   const rank = ({ state }: LinkSummary): number => RANKS[state];
   const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;

@@ -81,7 +81,7 @@ export function sumOfVolumes(all: readonly TrafficVolume[]): TrafficVolume {
   return { messages: 0, bytes: 0, ...sumOfField(all, "messages"), ...sumOfField(all, "bytes") };
 }
 
-/** Returns an object with the sum under that name; an empty one if no item has the field. */
+/** Adds up the field `name` of all items, and returns `{ [name]: sum }`. Returns `{}` if no item has it. */
 function sumOfField<Name extends string>(all: readonly { readonly [name in Name]?: number }[], name: Name) {
   const values = all.flatMap((each): number | number[] => each[name] ?? []);
   return values.length === 0 ? {} : { [name]: values.reduce((sum, value) => sum + value) };

@@ -12,7 +12,7 @@ import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 25;
 
-/** The columns that need the interest, which a tunnel does not store. */
+/** The columns that are hidden for a tunnel, because it stores no interest. */
 const OF_INTEREST = ["Suppressed", "Interest", "Unwanted"];
 
 const OUTBOUND_COLUMNS: readonly Column<GatewayAccountInfo>[] = [

@@ -49,7 +49,7 @@ export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Elemen
       removeEventListener("theme", draw);
       plot.current?.destroy();
     };
-    // The other options change only together with the title.
+    // The title is the only dependency, because the chart's other options never change without it.
   }, [title]);
   useEffect(() => plot.current?.setData(data));
   const summary = lines.map(({ title: name, values }) => `${name} ${text(values.at(-1) ?? null)}`).join(", ");

@@ -31,7 +31,8 @@ const SERVER_ICONS = {
   "not asked": "off",
 } as const;
 
-/** Returns the state of the server's worst delivery, or the server's own state if it has no deliveries. */
+/** Returns how well the server's messages reach other regions, judged by its worst connection. Without that
+ *  information, returns the server's own state, such as "missing". */
 export function stateOf({ state, deliveries = [] }: SuperClusterServer): ServerState {
   const rank = (delivery: Delivery): number => DELIVERY_STATES.indexOf(delivery.state);
   const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a));

@@ -117,10 +117,10 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
 }
 
 /**
- * Returns the traffic of open and closed connections. Both sets are captured in the same step, so that a
- * connection that closes between two slices is counted exactly once and the sums never decrease. The counts
- * of gateway connections are also added in that first step, because a gateway session clears its per-account
- * counts when it closes.
+ * Returns each account's traffic on open and closed connections. Before the first yield, it copies the totals
+ * of the closed connections and lists the open ones, so that a connection that closes later is counted
+ * exactly once. Gateway connections are added at once, because they clear their per-account counts when they
+ * close.
  */
 function* trafficByAccount(core: Core): Sliced<AccountVolumes> {
   core.forwarder.flushCounters();

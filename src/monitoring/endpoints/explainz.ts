@@ -232,7 +232,8 @@ class Explainer {
     });
   }
 
-  /** Returns the message's origin after `depth` service imports. The origin does not get the message back. */
+  /** Returns the connection that must not get the message back, or null if there is none. `depth` is the
+   *  number of service imports that the message has passed. */
   #exceptAt(depth: number): Origin | null {
     const { sender } = this;
     return sender === null || depth === 0 ? sender : originBehindService(sender);

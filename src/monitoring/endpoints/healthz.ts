@@ -42,7 +42,7 @@ function detailsOf(source: MonitorSource): JsonObject {
   return omitEmpty({ ...roleFields(source), problems: problemsOfServer(source) });
 }
 
-/** Empty if the gateway name has no slash. */
+/** This server's role in its pair of sidecars. Empty unless our gateway name has the form `region/server`. */
 function roleFields({ core: { pair } }: MonitorSource): JsonObject {
   if (pair === null) return {};
   const { name, role, active } = pair.status;

@@ -71,7 +71,8 @@ export function* peerSubjects(
 type ScanLimits = Pick<ListLimits, "line" | "visit">;
 
 /**
- * The number of interest rows to find in each account. Infinite for routes, which have no count per account.
+ * Returns how many entries of the interest store these connections have in each account. The number is
+ * Infinity for a route's accounts, because routes keep no count per account.
  */
 function rowsByAccount(links: readonly (LeafSession | RouteSession)[]): Map<number, number> {
   const rows = new Map<number, number>();

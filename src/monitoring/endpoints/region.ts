@@ -5,7 +5,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 
-/** The `region` field of /gatewayz. Empty if the gateway name has no slash. */
+/** The `region` field of /gatewayz. Empty unless our gateway name has the form `region/server`. */
 export function regionFields({ pair, world }: AnyCore): { region?: OwnRegion } {
   if (pair === null) return {};
   const { name, active, since, reason, servers } = pair.status;

@@ -16,10 +16,10 @@ interface Group {
 
 export class StatusEvents {
   readonly #groups = new Lasting<Group>();
-  /** The same groups, keyed by group and scope together. This shows for how long a scope has been
-   *  unchanged. */
+  /** The same groups, keyed by the group's key plus its `scope`. This shows for how long a group has affected
+   *  the same accounts, servers or subjects. */
   readonly #scopes = new Lasting<Group>();
-  /** For each group's key: the scope that the group's latest event showed. */
+  /** Maps each group's key to the affected accounts, servers or subjects that its latest event named. */
   readonly #shown = new Map<string, string>();
   /** The active server of each other region. */
   #active = new Map<string, string>();
@@ -50,8 +50,8 @@ export class StatusEvents {
       now,
     );
     for (const { key, value: group, since, checks } of this.#groups.all) {
-      // Delay the event while the scope keeps changing, as when accounts reconnect one by one. But a group's
-      // first event is delayed only until the third check.
+      // Delay the event while the list of those affected keeps changing, as when accounts reconnect one by
+      // one. A group's first event is delayed at most until the third check.
       const isOverdue = checks > 2 && !this.#shown.has(key);
       const at = this.#scopes.get(key + group.scope)?.since ?? (isOverdue ? since : null);
       if (at === null || this.#shown.get(key) === group.scope) continue;

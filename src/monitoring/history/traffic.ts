@@ -15,7 +15,7 @@ import { forEachInSlices, type Sliced } from "../query/slices.ts";
 export const SAMPLES_MAX = 720;
 
 /** The maximum number of series, each of which takes 17 kB. At the limit, a new series replaces the leaf node
- *  series that was least recently among the busiest. */
+ *  series that has gone longest without a sample. */
 export const SERIES_MAX = 128;
 
 /** A cluster of accepted leaf nodes gets a series only if one of its connections is among this many busiest

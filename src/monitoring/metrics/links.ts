@@ -31,8 +31,8 @@ export function scrapeLinks(
   scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
   for (const { region, name } of superCluster.membership.bypassed)
     scrape.add("isthmus_tunnel_bypassed", labelsOf({ region, server: name }), 1);
-  // After a crash, the ledger falls back to its last saved values, which rate() would mistake for a counter
-  // reset. So the counters use only what this process has counted.
+  // The counters show only what this process has counted. The saved totals can go back slightly after a
+  // crash, which Prometheus's rate() would mistake for a counter reset.
   for (const { link, wire, plain } of bytesOf(counted, region)) {
     scrape.add("isthmus_link_wire_bytes_total", link, wire);
     scrape.add("isthmus_link_plain_bytes_total", link, plain);

@@ -58,8 +58,8 @@ export function totalsOfAccount(
   const before = core.past.accounts.get(accountKey(gateway, direction, account));
   const totals = before === undefined ? emptyAccountTotals() : copyOf(before);
   const id = core.accounts.idOf(account);
-  // Id 0 is returned for an unknown name, but a tunnel also counts its nameless accounts under that id. So
-  // only the account "" may read the state of id 0.
+  // idOf() returns 0 for an unknown name. A tunnel also uses id 0 for the account "", whose counts must not
+  // be attributed to an unknown account.
   const open = id === 0 && account !== "" ? [] : core.regions.stillCounted(connections);
   const states = open.flatMap(({ accounts }) => accounts.get(id) ?? []);
   for (const state of states) addAccount(totals, state);

@@ -56,7 +56,7 @@ export const SUBS: Option<Subs> = {
   },
 };
 
-/** `parse` converts the value, or throws QueryError. */
+/** Returns an option whose value is converted by `parse`, which may throw QueryError. */
 export function parsed<From, To>({ members, read }: Option<From>, parse: (value: From) => To): Option<To> {
   return { members, read: (given) => parse(read(given)) };
 }

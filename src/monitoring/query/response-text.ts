@@ -90,7 +90,8 @@ function isSmall(value: unknown): boolean {
   return roomAfter(value, VALUES_AT_ONCE) >= 0;
 }
 
-/** Subtracts the number of values in `value` from `room`. Stops counting below 0. */
+/** Returns `room` minus the number of values nested in `value`. Stops counting once the result is
+ *  negative. */
 function roomAfter(value: unknown, room: number): number {
   if (typeof value !== "object" || value === null) return room;
   const values = Array.isArray(value) ? value : Object.values(value);

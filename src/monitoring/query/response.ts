@@ -50,7 +50,7 @@ export class ListLimits {
   #lines = LIST_MAX;
   #visits = VISITS_MAX;
 
-  /** Counts one more line; false if the limit is exceeded. */
+  /** Counts one more entry in the response. Returns false if the limit is exceeded. */
   line(): boolean {
     if (this.#lines-- > 0) return true;
     this.truncated = true;

@@ -13,9 +13,9 @@ import { runSlice, type Sliced } from "./slices.ts";
 const SHARE = 0.2;
 const BURST_MILLIS = 250;
 
-/** The length of a slice, which is the longest that monitoring delays a message. It is SLICE_OF_AGE times the
- *  response's age, within these bounds. Slices must grow because each pause lasts at least a millisecond:
- *  with only the shortest slices, a long response would take ten times its CPU time. */
+/** The bounds for the length of a slice, which is the longest that monitoring delays a message. The length is
+ *  SLICE_OF_AGE times the time since work on the response began. Slices must grow because each pause lasts at
+ *  least a millisecond: with only the shortest slices, a long response would take ten times its CPU time. */
 const SLICE_MILLIS_MIN: Millis = 0.1;
 const SLICE_MILLIS_MAX: Millis = 2;
 const SLICE_OF_AGE = 1 / 500;

@@ -70,9 +70,9 @@ export function findingsOfSuperCluster(
   };
 }
 
-/** Raises the notice about a first connection attempt to a warning. Its own tunnel treats it as a notice, so
- *  that a start raises no alert. Here, however, the link is shown as stopped, which would contradict "no
- *  problems". */
+/** Raises the notice about a first connection attempt to a warning. The tunnel that reports it uses a notice,
+ *  so that its start raises no alert. But /superclusterz shows that link as stopped, and so must not also say
+ *  "no problems". */
 function asShown(finding: Finding): Finding {
   return finding.code === NEVER_TRIED && finding.severity === "notice"
     ? { ...finding, severity: "warning" }

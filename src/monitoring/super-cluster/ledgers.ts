@@ -107,8 +107,9 @@ export class Ledgers {
     this.#counted = counted;
   }
 
-  /** Merges the ledgers from a response or from the state file. A ledger dated after `month` loses its bytes
-   *  and is moved to `month`, because a wrong clock must not hide the counts that follow. */
+  /** Merges the ledgers from a response or from the state file. `month` is the current month. A ledger from a
+   *  later month was written with a wrong clock, and would override all correct byte counts until then. So
+   *  its month is corrected, and its byte counts are discarded. */
   learn(ledgers: readonly Ledger[], month: string): void {
     for (const given of ledgers) {
       const ledger = given.month > month ? { ...given, month, ...NO_BYTES } : given;

@@ -37,7 +37,7 @@ export class Membership {
     return this.#servers.filter(isBypassed);
   }
 
-  /** The servers that were missing or in bypass at the latest query. */
+  /** The servers that the latest query found missing, or running without their former tunnel. */
   get unresolved(): KnownServer[] {
     return this.#servers.filter((entry) => entry.found === "nothing" || isBypassed(entry));
   }
@@ -101,8 +101,8 @@ export class Membership {
     if (summaryOf(after) !== summaryOf(before)) this.version++;
   }
 
-  /** Forgets a server, or the whole region if `name` is "", and returns whether it was known. Anything that
-   *  still runs is recorded again when it is next seen. A server in bypass then counts as never having had a
+  /** Forgets a server, or the whole region if `name` is "", and returns whether it was known. A server that
+   *  still runs is recorded again when it is next seen, but we no longer remember that it once had a
    *  tunnel. */
   dismiss(region: string, name: string): boolean {
     const { length } = this.#servers;
@@ -113,9 +113,10 @@ export class Membership {
     return wasKnown;
   }
 
-  /** Compares a region's members with the record. The result marks the members in bypass, and adds a failure
-   *  for each expected server that is absent. `reported` has the region's servers that other tunnels consider
-   *  unresolved. They are included so that all tunnels give the same result, but they are never stored. */
+  /** Compares the result of querying a region with the servers that we remember. It marks each server that
+   *  has lost its tunnel, and adds a failure for each server that is absent. `reported` lists the servers
+   *  that other tunnels found in either state. They are used so that all tunnels give the same result, but
+   *  are never stored. */
   compare<T extends ResponseHeader>(
     region: string,
     members: readonly Member<T>[],

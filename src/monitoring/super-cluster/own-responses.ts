@@ -51,8 +51,8 @@ export interface SuperClusterSource extends ProblemSource {
  *  region. */
 export type Reader = string | null;
 
-/** The problems whose texts other regions may see, in addition to problems with a `hop`. They describe
- *  connections, which the system account shows too. */
+/** The kinds of problems whose texts other regions may see. They describe connections, which the system
+ *  account shows too. Other regions may also see the text of any problem that has a `hop`. */
 const CONNECTION_PROBLEMS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "region missing",
@@ -68,12 +68,12 @@ const RATE_MILLIS: Millis = 5_000;
 
 export class OwnResponses {
   readonly ledgers: Ledgers;
-  /** See ResponseHeader. */
+  /** True if this tunnel is being removed on purpose. Every response tells the other tunnels so. */
   isRetiring = false;
   readonly #rules = new RulesDigest();
   readonly #digests = new WeakMap<readonly string[], string>();
-  /** Samples of this process's counts, oldest first. Of two samples, the first is at least RATE_MILLIS
-   *  old. */
+  /** One or two samples of this process's counts, from which rates are computed. The older sample comes
+   *  first, and was taken at least RATE_MILLIS before the newer one. */
   #samples: { readonly at: Millis; readonly counted: LedgerTotals }[];
 
   constructor(
@@ -100,7 +100,8 @@ export class OwnResponses {
     return names === null ? "" : this.#digests.getOrInsertComputed(names, () => digest(...names.toSorted()));
   }
 
-  /** Brings our ledger up to date. Returns what this process has counted. */
+  /** Updates our ledger, which holds the counts that survive a restart. Returns the counts of this process
+   *  alone. */
   count(): LedgerTotals {
     const { core, incidents } = this.source;
     core.regions.updateCounts();

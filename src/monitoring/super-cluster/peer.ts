@@ -130,8 +130,8 @@ export class SuperClusterPeer {
     this.flush();
   }
 
-  /** A known tunnel gets the CONNECT immediately, so that it does not dial its nats-server to obtain an
-   *  INFO. */
+  /** Starts the dial. If a tunnel is known to listen there, we send the CONNECT without waiting for an INFO,
+   *  which spares that tunnel a dial to its nats-server. */
   #begin(): Dial {
     const firstLine = this.tunnelId === "" ? null : this.#connectLine;
     const greeted = (session: GreetedSession): void => this.#greeted(session, firstLine !== null);
@@ -144,8 +144,8 @@ export class SuperClusterPeer {
   get #connectLine(): string | null {
     const { destination, url } = this;
     const { options, localRegion, cluster } = this.tunnel;
-    // Any region can announce another region's address. So a login from one URL is reused for other addresses
-    // only within our own region.
+    // A login from one URL is reused for other addresses only within our own region. Another region could
+    // announce an address that is not its own, and we would send its password there.
     const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
     if (withLogin !== url && destination !== localRegion) return null;
     const [ownUser, ownPass] = loginFor(withLogin, options);

@@ -87,7 +87,8 @@ export interface Status extends Figures {
   readonly findings: readonly Finding[];
   readonly incidents: readonly Incident[];
   readonly denied: readonly DeniedMessages[];
-  /** The servers, in any region, that were missing or in bypass at the tunnel's latest query. */
+  /** The servers, in any region, that the tunnel's latest query found missing or running without their former
+   *  tunnel. */
   readonly unresolved: readonly KnownServer[];
 }
 

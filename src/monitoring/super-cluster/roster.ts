@@ -12,16 +12,16 @@ import { SuperClusterPeer, UNASKED } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
 /** An address that is no longer in the gossip is dropped after this long without a response. Its server is
- *  still expected; see membership.ts. */
+ *  still reported as missing, because membership.ts remembers it. */
 const FORGET_MILLIS: Millis = 900_000;
 
-/** A peer must respond within RESPONSE_MILLIS plus the ROUND_TRIPS that a new socket needs, but at most
- *  within RESPONSE_MILLIS_MAX. */
+/** The timeout of a query is RESPONSE_MILLIS plus ROUND_TRIPS round trips for opening a new socket. It is
+ *  capped at RESPONSE_MILLIS_MAX. */
 const RESPONSE_MILLIS: Millis = 3_000;
 const RESPONSE_MILLIS_MAX: Millis = 7_000;
 const ROUND_TRIPS = 5;
 
-/** If there is no response after this time plus those round trips, the request is also relayed through
+/** If there is no response after this time plus ROUND_TRIPS round trips, the request is also relayed through
  *  another tunnel. */
 const RELAY_AFTER_MILLIS: Millis = 750;
 /** How long a relaying tunnel waits for the response, in addition to the round trips. */
@@ -34,8 +34,8 @@ const SHARED_DIALS_MAX = 32;
 /** The pause after a round of those dials has found no further server. */
 const SEARCH_MILLIS: Millis = 60_000;
 
-/** How long the result is cached for a nats-server without a tunnel, for a user's query and for a background
- *  query. */
+/** How long we reuse the reply of a nats-server without a tunnel. `asked` applies to a user's query, and
+ *  `routine` to a background query. */
 const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
 /** One server and the result of querying it. `isRelayed` is true if the result came through another tunnel,
@@ -135,8 +135,9 @@ export class Roster {
     const askOne = async (peer: SuperClusterPeer): Promise<void> => {
       const member = this.#memberOf(peer, await this.#reply(peer, inquiry, decoder), inquiry);
       replies.set(peer, member);
-      // We send our login to the roster's addresses, so they must be as trustworthy as gossip. Ignore them if
-      // the response was relayed, or if this tunnel runs on a dedicated host.
+      // A response lists further addresses, to which we would send our login. So the list is used only if it
+      // is as trustworthy as gossip: not if the response was relayed, nor if this tunnel is on a dedicated
+      // host.
       if (!("response" in member) || member.isRelayed || this.tunnel.options.hop === null) return;
       this.#learn(destination, member.response.roster);
       await askAll();
@@ -218,8 +219,8 @@ export class Roster {
     const withinMillis = Math.min(RESPONSE_MILLIS + roundTripsMillis, RESPONSE_MILLIS_MAX);
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
-    // Our own region is trusted, and sends more rows when new rules are tried out, so it has no shared size
-    // limit.
+    // The size limit for all of a region's responses does not apply to our own region. Its tunnels are
+    // trusted, and they send more rows when new rules are tried out.
     const own =
       destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
     const direct = asking.then((outcome) => own.decode(outcome));
@@ -277,7 +278,8 @@ export class Roster {
     for (const peer of this.peersOf(destination)) peer.forgetPlain();
   }
 
-  /** Stops expecting the server at its addresses, unless they are still in the gossip. */
+  /** Forgets that this server ever responded. Its addresses then count as missing only while the gossip still
+   *  lists them. */
   dismiss(region: string, name: string): void {
     for (const peer of [...this.#peers.values()].flat()) {
       if (peer.destination.name !== region || peer.name !== name) continue;
@@ -305,8 +307,9 @@ function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean 
   return tunnelId === "" ? address === own.address : tunnelId === own.id;
 }
 
-/** Whether a server is expected at the peer's address. Beside a nats-server, a configured URL alone is not
- *  enough, because it may be out of date. */
+/** Whether a server should respond at the peer's address, because one recently did or the gossip lists the
+ *  address. Only a tunnel on a dedicated host also relies on its configured URLs, which may be out of
+ *  date. */
 function isExpectedAt({ destination, address, aliveAt }: SuperClusterPeer, now: Millis): boolean {
   const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
   return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
@@ -333,7 +336,8 @@ function distinct<T extends ResponseHeader>(
     else if (!isAlias) unnamed.push(member);
   }
   const unseen = [...new Set(responses.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
-  // Each failed address without a name is assumed to be one of these servers, so skip that many.
+  // Assume that each failed address without a name belongs to one of the `unseen` servers. Skip that many
+  // servers, so that none is listed twice.
   const named = unseen.slice(unnamed.length, REGION_URL_MAX).map((name) => {
     return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
   });

@@ -40,12 +40,12 @@ const CACHE_MILLIS: Millis = 2_000;
 /** The maximum number of different requests that are in progress or cached. */
 const CACHED_MAX = 4;
 
-/** The tunnels of a region exchange figures at this interval, and at the shorter one after a change or while
+/** The intervals at which a region's tunnels exchange figures. `soon` applies after a change, and while
  *  `max_rate` limits a connection. */
 const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
 
-/** The minimum time between two polls of a region: after its connections have changed, and while one of its
- *  servers is missing or in bypass. */
+/** The minimum time between two polls of a region. `changed` applies after its connections have changed.
+ *  `unresolved` applies while one of its servers is missing, or runs without its former tunnel. */
 const POLL_MILLIS = { changed: 5_000, unresolved: 60_000 } as const;
 
 /** The number of traffic rows requested from all tunnels together, and the minimum per tunnel. */
@@ -114,7 +114,8 @@ export class SuperClusterMonitor {
     return this.#own.month;
   }
 
-  /** Brings our ledger up to date. Returns what this process has counted. */
+  /** Updates our ledger, which holds the counts that survive a restart. Returns the counts of this process
+   *  alone. */
   count(): LedgerTotals {
     return this.#own.count();
   }
@@ -142,8 +143,8 @@ export class SuperClusterMonitor {
       .finally(() => (this.#exchange.isRunning = false));
   }
 
-  /** Keeps the membership current while nobody asks for the status, so that the metrics show a bypass even if
-   *  its region has no other tunnel. */
+  /** Queries a region in the background, so that the metrics show a server that has lost its tunnel even if
+   *  nobody asks for the status. That region may have no other tunnel that would notice. */
   #pollIfDue(destination: Destination, now: Millis): void {
     const { name } = destination;
     const last = this.#polls.get(destination) ?? { at: Number.NEGATIVE_INFINITY, servers: "" };
@@ -164,9 +165,9 @@ export class SuperClusterMonitor {
       });
   }
 
-  /** Returns the joined ids of the region's nats-servers that are connected to us. A server must restart to
-   *  gain or lose its tunnel, which changes its id. Returns "" if no tunnel has ever been seen in the region:
-   *  such a region cannot have a bypass, and its servers would log each poll. */
+  /** Returns the ids of the region's nats-servers that are connected to us, joined into one string. The
+   *  string changes when a server gains or loses its tunnel, because that takes a restart. Returns "" if the
+   *  region has never had a tunnel. It then has none to lose, and its servers would log each poll. */
   #connectedServers(region: string): string {
     const { tunnel } = this.source.core;
     const [outbound, inbound] = [

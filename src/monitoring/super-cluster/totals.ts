@@ -66,7 +66,8 @@ export function totalsOfSuperCluster(
   const linkOf = (from: string, to: string): SuperClusterLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((contribution) => contribution.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
-    // If we cannot query a region, we know only which regions have a gateway to it.
+    // If we cannot query the region `from`, we assume that it has a link to each region that has a link to
+    // it.
     const isHidden = !members.has(from) && deliveriesFrom(to).some((delivery) => delivery.to === from);
     const isAbsent = !isHidden && (deliveries.has(from) || !members.has(from) || !members.has(to));
     if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
@@ -90,8 +91,8 @@ export function totalsOfSuperCluster(
   };
 }
 
-/** Whether a missing server's clients may be cut off, even if the region's other tunnels deliver in time.
- *  This does not apply to tunnels on dedicated hosts, because each of them serves all nats-servers. */
+/** Whether the region has a missing server whose clients may be cut off from other regions. Always false if
+ *  the region's tunnels run on dedicated hosts, because each such tunnel serves all nats-servers. */
 function mayBeCutOff(all: readonly Member<Status>[] = []): boolean {
   const isBesideServers = all.some((member) => "response" in member && member.response.serverVersion !== "");
   return isBesideServers && all.some(isMissing);

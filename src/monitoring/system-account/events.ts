@@ -84,19 +84,19 @@ export class ConnectionEvents {
     if (session.account !== 0) this.#countChanged(account);
   }
 
-  /** Publishes all connection counts as 0 from now on, so that the account limits leave room for our clients
-   *  on other servers. If a count fell with each disconnect instead, it would race with that client's next
-   *  login. nats-server also forgets the counts of a server in lame duck mode, until the next count arrives.
-   *  Source: nats-server, remoteServerShutdown. */
+  /** Publishes all connection counts as 0 from now on, so that our clients can reconnect to other servers
+   *  without exceeding their account's connection limit. Lowering a count at each disconnect could be too
+   *  late for that client's next login. nats-server also forgets the counts of a server in lame duck mode,
+   *  until the next count arrives. Source: nats-server, remoteServerShutdown. */
   lameDuck(): void {
     this.#isLameDuck = true;
     for (const account of this.#published.keys()) this.#countChanged(account);
   }
 
   /**
-   * Publishes a changed connection count at once, with the traffic figures of the last full count. The count
-   * must not wait, because other servers check the account's connection limit against the sum of all servers'
-   * counts. With a stale count, they could refuse a client that has just disconnected here.
+   * Publishes a changed connection count at once, and reuses the traffic figures that were last published.
+   * Other servers check the account's connection limit against the sum of all servers' counts. With a stale
+   * count, they could refuse a client that has just disconnected here.
    */
   #countChanged(account: string): void {
     this.#nextCountAt.set(account, DUE);

@@ -13,7 +13,8 @@ const CHECK_MILLIS: Millis = 250;
 
 export interface CongestedLink extends Pick<TopTalker, "account" | "flow"> {
   readonly gateway: string;
-  /** See TopTalker.busiestSubject(). */
+  /** The subject or pattern with the most bytes in `flow`. It is null if a traffic class could not divide the
+   *  flow; see TopTalker.busiestSubject(). */
   readonly subject: string | null;
   readonly since: Millis;
   /** When a check last found the link congested. The other fields describe the link at that time. */

@@ -64,7 +64,7 @@ export interface AccountTotals {
   suppressed: number;
   /** Denied messages, by the name of the rule. */
   readonly refused: Map<string, number>;
-  /** Number of denied messages that a tunnel dropped after a queue group had been chosen for them. */
+  /** Only for a tunnel: how many of the denied messages were meant for a queue group. */
   refusedQueueMessages: number;
   refusedInterest: number;
   readonly transitions: Map<TransitionCause, number>;
@@ -149,7 +149,7 @@ export function leafKey({ account, remoteName, isHub }: LeafSession): string {
 /** The totals of all connections that have closed. */
 export class PastTraffic {
   readonly gateways = new Map<string, LinkTotals>();
-  /** By `accountKey`. */
+  /** The totals of each account on each gateway link, keyed by `accountKey`. */
   readonly accounts = new Map<string, AccountTotals>();
   readonly leafs = new Map<string, LinkTotals>();
   /** By name of the other server. */

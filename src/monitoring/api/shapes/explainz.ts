@@ -13,7 +13,7 @@ export interface Explainz extends ResponseHead, ExplainedSubject {
   /** If this server is a standby: the name of the active server. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;
-  /** The problems of this account, and of the remote through which the cluster's imports are read. */
+  /** The problems of this account, and of the `inspect` remote, which reads the cluster's imports. */
   readonly problems?: readonly Problem[];
   /** The cluster's imports that prevent the subject from crossing regions in this account. */
   readonly blocked_by?: readonly BlockingImport[];

@@ -13,7 +13,7 @@ export interface Gatewayz extends ResponseHead {
   readonly name?: string;
   readonly host?: string;
   readonly port?: number;
-  /** Absent if the gateway name has no slash. */
+  /** The servers of our own region. Present only if our gateway name has the form `region/server`. */
   readonly region?: OwnRegion;
   /** The other regions, by name. */
   readonly regions?: Readonly<Record<string, OtherRegion>>;
@@ -84,7 +84,7 @@ export interface GatewayAccountInfo extends ModeFields, TransitionFields, Subjec
   readonly refused?: number;
   readonly refused_by?: string;
   readonly refused_by_rule?: Readonly<Record<string, number>>;
-  /** Only for a tunnel: denied messages for which a queue group had been chosen. */
+  /** Only for a tunnel: how many of the denied messages were meant for a queue group. */
   readonly refused_queue_messages?: number;
   /** Only for inbound connections: messages that had no receiver here. */
   readonly unwanted?: number;

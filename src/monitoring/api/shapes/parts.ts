@@ -36,7 +36,7 @@ export interface ConnectionInfo extends ConnectionFields {
   readonly pending_bytes: number;
 }
 
-/** Absent without TLS. */
+/** The TLS details of a connection. All fields are absent without TLS. */
 export interface TlsFields {
   readonly tls_version?: string;
   readonly tls_cipher_suite?: string;
@@ -56,7 +56,7 @@ export interface TcpFields {
   readonly congestion_control?: string;
 }
 
-/** The optional fields are absent without compression. */
+/** A connection's bytes on the wire. The optional fields are present only with compression. */
 export interface WireFields {
   readonly out_wire_bytes: number;
   readonly in_wire_bytes?: number;

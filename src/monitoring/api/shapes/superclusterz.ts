@@ -53,8 +53,9 @@ export interface SuperClusterServer {
 export interface SuperClusterLink {
   readonly from: string;
   readonly to: string;
-  /** The state of the link's worst delivery, to which the next fields also refer. It is "unknown" if no
-   *  tunnel in `from` responded, or if a server in `from` is missing while the others deliver in time. */
+  /** The state of the link's worst connection, which the next four fields also describe. It is "unknown" if
+   *  no tunnel in `from` responded. It is also "unknown" instead of "in time" while a server in `from` is
+   *  missing. */
   readonly state: DeliveryState | "unknown";
   readonly hop?: Hop;
   readonly delay_ms?: number;

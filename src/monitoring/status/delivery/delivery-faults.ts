@@ -65,8 +65,8 @@ export function justUnfrozen(
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
 
-/** This fault and failoverFault() describe past events. They have no `since`, because an operator would
- *  mistake the entry's age for the fault's duration. */
+/** Returns the fault for a freeze that has ended. Like failoverFault(), it sets no `since`, because an
+ *  operator would mistake the entry's age for the fault's duration. */
 export function freezeFault({ millis }: { millis: Millis }): DeliveryFault {
   const reason = `this tunnel did not run for ${secondsText(millis)}, and passed no message meanwhile`;
   return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason };
@@ -84,8 +84,9 @@ export function failoverFault(
 
 // ---- the local nats-server ----
 
-/** Returns the connection whose heartbeats are used to judge this connection's local nats-server. That is the
- *  sibling with the latest heartbeat, except that a connection with a full backlog speaks only for itself. */
+/** Returns the connection whose heartbeats show whether this connection's local nats-server responds. Of that
+ *  server's connections, it is the one that sent a heartbeat last. A full backlog delays heartbeats, so a
+ *  connection with one is judged by its own heartbeats, and is never used to judge the others. */
 function heartbeatConnectionOf(connection: AdmittedOutbound): AdmittedOutbound {
   const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.heartbeatSentAt;
   const isHeldUp = ({ queueMonitor, tunnel }: AdmittedOutbound): boolean =>
@@ -145,7 +146,7 @@ function remoteSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel
   if (now - since < SILENT_MILLIS || !isStopped) return null;
   const stopped = { state: "stopped", since, about: region } as const;
   const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
-  // The socket already leads to the next server, which is not to blame for the silence.
+  // During a failover the socket already leads to the new server, which is not to blame for the silence.
   if (state === "Joining" || state === "Settling")
     return { ...stopped, kind: "no progress", reason: `${fact}: the connection is failing over` };
   const suspect = suspectOf(connection);
@@ -189,8 +190,9 @@ function symptomOf(
 function remoteDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, relay } = connection;
   const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed.progress.tcp ?? {};
-  // A high RTT also causes retransmissions, so they count as packet loss only while the RTT is low. The limit
-  // is halved on a lossy link, because the few heartbeats rarely meet the worst delays.
+  // A high RTT also causes retransmissions, so they count as packet loss only while the RTT is low. On a
+  // lossy link, half of LATE_MILLIS already counts as late, because the few heartbeats usually miss the worst
+  // delays.
   const isLossy = retransmitted >= HEAVY_LOSS_SHARE && rttMillis < LATE_MILLIS / 2;
   const millis = lateMillis(relay.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
   if (millis === 0) return null;

@@ -17,9 +17,9 @@ export interface Assessment {
   readonly fault: DeliveryFault | null;
 }
 
-/** Returns one entry for each outbound connection, and one for each region whose connection is missing. For a
- *  tunnel on a dedicated host, no connection is missing as long as the region is reachable, because the
- *  nats-servers may have chosen other tunnels. */
+/** Returns one entry for each outbound connection, and one for each region that should have a connection but
+ *  has none. A tunnel on a dedicated host needs no connection to a reachable region, because the nats-servers
+ *  may have chosen other tunnels. */
 export function deliveriesOf(core: TunnelCore): Delivery[] {
   return assessmentsOf(core).map(({ delivery }) => delivery);
 }
@@ -69,9 +69,9 @@ function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop
   return hop === undefined ? { state } : { state, hop };
 }
 
-/** Estimates the one-way delay and the round-trip time. Heartbeats overtake the queue, so its waiting time is
- *  added to the delay. The local round trip is added too, because the local server's PONG waits behind the
- *  messages that the server has yet to send us. */
+/** Estimates the one-way delay and the round-trip time from the heartbeats. The wait in our queue is added to
+ *  the delay, because heartbeats overtake the queue. The round trip to the local nats-server is added too. It
+ *  measures the wait in that server, whose PONG is queued behind its messages. */
 function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now: Millis) {
   const trips = [connection.relay.toAcceptor.roundTrips, localRoundTrips(connection)];
   const [remote, local] = trips.map((each) => {

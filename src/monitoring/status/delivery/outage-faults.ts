@@ -51,9 +51,9 @@ function isRedialing(tunnel: Tunnel, region: Destination): boolean {
   return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
 }
 
-/** Returns a fault if the tunnel cannot reach its own cluster. After a first success, a single failed dial
- *  does not count, because this process may have been too slow. Failed dials are also ignored while a server
- *  is connected to us, because its heartbeats are better evidence. */
+/** Returns a fault if the tunnel cannot reach its own cluster. Once the cluster has been reached, it takes
+ *  two failed dials, because one may have timed out through our own slowness. Failed dials are ignored while
+ *  a local nats-server is connected to us, because its heartbeats are better evidence. */
 export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   const { cluster, connections, host, load, localRegion, options } = tunnel;
   const { reason: code, lastError: why, outage, everConnected } = cluster;
@@ -96,7 +96,8 @@ export function faultOfDial(
     const cause = `${about} connects to this tunnel, but its own gateway port cannot be reached`;
     return { ...fault, hop: "WAN", reason: `${cause}: ${failure.why}` };
   }
-  // The code NEVER_TRIED gives a connection a grace period, which only the first connection should get.
+  // A problem with the code NEVER_TRIED is only a notice at first. That is meant for the first connection
+  // alone, so use the previous connection's close reason if there is one.
   const code = (failure.reason === NEVER_TRIED && region.lastClose) || fault.code;
   const hop = hopOf(region, failure, silentHop);
   return { ...fault, code, ...(hop === null ? {} : { hop }), reason: outageText(about, failure) };

@@ -88,8 +88,8 @@ export class DroppedMessages {
     const system = core.systemAccountName;
     const lost = drops.filter(([cause, account]) => {
       if (use !== "forwarding") return account !== "" && account !== system;
-      // Servers exchange statistics and Raft heartbeats until one of them is gone, so even a restart that
-      // no application notices leaves some of them in the queue.
+      // System account messages that are still queued at a close are not a loss. Servers exchange statistics
+      // and Raft heartbeats until the last moment, so even a clean restart leaves some in the queue.
       return cause !== "closed" || account !== system;
     });
     const mostFirst = lost.toSorted((one, other) => other[2] - one[2]);
@@ -99,8 +99,8 @@ export class DroppedMessages {
     }
   }
 
-  /** Whether a sidecar has closed this link in order to stand down, after sending only messages of the system
-   *  account on it, as a standby does. This happens when the role changes while the servers start. */
+  /** Whether this sidecar closed the link to become a standby, without ever having sent an application's
+   *  message on it. This happens when the roles change while the servers start. */
   #isUnusedStandbyLink(session: Session): boolean {
     if (session.closing !== "Standby" || !(session instanceof GatewayOutbound)) return false;
     const { accounts, systemAccountName } = this.core;

@@ -18,8 +18,8 @@ const RECENT_MILLIS: Millis = 3_600_000;
 /** A loss that comes at least this long after the previous loss begins a new incident. */
 const PAUSE_MILLIS: Millis = 60_000;
 
-/** The values of `about` that do not name a region. They cannot collide with a region's name, which is never
- *  empty and has no spaces. */
+/** An incident's `about` names the other end of the affected link. That is usually a region, and otherwise
+ *  one of these values. They cannot collide with a region's name, which is never empty and has no spaces. */
 export const About = { Own: "", Hubs: "its hubs", Leafs: "leaf nodes", Clients: "its clients" } as const;
 
 /** One loss of messages. Its times are on the server's monotonic clock. */
@@ -27,7 +27,7 @@ export interface LossEvent {
   readonly about: string;
   readonly cause: IncidentCause;
   readonly at: Millis;
-  /** There was no link from this time until `at`. */
+  /** The start of the outage, if the link was down until `at`. */
   readonly gapSince?: Millis;
   /** Absent if the number is unknown. The messages count as lost, unless the cause is "unconfirmed". */
   readonly messages?: number;
@@ -37,7 +37,8 @@ export interface LossEvent {
 export class IncidentLog {
   /** Incremented whenever the records change. */
   version = 0;
-  /** The totals that this process has recorded, keyed by `about`. */
+  /** The losses that this process has recorded, keyed by the other end of the link (the incident's
+   *  `about`). */
   readonly totals: Readonly<Record<LossCount, Map<string, number>>> = {
     lost_messages: new Map(),
     unconfirmed_messages: new Map(),

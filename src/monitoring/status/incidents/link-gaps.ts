@@ -27,9 +27,8 @@ interface Gap {
   isLoss: boolean;
 }
 
-/** A recent incident with a region shows that the region was connected before, so that its absence counts as
- *  an outage. This inference is not made for this long after the start, to give the server time to
- *  connect. */
+/** The time that the server gets after its start to connect to the regions. After that, an unconnected region
+ *  counts as an outage if a recent incident shows that it used to be connected. */
 const FIRST_LINK_MILLIS: Millis = 10_000;
 
 /** Close reasons that mean that the peer closed the socket. */
@@ -38,7 +37,7 @@ const BY_PEER: ReadonlySet<CloseReason> = new Set(["Client Closed", "Read Error"
 export class LinkGaps {
   /** The regions that have been connected at some time. Only their outages count as losses. */
   readonly reached = new Set<string>();
-  /** The current outages, keyed by the `about` of their incident. */
+  /** The current outages, keyed by the other end of the link (the incident's `about`). */
   readonly #gaps = new Map<string, Gap>();
   /**
    * The accounts that have been connected to the cluster at some time. Kept by name, because a reload may
@@ -150,8 +149,8 @@ export class LinkGaps {
   }
 
   /** Records a loss if a tunnel discarded output for its own cluster. The socket's buffer is discarded too,
-   *  so the number of messages is unknown. Nothing is recorded while messages are being returned to the
-   *  sending tunnel, because that tunnel counts them as unconfirmed. */
+   *  so the number of messages is unknown. During a failover we may be sending messages back to the tunnel
+   *  that they came from. Nothing is recorded then, because that tunnel counts them as unconfirmed. */
   #deliveryEnded(dialed: DialedSession, now: Millis): void {
     if (dialed.side === "cluster" && dialed.lostBytes > 0 && !dialed.connection!.remoteEnd?.isReturning)
       this.log.add({ about: aboutOf(dialed), cause: "disconnect", at: now });

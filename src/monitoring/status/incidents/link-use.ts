@@ -18,7 +18,7 @@ import { About } from "./incident-log.ts";
  *  messages over its own link, and its region records the failover. */
 export type LinkUse = "forwarding" | "idle" | "replaced";
 
-/** Returns the `about` of an incident on this connection. */
+/** Returns the name of this connection's other end, for the `about` field of an incident. */
 export function aboutOf(session: Session): string {
   // A server that stands down also closes healthy links. The losses on such a link are attributed to our own
   // region, not to the remote end.

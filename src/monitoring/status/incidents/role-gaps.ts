@@ -9,10 +9,11 @@ export class RoleGaps {
   /** The last time at which a server of the region is known to have forwarded; NEVER if none has. */
   #forwardedAt: Millis = NEVER;
   #checkedAt: Millis;
-  /** Whether, at the last check, this server was a candidate or had yielded to a peer that was not yet
-   *  active. */
+  /** Whether, at the last check, this server was waiting for the region to get an active server. It waits as
+   *  a candidate in the election, and after it has yielded to its peer. */
   #wasWaiting = false;
-  /** When the previous process ended, if it left the region without an active server. */
+  /** Why and when the previous process ended. It is null unless that left the region without an active
+   *  server. */
   #restart: { readonly cause: IncidentCause; readonly gapSince: Millis } | null = null;
 
   constructor(

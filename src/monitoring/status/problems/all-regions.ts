@@ -48,10 +48,10 @@ export function isStandby({ gateway, report: { active } }: ServerReport): boolea
 }
 
 /**
- * Whether the sender of the report does not have this account, or does not share it with us. An Isthmus
- * server starts an interest snapshot for each account that it shares, so an account without a snapshot counts
- * as missing. The exception is an account whose identity the sender is still comparing with ours. Must not be
- * called with our own report.
+ * Whether the sender of the report lacks this account, or does not share it with us. An Isthmus server starts
+ * an interest snapshot for each account that it shares, so we look for that snapshot. The result is false
+ * while the sender is still comparing the account's identity with ours. Must not be called with our own
+ * report.
  */
 export function lacksAccount(core: Core, { session, report }: ServerReport, account: number): boolean {
   const name = core.accounts.text(account);
@@ -102,8 +102,8 @@ export function keyOfEntry(
   return JSON.stringify([region, kind, count > 0 ? "" : about]);
 }
 
-/** Limits the number of a region's entries. If there are as many as a report can hold, the sender may have
- *  left out further entries. The last entry is then replaced by a "more problems" entry. */
+/** Limits the number of a region's entries. A report that is full may have been truncated by its sender, so
+ *  its last entry is replaced by a "more problems" entry. */
 function shortened(all: Entry[]): Entry[] {
   const shown = REPORT_PROBLEMS_MAX - 1;
   if (all.length <= shown) return all;
@@ -114,9 +114,9 @@ function shortened(all: Entry[]): Entry[] {
   return [...all.slice(0, shown), { ...more, severity }];
 }
 
-/** Removes the duplicates that arise because every region reports the same missing region or server. If we
- *  have found that problem ourselves, the entries of other regions are dropped. A missing standby is the
- *  exception: only the entry from the standby's own region is kept. */
+/** Removes the duplicates that arise because every region reports the same missing region or server. For a
+ *  missing standby, the entry from the standby's own region is preferred. In the other cases, our own entry
+ *  is preferred to the entries of other regions. */
 function withoutRepeats(all: readonly Entry[], own: readonly Entry[]): Entry[] {
   const isAtHome = ({ kind, about = "", region }: RegionProblem): boolean =>
     kind === "server down" && regionOf(about) === region;
@@ -189,9 +189,9 @@ export function entryOfGroups(
   };
 }
 
-/** Whether `author`, which reports a problem with this `code`, leaves the forwarding to another server of its
- *  region. A server that has just started does not know the active server yet, so in that case the region's
- *  other reports decide. */
+/** Whether another server of its region forwards messages in place of `author`. `code` is the code of the
+ *  problem that `author` reports. A server that has just started does not know the active server yet, so the
+ *  region's other reports decide for it. */
 function isCovered(author: ServerReport, reports: readonly ServerReport[], code: string): boolean {
   const isStarting = author.report.active === "" || code === NEVER_TRIED;
   const isOtherActive = ({ server, gateway, report }: ServerReport): boolean =>

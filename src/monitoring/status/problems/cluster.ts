@@ -71,9 +71,9 @@ function* accountSettings({ inspector }: Core): Iterable<Found> {
   }
 }
 
-/** Whether the sidecar wrongly keeps the messages of this stream import from crossing. The import's exporting
- *  account does not cross regions, so the imported copies should cross instead. But the sidecar filters by
- *  subject, and this subject overlaps with that of another import, whose copies must not cross. */
+/** Whether the sidecar wrongly blocks the messages of this stream import. They should cross in the importing
+ *  account, because the exporting account does not cross regions. They are blocked if their subject overlaps
+ *  with another import's, whose messages the sidecar must block and recognizes only by subject. */
 function isCoveredStream({ type, exporter, subject }: ClusterImport, { rule }: HubSession): boolean {
   if (type !== "stream" || rule.exporters.has(exporter)) return false;
   const bytes = bytesOf(subject);

@@ -185,8 +185,8 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
 export function remedyOf(kind: Found["kind"], code = "", reason = ""): string {
   if (!CONNECTION_KINDS.has(kind)) return REMEDIES[kind];
   const [, ofCause] = CAUSE_REMEDIES.find(([words]) => words.test(`${code}: ${reason}`)) ?? [];
-  // An "imports unknown" problem with a code means that the `inspect` remote is not connected. The usual
-  // remedy for that kind is about permissions, and would not help.
+  // An "imports unknown" problem with a code means that the `inspect` remote is not connected. It gets the
+  // remedy for "account down", because its own remedy is about permissions and would not help.
   return ofCause ?? REMEDIES[kind === "imports unknown" && code !== "" ? "account down" : kind];
 }
 

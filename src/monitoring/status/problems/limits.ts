@@ -15,10 +15,10 @@ const LACKS_INTEREST = "only a new connection brings the refused interest";
 export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudgets];
 
 /**
- * Finds exceeded budgets; a key is the configuration key of a limit. A region gets one entry that names all
- * its exceeded keys, because a report holds only one reason for each kind of problem and region. An account
- * gets one entry for each key, with the key as its code, because a report groups the problems of accounts by
- * code.
+ * Finds regions and accounts that have exceeded a limit. Each limit is named by its configuration key. A
+ * region gets one entry for all its limits, because a report holds only one reason for each kind of problem
+ * and region. An account gets one entry for each limit, with the key as the entry's `code`, because a report
+ * groups the problems of accounts by code.
  */
 function exceededBudgets({ refusals, regions, world }: AnyCore): Found[] {
   const recent = refusals.recent(world.clock.now()).map(({ region, account, what, key, count }) => {

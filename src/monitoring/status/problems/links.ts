@@ -41,9 +41,8 @@ function gatewaysOfCluster({ inspector, leafs }: Core): Map<string, string[]> {
   return servers;
 }
 
-/** Returns the region that has the same name as this gateway of the cluster, ignoring case. Returns undefined
- *  if there is none. Such a gateway still gets a notice, because it may lead to one of our regions under
- *  another name. */
+/** Returns the region that has the same name as this gateway of the cluster, ignoring case. A gateway that
+ *  matches no region gets a notice anyway, because it may lead to one of our regions under another name. */
 function regionNamed(core: Core, gateway: string): string | undefined {
   return regionStates(core)
     .keys()

@@ -43,9 +43,9 @@ function* rulesDiffer(core: Core): Iterable<Found> {
 }
 
 /**
- * Finds accounts that no other region has. A server starts the snapshots of all its accounts before it sends
- * its first report, so a new connection causes no false alarm. A region whose active server has not reported
- * is assumed to have every account.
+ * Finds accounts that no other region has. A region shows that it has an account by starting an interest
+ * snapshot for it. All snapshots start before its first report, so a new connection causes no false alarm. A
+ * region whose active server has not reported is assumed to have every account.
  */
 function* accountsUnmatched(core: Core): Iterable<Found> {
   if (core.gateways === null || core.leafs === null) return;
@@ -85,8 +85,9 @@ function* accountsUnmatched(core: Core): Iterable<Found> {
 }
 
 /**
- * Returns, for each exporting account by its local name, one service that a non-isolated account imports.
- * Requests to such a service cross regions only in the exporting account.
+ * Maps each exporting account's local name to one of its services that another account imports. Importers in
+ * `isolated`, which reach no region, are ignored. Requests to such a service can cross regions only in the
+ * exporting account.
  */
 function importedServices({ inspector }: Core, isolated: ReadonlyMap<string, boolean>) {
   const names = new Map(Array.from(inspector.accounts, ({ clusterName, name }) => [clusterName, name]));
@@ -96,7 +97,7 @@ function importedServices({ inspector }: Core, isolated: ReadonlyMap<string, boo
     for (const { type, exporter, subject } of details.imports) {
       const name = names.get(exporter);
       if (type !== "service" || name === undefined) continue;
-      // The order of the accounts changes with each poll, and the result must not.
+      // Choose the importer whose name sorts first, because the order of the accounts changes with each poll.
       const known = services.get(name);
       if (known === undefined || importer < known.importer) services.set(name, { importer, subject });
     }

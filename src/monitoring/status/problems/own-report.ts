@@ -64,9 +64,10 @@ export function rulesOfReader({ rules, identity }: GatewayOptions, reader: strin
 }
 
 /**
- * Reduces a problem to what a region with rules may know. All free text is removed, so that a new check
- * cannot leak anything. `known` has the names of our region, the reader's region and their servers. A problem
- * about anything else is left out, unless it concerns a shared account.
+ * Reduces a problem to what we may tell a region that our rules restrict. All free text is removed, so that a
+ * new check cannot leak anything. A problem of an account is kept only if the account is shared. Any other
+ * problem is left out if it names something that is not in `known`: our region, the reader's region and their
+ * servers.
  */
 function redacted(
   { kind, code = "", since = "", account, about = "" }: Problem,

@@ -7,14 +7,11 @@ import type { HubSession } from "../../../router/leaf/hub-session.ts";
 import type { Core } from "../../../server/router-core.ts";
 import type { Found } from "./kinds.ts";
 
-/** Maximum number of interest groups, plain or queue, that one search reads in an account. */
+/** Maximum number of entries of the interest store that one search reads in an account. */
 const SEARCHED_GROUPS_MAX = 20_000;
 /** Maximum number of queue groups that are compared with each other. */
 const COMPARED_GROUPS_MAX = 500;
-/**
- * Maximum number of subjects that are checked for plain subscribers, out of those on which a queue group and
- * an import overlap.
- */
+/** Maximum number of overlaps between a queue group and an import that are checked for plain subscribers. */
 const SHARED_SUBJECTS_MAX = 10;
 
 export const QUEUE_GROUP_CHECKS = [leafNodesNotPreferred, groupsWiderThanImports];
@@ -43,9 +40,10 @@ function* leafNodesNotPreferred(core: Core): Iterable<Found> {
 }
 
 /**
- * Finds remote queue groups whose subject is wider than a stream import. For such a group, the hub may send a
- * message over the importing account's connection. That copy also reaches plain subscribers in other regions,
- * which get the original through the exporting account as well.
+ * Finds remote queue groups that cause duplicates because their subject is wider than a stream import. The
+ * hub may send the imported copy of a message to such a group, over the importing account's connection. Plain
+ * subscribers in other regions then get both that copy and the original, which crosses in the exporting
+ * account.
  */
 function* groupsWiderThanImports(core: Core): Iterable<Found> {
   for (const session of core.failover.hubs.keys()) {

@@ -30,8 +30,8 @@ export const REPORT_MILLIS: Millis = 1_000;
 const NEW_REASON_MILLIS: Millis = 30_000;
 
 /**
- * An incident counts as ongoing until it has had no loss for this long. While it is ongoing, a change of its
- * figures alone causes a new report only every NEW_REASON_MILLIS.
+ * An incident counts as ongoing for this long after its latest loss. The growing counts of an ongoing
+ * incident cause a new report at most every NEW_REASON_MILLIS.
  */
 const ONGOING_MILLIS: Millis = 3_000;
 

@@ -18,9 +18,9 @@ const RULES_BYTES_MAX = 32_768;
 const COMPARISONS_MAX = 100_000;
 
 /**
- * Returns the inbound rules to report; null if they exceed one of the limits above. The entry for account ""
- * covers all accounts without rules of their own. It is left out if there are no such accounts, because it
- * would reveal subjects outside every allow list. Entries that restrict nothing are left out too.
+ * Returns the inbound rules to report; null if they exceed one of the limits above. Entries that restrict
+ * nothing are left out. The entry for account "" covers all accounts without rules of their own. It is sent
+ * only if such accounts exist, because otherwise it would reveal subjects that no account may send.
  */
 export function reportedRules({ accounts, in: common }: RemoteRuleOptions): ReportedRule[] | null {
   const own = [...(accounts ?? [])].filter(([, rules]) => rules.in.length > 0);

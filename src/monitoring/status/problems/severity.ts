@@ -79,8 +79,8 @@ export interface Circumstances {
 export function severityOf(kind: string, circumstances: Circumstances): ProblemSeverity {
   const { isAtStandby, isAboutActive, isFirstAttempt, lastedMillis } = circumstances;
   if (isNoticeKind(kind) || (isFirstAttempt && lastedMillis === null)) return "notice";
-  // The loss of another region's active server is critical only once two checks have found it. A server that
-  // stops cleanly has yielded before, but the report that names its successor may arrive a second later.
+  // The loss of another region's active server is critical only once two checks have found it. In a clean
+  // stop, the standby has already taken over, but the report that says so may arrive a second later.
   const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
   if (!isAtStandby && (STOPPING_KINDS.has(kind) || isActiveLost)) return "critical";
   // During a failover, a region may briefly advertise our own interest back to us. That looks like equal

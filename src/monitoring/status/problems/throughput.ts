@@ -20,8 +20,8 @@ export const CAPACITY_CHECKS = [bottlenecks, highBacklog];
 /** Requests that wait for this long have usually timed out. */
 const LONG_WAIT_MILLIS: Millis = 10_000;
 
-/** The backlog is reported once it exceeds this share of `max_backlog`, which is half of what one link may
- *  hold. */
+/** The backlog is reported once it exceeds this share of `max_backlog`. One link may hold twice this
+ *  share. */
 const HIGH_BACKLOG_SHARE = 0.4;
 
 type Whose = { readonly account?: string; readonly about: string };
@@ -95,7 +95,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
     for (const queue of queues) {
       since = Math.min(since, queue.drops.lossPeriod.since ?? NEVER);
       messages += queue.drops.lossPeriod.messages;
-      // A stall is reported as "no progress" instead, so its time does not count.
+      // The wait in a stalled queue is ignored here, because a stall is reported as "no progress".
       if (queue.isStalled) continue;
       waitedMillis = Math.max(waitedMillis, queue.waitedMillis(core.now() - queue.ageMillis()));
     }

@@ -30,8 +30,8 @@ export const TUNNEL_CHECKS = [
   withoutFailover,
 ];
 
-/** A connection of this age must have seen the name of the system account, either in an interest line or in
- *  one of the nats-servers' periodic messages in that account. */
+/** We expect to see the system account's name on a connection within this time, either in an interest line or
+ *  in one of the nats-servers' periodic messages in that account. */
 const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
 
 /** How long a problem is shown after an event, such as a freeze or a denied queue message. */
@@ -121,8 +121,8 @@ function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found
   yield { kind: "accounts differ", hop: "local server", about: localRegion.name, reason };
 }
 
-/** Finds outbound connections that would be closed if their remote server failed, unless the configuration
- *  asks for that. */
+/** Finds outbound connections that could not fail over if their remote server failed. Connections for which
+ *  resumption is turned off in the configuration are skipped. */
 function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
   const found = new Map<string, Found>();
   for (const about of tunnel.regions.keys()) {

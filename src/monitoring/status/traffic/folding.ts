@@ -8,8 +8,8 @@ import { type Row, remainderRow, valuesMaxAt, weightOf } from "./row.ts";
  * A token value with at least this share of its link's traffic keeps its own row, even if the token varies.
  */
 const OWN_ROW_SHARE = 1 / 200;
-/** The number of extra remainder rows allowed for links. It is limited because a peer may invent region
- *  names. */
+/** The number of extra rows for sums of a whole link's small patterns. It is limited because a peer may
+ *  invent region names. */
 const LINKS_MAX = 200;
 const ROWS_AT_ONCE = 128;
 
@@ -73,7 +73,8 @@ export function* trimmed(rows: readonly Row[], rowsMax: number): Sliced<Row[]> {
   const { patterns = [], remainders = [] } = Object.groupBy(rows, ({ pattern }) =>
     pattern === ">" ? "remainders" : "patterns",
   );
-  // Denied patterns are ranked within their link, so that a single one is not displaced by another region's.
+  // Denied patterns are ranked by their share of their own link, so that a busy region's patterns cannot
+  // displace those of a quiet region.
   const totals = rows[0]!.isDenied ? totalsByLink(patterns) : null;
   const rankOf = (row: Row): number => weightOf(row) / (totals?.get(linkKeyOf(row)) ?? 1);
   const small = patterns.sort((one, other) => rankOf(other) - rankOf(one)).splice(rowsMax);
@@ -119,12 +120,13 @@ function sumOf(one: Row, other: Row): Row {
   };
 }
 
-/** Returns a key that separates denied messages from the others, so that even a few keep their subjects. */
+/** Returns the key of the row's link. Denied messages get a separate key, so that their patterns are not
+ *  merged away for being small compared with the allowed traffic. */
 function linkKeyOf({ link, isDenied }: Row): string {
   return `${link.key}\n${isDenied}`;
 }
 
-/** A newline is a safe separator, because names on a protocol line cannot contain one. */
+/** A newline is a safe separator, because the names come from control lines, which cannot contain one. */
 function groupKeyOf(row: Row): string {
   return `${linkKeyOf(row)}\n${row.account}\n${row.stream}`;
 }

@@ -14,7 +14,8 @@ import { type CountedLink, NO_COUNTS, type Row, type RowCounts, remainderRow } f
 import { byStream, readDeliveringStream } from "./streams.ts";
 import { Tokens } from "./tokens.ts";
 
-/** Denied messages have a tree of their own, so that other traffic cannot keep them from getting a node. */
+/** The maximum sizes of the two pattern trees. Denied messages have their own tree, so that other traffic
+ *  cannot crowd them out. */
 const PASSED_NODES_MAX = 16_384;
 const DENIED_NODES_MAX = 2_048;
 /**
@@ -24,7 +25,7 @@ const DENIED_NODES_MAX = 2_048;
  */
 const SAMPLES = 65_536;
 
-/** The traffic of one account that its samples represent. */
+/** One account's traffic in an interval, from which its sampling rate is computed. */
 interface Volume {
   bytes: number;
   /** Counted only by sample(), not by the fast path. */
@@ -35,7 +36,7 @@ interface Volume {
 class LinkCounts implements CountedLink {
   readonly key: string;
   readonly hash: number;
-  /** Messages for which the trees have no node. */
+  /** The allowed and the denied messages for which the pattern trees had no room. */
   readonly passed: RowCounts = { ...NO_COUNTS };
   readonly denied: RowCounts = { ...NO_COUNTS };
   /** Messages in which the region has no interest. */
@@ -56,7 +57,7 @@ class LinkCounts implements CountedLink {
 export class Interval implements TrafficMeter {
   /** The links, keyed by `LinkCounts.key`. */
   readonly #links = new Map<string, LinkCounts>();
-  /** The same objects by gateway name. The gateways of one region share one. */
+  /** The entries of `#links` again, keyed by gateway name. All gateways of a region share one entry. */
   readonly #outbound = new Map<string, LinkCounts>();
   readonly #inbound = new Map<string, LinkCounts>();
   readonly #direct = new Map<string, LinkCounts>();
@@ -68,7 +69,8 @@ export class Interval implements TrafficMeter {
   readonly #passed: PatternTree;
   readonly #denied: PatternTree;
   readonly #group: TrafficGroup;
-  /** The countdown to the next sample, from which each message subtracts its probability. */
+  /** Each message subtracts its probability of being sampled from this value. The message that takes the
+   *  value below 0 is sampled. */
   #untilSample = 1;
   readonly #random: SeededRandom;
 
@@ -108,8 +110,9 @@ export class Interval implements TrafficMeter {
     }
   }
 
-  /** @hot Counts a message. Once the account has more than SAMPLES messages in this interval or the previous
-   *  one, it uses threshold sampling, as `meter` in fast-path.as does. */
+  /** @hot Counts a message. If the account has more than SAMPLES messages in this interval or the previous
+   *  one, only a sample is counted, in which larger messages are more likely. `meter` in fast-path.as does
+   *  the same. */
   sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void {
     const bytes = message.size + message.subjectTo - message.subjectFrom;
     const volume = this.#volumeOf(account);

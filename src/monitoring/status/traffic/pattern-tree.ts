@@ -49,7 +49,8 @@ class Node implements RowCounts {
   literals = 0;
   /** True if the node has counted a subject other than `subject`. */
   varies = false;
-  /** True if the node is on the path of a heavy hitter, whose next message may differ in any token. */
+  /** True if the node was created for a heavy hitter. Its `*` child needs no approval by the filter, because
+   *  the heavy hitter's next message may differ in any token. */
   isHeavy = false;
 
   /**
@@ -92,9 +93,10 @@ export class PatternTree {
   #link: CountedLink | null = null;
   #weight = 0;
   #subject: string | null = null;
-  /** The filter has admitted a node for the current message. */
+  /** Whether the multistage filter has found the current message to be a heavy hitter. */
   #isHeavy = false;
-  /** The remaining nodes of the current message's path need no admission by the filter. */
+  /** Whether the current message gets the remaining nodes of its path without asking the multistage
+   *  filter. */
   #completesPath = false;
   /** The key of the last node that was found for the current message. */
   #key = 0;
@@ -105,7 +107,8 @@ export class PatternTree {
   ) {}
 
   /** @hot Returns the counters for a message whose subject is in `buf` and has been read into `tokens`.
-   *  Returns null if not even its group has a node. `weight` is used to find the heavy hitters. */
+   *  Returns null if the tree has no room for a root node for `group`. `weight` is used to find the heavy
+   *  hitters. */
   find(group: TrafficGroup, buf: Uint8Array, weight: number): RowCounts | null {
     const { tokens } = this;
     this.#totalWeight += weight;

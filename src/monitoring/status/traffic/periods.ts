@@ -18,8 +18,8 @@ const PERIOD_MILLIS = { minute: 60_000, hour: 3_600_000, day: 86_400_000 } as co
  */
 const EARLY_MILLIS: Millis = 1_000;
 /**
- * Maximum number of patterns in one bucket, for passed and for denied messages. A passed pattern that is left
- * out has less than a thousandth of the bucket's bytes.
+ * Maximum number of patterns in one bucket, for allowed and for denied messages. An allowed pattern that does
+ * not fit has less than a thousandth of the bucket's bytes.
  */
 const PASSED_ROWS_MAX = 1_000;
 const DENIED_ROWS_MAX = 200;
@@ -51,7 +51,7 @@ export interface Bucket {
   readonly regions: readonly RegionSums[];
 }
 
-/** A bucket whose rows are not folded yet. */
+/** A bucket whose similar rows have not yet been merged into patterns with `*`; see folding.ts. */
 interface RawBucket extends Omit<Bucket, "rows"> {
   readonly rows: { values(): IteratorObject<Row> };
 }
@@ -67,7 +67,7 @@ const NO_SUMS = {
 
 export class TrafficPeriods {
   #interval: Interval;
-  /** The previous interval, while its rows are being folded. */
+  /** The previous interval, until its rows have been merged into a finished bucket. */
   #previous: RawBucket | null = null;
   /** Each gateway's byte counters at the start of the interval. */
   #usage = new Map<string, { readonly plainBytes: number; readonly wireBytes: number }>();

@@ -121,8 +121,9 @@ function savingsOf(sums: RegionSums, seesUnwanted: boolean): Partial<LinkTraffic
 const NOTHING: TrafficVolume = { messages: 0, bytes: 0 };
 
 /**
- * The volume of a row by verdict. `sent` can be negative: a dropped message may have been counted as written
- * in an earlier period, or in another row.
+ * Functions that return a row's sent, denied and dropped volume. A message is counted when it is queued, and
+ * subtracted from `sent` if it is dropped. `sent` can be negative, because the message may have been counted
+ * in an earlier period or in another row.
  */
 const VOLUMES: Readonly<Record<Verdict, (row: Row) => TrafficVolume>> = {
   sent: ({ isDenied, messages, bytes, droppedMessages, droppedBytes }) =>

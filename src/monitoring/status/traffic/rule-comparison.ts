@@ -22,7 +22,8 @@ export function denyLists(rules: Rules): Rules {
   return rules.map((rule) => ({ ...rule, allow: null }));
 }
 
-/** Returns the first rule of `narrow` that denies some subject which matches `pattern` and passes `wide`. */
+/** Looks for a subject within `pattern` that the rules in `wide` allow, but the rules in `narrow` deny.
+ *  Returns the first rule of `narrow` that denies such a subject. */
 export function stricterRule(pattern: string, wide: Rules, narrow: Rules): Rule | undefined {
   const parts = passingParts(pattern, wide);
   const passes = (denied: string): boolean => !isDenied(denied, wide);
@@ -32,7 +33,8 @@ export function stricterRule(pattern: string, wide: Rules, narrow: Rules): Rule 
   });
 }
 
-/** Like stricterRule(), for all subjects. This includes responses, which pass an allow list by their tag. */
+/** Like stricterRule(), for all subjects. Inboxes are also compared by the deny lists alone, because a
+ *  response to a request that has crossed is exempt from allow lists. */
 export function anyStricterRule(wide: Rules, narrow: Rules): Rule | undefined {
   const ofInboxes = INBOX_PREFIXES.map((prefix) =>
     stricterRule(`${prefix}>`, denyLists(wide), denyLists(narrow)),

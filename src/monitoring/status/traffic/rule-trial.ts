@@ -133,7 +133,8 @@ export function* tryRules(rows: readonly TrafficRow[], change: RuleChange): Gene
   return { tightens, loosens, stopped: sorted(tried.stopped), allowed: sorted(tried.allowed) };
 }
 
-/** Finds a new rule that denies more in any account, and a present rule that the change loosens. */
+/** Compares the link's current and new rules in all accounts. Finds a new rule that denies a subject which is
+ *  allowed now, and a current rule that denies a subject which would be allowed. */
 function* changeOfLink(change: RuleChange, region: string, direction: TrafficDirection) {
   const named = change.gateways
     .get(region)!
@@ -176,7 +177,8 @@ function rulesFor(
     .map((gateway) => ({ before: compiled(before, gateway), after: compiled(after, gateway) }));
 }
 
-/** A row does not name its gateway, so an effect is certain only if all gateways of the region have it. */
+/** Returns how the new rules would affect the row. A row does not say which of the region's gateways it
+ *  crossed, so the effect is certain only if it is certain for all of them. */
 function effectAtRegion(row: TrafficRow, change: RuleChange): Effect | null {
   const effectOn = row.verdict === "denied" ? effectOnDenied : effectOnSent;
   const effects = rulesFor(row, change).map((rules) => effectOn(row, rules));
@@ -189,7 +191,8 @@ function effectAtRegion(row: TrafficRow, change: RuleChange): Effect | null {
 /** Returns how the new rules would stop the row; null if they would not. */
 function effectOnSent(row: TrafficRow, { before, after }: ChangedRules): Effect | null {
   const { pattern } = row;
-  // Responses pass an allow list by their tag, so only deny lists stop them for certain.
+  // A response to a request that has crossed is exempt from allow lists. So only a deny list is certain to
+  // stop messages to an inbox.
   const [wide, narrow] = isInbox(row) ? [denyLists(before), denyLists(after)] : [before, after];
   const rule = stricterRule(pattern, wide, narrow);
   if (rule === undefined)

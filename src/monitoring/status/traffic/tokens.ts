@@ -9,7 +9,7 @@ const TOKENS_MAX = 12;
 const SUBJECT_BYTES_MAX = 128;
 /** A token with a digit and at least this many bytes is an identifier, such as a NUID, UUID or digest. */
 const IDENTIFIER_BYTES = 20;
-/** The hash of each token that is shown as `*`. */
+/** The hash value given to numbers and identifiers, which a pattern shows as `*`. */
 export const WILDCARD = 0;
 const DOLLAR = 0x24;
 
@@ -26,7 +26,8 @@ export class Tokens {
   isTruncated = false;
   /** The hash of all tokens. */
   hash = 0;
-  /** The hash of `hashes`, so subjects that differ only in numbers and identifiers have the same one. */
+  /** The hash of the subject's pattern. It is equal for subjects that differ only in numbers and
+   *  identifiers. */
   patternHash = 0;
   /** Each token's end offset and hash. Numbers and identifiers have the hash WILDCARD. */
   readonly ends = new Int32Array(TOKENS_MAX);
