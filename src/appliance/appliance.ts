@@ -57,7 +57,7 @@ interface StartedParts {
   readonly core: AnyCore;
   /** The monitor exists even without a monitoring port, because it also serves the admin socket. */
   readonly monitor: MonitorServer;
-  /** Both are null in a tunnel. */
+  /** `router` and `system` are null in a tunnel. */
   readonly router: RouterCode | null;
   readonly system: SystemService | null;
   readonly losses: LossWatch;
@@ -319,7 +319,7 @@ export class IsthmusServer {
     let yielded: Omit<AppliedPlan, "changes"> = {};
     let prepared = this.#prepare(next, started);
     if (core.pair !== null && started.router!.wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
-      // Release the new ports and files during the yield; they are prepared again after it.
+      // Release the new ports and files while the standby takes over, and prepare them again afterwards.
       prepared.parts.drop();
       yielded = await yieldBeforeReload(this, core.pair, digestOfRules(prepared.options.gateway!));
       prepared = this.#prepare(next, started);

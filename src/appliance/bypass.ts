@@ -31,7 +31,8 @@ export async function runningServerOf(files: ServerFiles): Promise<ServerMode | 
   if (text === null) return null;
   const hop = hopAddressIn(text);
   if (hop === null) return (await isGatewayPortInUse(files)) ? "bypass" : null;
-  // If the second address is in use too, the port belongs to another program that listens on all addresses.
+  // If the port is also in use on OTHER_LOOPBACK, it belongs to another program that listens on all
+  // addresses.
   return isInUse(hop) && !isInUse({ ...hop, host: OTHER_LOOPBACK }) ? "tunnel" : null;
 }
 

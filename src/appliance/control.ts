@@ -61,12 +61,12 @@ export class Control {
   history: History | null = null;
   /** It is null in a router. */
   superCluster: SuperClusterMonitor | null = null;
-  /** Both are null unless this is a tunnel on its nats-server's host. */
+  /** `snapshot` and `predecessors` are null unless this is a tunnel on its nats-server's host. */
   snapshot: Snapshot | null = null;
   predecessors: Predecessors | null = null;
   /**
-   * `file`: the last reload of the configuration file failed. `secrets`: the last attempt since then to apply
-   * changed secrets failed.
+   * Which kinds of reload have failed. `file` is true if the last reload of the configuration file failed.
+   * `secrets` is true if the latest reload of secrets after that one failed.
    */
   readonly #failed = { file: false, secrets: false };
   /** The texts of the files from which the configuration in use was loaded. */
@@ -124,7 +124,8 @@ export class Control {
     return this.#nextReload;
   }
 
-  /** If the nats-server has restarted, applies the keys of nats.conf that have waited for that. */
+  /** Handles an INFO from the tunnel's nats-server. If that server has restarted, applies the edits of
+   *  nats.conf that were waiting for its restart. */
   onServerInfo(info: LocalServerInfo): void {
     this.predecessors?.update(info);
     if (this.snapshot?.onServerId(info.id, this.server.log)) void this.reloadSecrets();

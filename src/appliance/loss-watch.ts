@@ -1,4 +1,4 @@
-// Looks for lost messages once a second, and keeps the ledgers and the state file up to date.
+// Looks for lost messages once a second, and keeps the recorded totals and the state file up to date.
 
 import type { Millis } from "../lib/clock.ts";
 import type { MonitorSource } from "../monitoring/query/source.ts";

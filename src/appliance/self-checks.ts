@@ -26,8 +26,8 @@ import type { TlsContexts } from "./secrets/tls-contexts.ts";
 import { CHECK_MILLIS } from "./secrets/watched-files.ts";
 
 /**
- * Computing the problems is expensive with many leaf node remotes. With more remotes than this, reports are
- * sent only every PROBLEM_CHECK_MILLIS.
+ * With more leaf node remotes than this, the server sends its list of problems only every
+ * PROBLEM_CHECK_MILLIS, because the list is then expensive to compute.
  */
 const QUICK_REMOTES_MAX = 200;
 

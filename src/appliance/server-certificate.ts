@@ -32,7 +32,7 @@ export class ServerCertificate {
   #watchers: FSWatcher[] = [];
   /** The real certificate files whose expiry date the generated certificate has. */
   #shown: TlsFiles | null = null;
-  /** The host name that a renewal must keep; null for none. */
+  /** The advertised host name, for which a renewed certificate must still be valid; null if there is none. */
   #advertised: string | null = null;
 
   /** Uses `write` to store the certificate at `path`. It is issued for the key in `keyFile` and for `host`,
@@ -62,7 +62,7 @@ export class ServerCertificate {
     this.#poll.watch(files);
     for (const watcher of this.#watchers) watcher.close();
     this.#watchers = files.flatMap((file) => watchFile(file, () => this.#update()) ?? []);
-    // A reload also accepts a certificate without the advertised name.
+    // Skip the check of the advertised name for this one update, because a reload skips that check too.
     this.#advertised = null;
     this.#update();
     this.#advertised = advertised;

@@ -13,9 +13,10 @@ import { replaceFile } from "./tunnel-host.ts";
 const FORMAT = 1;
 
 export class Snapshot {
-  /** It is null from the nats-server's start until the tunnel has applied nats.conf again. */
+  /** The settings with which the nats-server started. After the server restarts, this is null until the
+   *  tunnel has applied nats.conf again. */
   settings: ServerSettings | null = null;
-  /** It is "" until the server has sent its INFO to the tunnel. */
+  /** The nats-server's id, or "" until the server has sent its INFO to the tunnel. */
   #serverId = "";
 
   /** `path` is null if the settings are kept only in memory. */
@@ -29,7 +30,7 @@ export class Snapshot {
       const { format, serverId, settings } = JSON.parse(file.text, revive);
       if (format === FORMAT) [this.#serverId, this.settings] = [serverId, settings];
     } catch {
-      // The tunnel then reads nats.conf.
+      // Ignore a damaged file. The tunnel then takes its settings from nats.conf.
     }
   }
 

@@ -35,7 +35,8 @@ export function stateFileOf(
 }
 
 export class StateFile {
-  /** The start time of the last write, and the version and duty that it saved. */
+  /** When the last write began, and what it saved: the value of `#version`, and `duty`, which says how much
+   *  the region depended on this server. */
   #saved = { at: Number.NEGATIVE_INFINITY, version: 0, duty: "none" as Duty };
   /** The write that is under way. */
   #writing: Promise<void> | null = null;

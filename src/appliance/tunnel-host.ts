@@ -44,7 +44,8 @@ export async function prepareHost(
   const serverFile = { path, certFile: shown.path, keyFile, caFile: certFile, advertise };
   if (conf !== null) replaceFile(path, serverFileText(conf, gateway, serverFile));
   const files = { cert_file: certFile, key_file: keyFile, ca_file: certFile };
-  // The pin replaces the usual verification, which would refuse the server's certificate once it has expired.
+  // Recognize the nats-server by its public key alone. Verifying its certificate would fail once that
+  // certificate has expired.
   const byKey = { insecure: true, pinned_certs: [shown.pin] };
   const choices = { min_version: "1.3", allow_insecure_cipher_suites: false } as const;
   const hopTls = buildTls({ ...files, ...byKey, ...choices, timeout: gateway.authTimeoutMillis });
@@ -94,8 +95,8 @@ export async function boundAddress({ host, port }: BoundAddress): Promise<BoundA
   return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
 }
 
-/** Throws an Error if the loopback hop cannot work. The ports are tested on a spare address, because a
- *  running nats-server may already listen on its own. */
+/** Throws an Error if the nats-server and its tunnel could not connect over loopback. The ports are tested on
+ *  a spare address, because a running nats-server may already be listening on the real one. */
 async function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): Promise<void> {
   const hop = tunnel!.hop!;
   const hosts = new Set(

@@ -22,10 +22,10 @@ const NO_STANDBY = 'there is no standby: gateway.name does not have the form "re
 const TUNNELS_ARE_ACTIVE =
   "a tunnel has no standby, because all tunnels are active; stop it, and its connections move to the others";
 
-/** Stands down for the standby. Resolves to null when the standby has taken over, or else to the reason why
- *  it has not. `planTurn` must schedule a flush of the connections' output. The yield is refused unless the
- *  digest of the standby's rules equals `rules`, which defaults to the digest of this server's rules. A stop
- *  skips this check, because the standby would take over after the stop anyway. */
+/** Hands the active role to the standby. Resolves to null when the standby has taken over, or else to the
+ *  reason why it has not. `planTurn` must schedule a flush of the connections' output. `rules` is the digest
+ *  of the rules that the standby must have, by default this server's own. That requirement is waived if this
+ *  server is stopping, because the standby would take over anyway. */
 export async function yieldRole(
   core: Pick<Core, "isTunnel" | "pair" | "gateways" | "rulesDigest"> | TunnelCore | null,
   cause: PlannedCause,

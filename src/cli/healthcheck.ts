@@ -15,9 +15,10 @@ const POLL_MILLIS: Millis = 200;
 const IN_BYPASS = { status: 200, body: { status: "bypass" } };
 
 /** Exits with 0 if /healthz (or /livez, with --live) returns status 200, and with 1 otherwise. A tunnel that
- *  waits in bypass counts as live, because its nats-server starts only after this check has passed.
- *  With --ready, it polls /readyz until that succeeds or the time is up, even while the server is
- *  unreachable. It adds `now=1`, because an upgrade must not rely on a server that was ready only earlier. */
+ *  waits in bypass counts as live, because its nats-server starts only after this check has passed. With
+ *  --ready, it polls /readyz until that succeeds or the time is up, even while the server is unreachable. The
+ *  query `now=1` asks whether the server is ready right now. For an upgrade, it is not enough that the server
+ *  was ready earlier. */
 export async function healthcheck({ flags }: Invocation, out: Out): Promise<number> {
   const path = flags["live"] === "true" ? "/livez" : flags["ready"] === "true" ? "/readyz" : "/healthz";
   const timeoutMillis = Number(flags["timeout"] ?? TIMEOUT_SECONDS) * 1_000;

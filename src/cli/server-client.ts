@@ -111,7 +111,8 @@ export class ServerClient {
     const response = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
       throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
     });
-    // A proxy may replace the Server header, so an address from the user is checked only after a 404.
+    // The Server header shows whether this is Isthmus, but a proxy may replace it. So if the user gave the
+    // address, check the header only after a 404.
     const isSuspect = this.#isGuessed || response.status === 404;
     if (!isSuspect || response.headers.get("server") === SERVER_HEADER) return response;
     const other = `the program at ${this.address} is not Isthmus`;

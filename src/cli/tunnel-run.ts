@@ -181,7 +181,7 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
     await server.stop();
     throw error;
   }
-  // This reload is expected to fail, which reports the error in the log and in `isthmus status`.
+  // nats.conf is unusable, so this reload will fail. That puts the error in the log and in `isthmus status`.
   if (resumed?.ignoresNatsConf) void server.control.reloadSecrets();
   return server;
 }

@@ -8,7 +8,8 @@ export interface LoadRequest extends LoadOptions {
   readonly file: string | null;
   /** If set, this text is loaded instead of the file. */
   readonly text?: string | undefined;
-  /** The path of a tunnel's bypass marker (see readAndMark). It is updated only if `isReload` is set. */
+  /** The path of the file whose existence lets a tunnel's nats-server fall back to plain gateways; see
+   *  readAndMark(). The load creates or removes that file only if `isReload` is set. */
   readonly marker?: string;
   readonly isReload?: boolean;
 }

@@ -53,8 +53,8 @@ export class Arena {
     );
   }
 
-  /** Points `block` to a free block with room for at least `size` bytes and, if block sizes allow it, for the
-   *  `wanted` bytes that are expected. */
+  /** Points `block` to a free block with room for at least `size` bytes. `wanted` is the number of bytes that
+   *  the caller expects to write in total. A block that large is chosen if possible. */
   acquire(block: ArenaBlock, size: number, wanted: number): void {
     let at = 0;
     while (at < BLOCK_BYTES.length - 1 && BLOCK_BYTES[at]! < Math.max(size, wanted)) at++;

@@ -6,7 +6,7 @@ export const Count = {
   InBytes: 2,
   OutBytes: 3,
   /** Messages not written because too many bytes were pending, or because they exceed the peer's maximum
-   *  size. Includes messages whose line had no room for the names of all queue groups. */
+   *  size. Includes messages whose control line had no room for the names of all queue groups. */
   Dropped: 4,
   /** The dropped messages whose payload or control line was too large. */
   TooLarge: 5,

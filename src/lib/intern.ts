@@ -42,7 +42,8 @@ export class NameTable {
   /** The highest id in use so far, and the first free id below it. */
   #last = 0;
   #free = 0;
-  /** The id of the one name that may be retained without a reference, or 0 if there is none. */
+  /** The id of a name that has no references but has not been removed yet, or 0. There is at most one such
+   *  name. */
   #unused = 0;
   /** Names as strings and bytes, created on first use: most of thousands of accounts never need them. */
   readonly #texts = new Map<number, string>();
@@ -193,7 +194,8 @@ export class NameTable {
     this.#namesEnd = this.#last = this.#free = 0;
   }
 
-  /** Removes an id from the slots and moves displaced entries after it back towards their own slots. */
+  /** Removes an id from the hash table. Entries that collisions had pushed past it move back to close the
+   *  gap. */
   #vacate(id: number): void {
     const slots = this.#slots;
     const words = this.#words;

@@ -34,14 +34,15 @@ export const UNKNOWN_LINE_BYTES = 16 * KIB;
  *  largest max_payload that nats-server accepts with its default max_pending. */
 export const SERVER_PAYLOAD_BYTES = 64 * MIB;
 
-/** Maximum number of known account names, from the configuration and from remotes together. Names of 256
- *  bytes or more count as several. A peer's new names are ignored once the peer would hold more names than
- *  remain free (lib/shares.ts). A region usually exhausts its own budget (`gateway.budget`) long before
- *  that. */
+/** Maximum number of known account names, from the configuration and from remotes together. A name of 256
+ *  bytes or more counts as several. One peer may use at most half of what the others leave free
+ *  (lib/shares.ts), and its further names are ignored. A region usually exhausts its own budget
+ *  (`gateway.budget`) long before that. */
 export const ACCOUNT_COUNT_MAX = 1_000_000;
 
-/** Maximum number of queue group names. An account may not hold more names than remain free (lib/shares.ts).
- *  Beyond that its subscriptions are rejected, and interest of its groups from remotes is ignored. */
+/** Maximum number of queue group names. One account may use at most half of what the others leave free
+ *  (lib/shares.ts). Its subscriptions with further names are rejected, and remote interest with such names is
+ *  ignored. */
 export const QUEUE_COUNT_MAX = 1_000_000;
 
 /**
@@ -51,8 +52,8 @@ export const QUEUE_COUNT_MAX = 1_000_000;
  */
 export const NO_INTEREST_COUNT_MAX = 2_000;
 
-/** Maximum memory in bytes for all interest, out of the 4 GiB that its WebAssembly memory can have. An
- *  account may not use more than remains free; beyond that its subscriptions are rejected. */
+/** Maximum memory in bytes for all interest, out of the 4 GiB that its WebAssembly memory can have. One
+ *  account may use at most half of what the others leave free. Its further subscriptions are rejected. */
 export const INTEREST_BYTES_MAX = 3_584 * MIB;
 
 /** Maximum length in bytes of a subject stored as no-interest, and of an account name in an A- to a gateway.
@@ -163,15 +164,15 @@ export const REDIAL_MILLIS_MAX = 30_000;
  *  requests without reading the responses is disconnected. */
 export const CONTROL_SLACK_BYTES = 256 * KIB;
 
-/** Maximum total weight of the target sets in a cache. A set's weight is its number of patterns and queue
- *  groups beyond the first few, each of which takes up to 250 bytes. Without this limit, every cached subject
- *  could hold thousands of them. */
+/** Maximum total number of matching patterns and queue groups that a routing cache stores for its subjects.
+ *  The first few of each subject do not count. Each takes up to 250 bytes, and without this limit every
+ *  cached subject could hold thousands. */
 export const CACHED_GROUPS_MAX = 262_144;
 
-/** Limits the work for a subscription pattern that is wider than an allow list. Such a pattern is replaced by
- *  its intersection with each allow entry that it overlaps, and all intersections are computed without a
- *  pause. If the pattern's length in bytes times the number of overlapping entries exceeds this limit, the
- *  pattern is replaced by these entries instead. */
+/** Limits the work of narrowing a wildcard subscription to an allow list, which blocks the event loop.
+ *  Normally the pattern is replaced by its intersection with each allow entry that it overlaps. The work is
+ *  the pattern's length in bytes times the number of those entries. Above this limit, the entries themselves
+ *  replace the pattern. */
 export const PARTS_BYTES_MAX = 256 * KIB;
 
 /** Maximum bytes of interest lines that a snapshot adds to an output buffer before it waits for the socket to
@@ -257,7 +258,8 @@ export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
  *  accepted the retained lines. */
 export const REFUSED_INTEREST_BYTES_MAX = 64 * MIB;
 
-/** Maximum number of other servers whose presence subscriptions are stored for one hub. */
+/** Maximum number of other sidecars that are tracked for one hub. A sidecar announces itself there with a
+ *  presence subscription. */
 export const CLAIMS_MAX = 32;
 
 /** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A fence is a login under the names
@@ -271,8 +273,8 @@ export const ANSWERS_MAX = 65_536;
 /** Maximum number of service imports that one message may pass. nats-server only stops at cycles. */
 export const IMPORT_DEPTH_MAX = 16;
 
-/** Size in bytes above which each message to a leaf node connection is tracked individually, to learn which
- *  size the peer refuses. Smaller messages are tracked only after the peer has refused one of them. */
+/** Messages to a leaf node connection above this size in bytes are tracked one by one, to learn which size
+ *  the peer refuses. Smaller messages are tracked only after the peer has refused a small one. */
 export const WATCHED_PAYLOAD_BYTES = 64 * KIB;
 
 /** The number of leaf links for which refused sizes are remembered. */
@@ -282,10 +284,10 @@ export const REFUSED_SIZES_MAX = 1_024;
  *  be raised. */
 export const REFUSED_SIZE_MILLIS = 3_600_000;
 
-/** Time in milliseconds for which a clash of JetStream names stays blocked after one region's subscription
- *  has ended. The subscription also ends during a JetStream leader election, while clients may still send
- *  acknowledgements. A consumer without a leader delivers no new messages, so these acknowledgements stop
- *  within `ack_wait`. The time is twice nats-server's default `ack_wait`. */
+/** If several regions use the same name for a JetStream consumer or object store, messages for that name are
+ *  blocked. This is how many milliseconds the block lasts after one region's subscription has ended. A leader
+ *  election also ends the subscription, and clients may go on sending acknowledgements for up to `ack_wait`.
+ *  So the time is twice nats-server's default `ack_wait`. */
 export const CLASH_MILLIS = 60_000;
 
 /** Maximum number of JetStream name clashes that are remembered, in total and per account; an object store
@@ -295,7 +297,7 @@ export const CLASHES_MAX = 5_000;
 export const ACCOUNT_CLASHES_MAX = 1_000;
 
 /** Maximum number of compression contexts in one direction of a resumable link. Beyond it, the least recently
- *  used context is emptied and passed to the new owner. */
+ *  used context is reset and reused. */
 export const LINK_CONTEXTS_MAX = 128;
 
 /** Maximum memory in bytes that the receiver needs for each compression context except the first. */

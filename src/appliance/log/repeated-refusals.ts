@@ -32,7 +32,7 @@ const SOCKET_ADDRESS = /:\d+$/;
 
 interface Line {
   readonly ip: string;
-  /** When such a line was last written. The next one is written after `pause`. */
+  /** When a line of this kind was last written. Repeats are held back until `pause` has passed. */
   writtenAt: Millis;
   pause: Millis;
   heldBack: number;
@@ -63,7 +63,8 @@ export class RepeatedRefusalsSink implements LogSink {
     this.#writeWithinLimit(level, at, message + more, fields);
   }
 
-  /** The number of omitted errors is written before the first line after their window. */
+  /** Writes the line, unless it is an error about a gateway socket and this time window already has
+   *  ERRORS_MAX of those. The first call after the window logs how many errors were omitted. */
   #writeWithinLimit(level: Level, at: Millis, message: string, fields?: LogFields): void {
     if (Math.abs(at - this.#windowAt) >= ERRORS_WINDOW_MILLIS) {
       const omitted = this.#errors - ERRORS_MAX;
@@ -105,7 +106,7 @@ export class RepeatedRefusalsSink implements LogSink {
   }
 }
 
-/** Whether no such line has been written for a long time, or the wall clock was set back. */
+/** Whether to forget a tracked line: it was last written long ago, or the wall clock was set back. */
 function isExpired({ writtenAt, pause }: Line, at: Millis): boolean {
   return at < writtenAt || at > writtenAt + 2 * pause;
 }

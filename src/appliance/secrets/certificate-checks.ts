@@ -25,8 +25,8 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
   }
 }
 
-/** Throws an Error if the certificate in use is valid for the advertised host name and `next` is not. A
- *  nats-server would not pick up such a file before a reload, so Isthmus does not either. */
+/** Throws an Error if the certificate in use is valid for the advertised host name and `next` is not. Such a
+ *  certificate is loaded only by an explicit reload, as it would be in a nats-server. */
 export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: string | null): void {
   if (!lacksName(inUse, advertised) && lacksName(next, advertised))
     throw new Error(
@@ -34,8 +34,8 @@ export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: stri
     );
 }
 
-/** Throws an Error if Isthmus would admit different gateways with these files than a nats-server does. A
- *  tunnel must admit the same peers as its server, so it also refuses CAs that work for only some of them. */
+/** Throws an Error if, with these files, Isthmus and a nats-server would admit different gateways. A tunnel
+ *  is checked more strictly: its CAs must work for every peer that its nats-server would admit. */
 export function checkSupported({ who, tls, isTunnel }: Omit<TlsUse, "context">, files: TlsFiles): void {
   const ofOwn = who.startsWith("gateway") ? unsupportedInOwn(files) : null;
   if (ofOwn !== null) throw new Error(`Isthmus cannot use ${tls.certFile}, because it ${ofOwn}`);

@@ -39,8 +39,8 @@ export class TlsContexts implements TlsSettings {
   readonly #isTunnel: boolean;
 
   /**
-   * `before` has the contexts in use. Listeners keep their existing context objects, and `renew` updates
-   * those.
+   * At a reload, `before` holds the contexts in use. Listeners keep their context objects from `before`, and
+   * `renew` loads the new files into them.
    */
   constructor(
     { client, cluster, gateway, leaf, webSocket }: Configuration,

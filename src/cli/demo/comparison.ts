@@ -19,7 +19,8 @@ interface Side {
 
 export interface CopyFigures {
   readonly copyMillis: number;
-  /** The latency of each request sent until both sides had the copy. It is infinite if no response came. */
+  /** The latency of each request that was sent before both super-clusters had finished copying the archive.
+   *  It is infinite if no response came. */
   readonly requestMillis: readonly number[];
 }
 

@@ -16,7 +16,8 @@ const CLICKS_PER_TICK = 50;
 /** The seconds to report after the switch. The first may still count messages that were in flight. */
 const INTEREST_ONLY_SECONDS = 2;
 
-/** Optimistic mode is used only with a peer whose INFO lacks this flag, so the WAN clears it. */
+/** Optimistic mode is used only with a peer whose INFO lacks this flag, so the simulated WAN clears the
+ *  flag. */
 const [FLAG, NO_FLAG] = ['"gateway_iom":true', '"gateway_iom":null'];
 
 export interface Second {
@@ -75,7 +76,7 @@ async function settingsOfRegions(ports: FreePorts): Promise<[east: DemoSettings,
     gateway: {
       ...own,
       gateways: [{ name: other.name, url: `nats://${other.advertise}` }],
-      // The WAN must be able to read each INFO.
+      // Keep the bytes in plain form, so that the simulated WAN can edit each INFO.
       link: { compression: "off", resume: false },
       interest_only_threshold: THRESHOLD,
     },

@@ -15,7 +15,7 @@ export interface DemoSettings {
 }
 
 export interface Server {
-  /** Stops it as SIGTERM does, and resolves when it listens again. */
+  /** Stops the server as SIGTERM does, starts it again, and resolves when it listens. */
   restart(): Promise<void>;
 }
 

@@ -69,7 +69,8 @@ export class AccountCounters {
     const left = structuredClone(this.#rates);
     const endsOf = ([{ from, to }]: [Link, Amount]): number =>
       Number(this.knows(from)) + Number(this.knows(to));
-    // Links with counters at both ends come first. A link with counters at only one end gets what they leave.
+    // Handle the links with account counters at both ends first. The other links then share the remaining
+    // traffic.
     return [...rates]
       .sort((a, b) => endsOf(b) - endsOf(a))
       .flatMap(([link, rate]) => {
@@ -81,7 +82,8 @@ export class AccountCounters {
           })
           .filter(({ messages }) => messages > 0);
         const sum = total(weights);
-        // The accounts explain too little, as when a backlog drains that was counted before the survey began.
+        // If the accounts' counters explain at most half of the rate, assign it to no account. This happens
+        // while a link drains a backlog that the counters had recorded before the survey began.
         if (weightOf(sum) <= weightOf(rate) / 2) return { link, account: "", rate };
         return weights.map(({ account, messages, bytes }) => {
           const part = {
@@ -97,7 +99,8 @@ export class AccountCounters {
   }
 
   #sentOn({ from, to }: Ends, account: string): Amount {
-    // Add 1 for responses that are routed directly back, which the receiver does not count for any account.
+    // Add 1, so that the weight is never 0. A region may receive only routed replies, which it does not count
+    // for any account.
     const gotIn = (region: string): number =>
       1 + weightOf(this.#rates.get(region)!.get(account)?.received ?? NOTHING);
     const receivers = [...this.#rates.keys()].filter((region) => region !== from);

@@ -1,7 +1,7 @@
 // Defines an amount of traffic as nats-server counts it, in messages and payload bytes. It also has the
 // survey's arithmetic on amounts, including the search for the candidates that best explain a measured rate.
 
-/** A count or a rate. `bytes` includes headers, but no protocol line. */
+/** A count or a rate. `bytes` includes headers, but no control line. */
 export interface Amount {
   readonly messages: number;
   readonly bytes: number;
@@ -36,7 +36,7 @@ export function sumOf<T>(items: readonly T[], of: (item: T) => number): number {
   return items.reduce((sum, item) => sum + of(item), 0);
 }
 
-/** Returns the amount's bytes plus a typical protocol line per message, as one figure for comparing
+/** Returns the amount's bytes plus a typical control line per message, as one figure for comparing
  *  amounts. */
 export function weightOf({ messages, bytes }: Amount): number {
   return bytes + 40 * messages;
@@ -61,10 +61,10 @@ export function bestFit<T extends Rated>(candidates: readonly T[], target: Amoun
   return closest(subsetsOf(candidates, target), (subset) => errorOf(subset, target));
 }
 
-/** Like bestFit(), but a candidate may also count fractionally, as a subject that is published on both sides
- *  of a link does. The rate that a subset leaves unexplained may be assigned to one of the other candidates
- *  or to all of them, if the message sizes match. Those are returned in `partial`, scaled down to that
- *  rate. */
+/** Like bestFit(), but a candidate may also count with a fraction of its rate. For example, if a subject is
+ *  published on both sides of a link, only some of its messages cross. `whole` has the candidates that count
+ *  fully. `partial` has none, one or all of the others, scaled down to the rate that is still unexplained.
+ *  Their message size must match that of the unexplained traffic. */
 export function bestPartialFit<T extends Rated>(
   candidates: readonly T[],
   target: Amount,

@@ -1,5 +1,6 @@
-// Divides each link's traffic among accounts, JetStream transfers and sampled subjects. It also adds the
-// bytes that nats-server does not count: protocol lines, and the overhead of TLS and TCP.
+// Divides each link's traffic among accounts, JetStream transfers (mirrors, sources and consumers) and
+// sampled subjects. It also adds the bytes that nats-server does not count: control lines, and the overhead
+// of TLS and TCP.
 
 import { overheadOf, PACKET, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import {
@@ -20,8 +21,8 @@ import { BACKLOG_BYTES_MIN, type WatchedLink } from "./gateway-counters.ts";
 import type { Transfer } from "./streams.ts";
 import type { Watch } from "./watch.ts";
 
-/** If the known parts explain this share of an account's traffic on a link, they are scaled up to all of it.
- *  The difference is expected, because they were measured at slightly different times. */
+/** If the identified traffic makes up at least this share of an account's total on a link, it is scaled up to
+ *  that total. Some difference is expected, because the two are measured at slightly different times. */
 const WHOLE_SHARE = 0.8;
 
 /** The maximum number of streams that each sampler reads. */
@@ -64,7 +65,7 @@ export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amou
 
 /** A part's traffic in bytes per second. */
 interface PartBytes {
-  /** Includes protocol lines and TLS, as `isthmus status` does. */
+  /** The bytes on the wire, including control lines and TLS, as `isthmus status` counts them. */
   readonly wire: number;
   /** Also includes the TCP and IP headers. */
   readonly packets: number;
@@ -101,8 +102,8 @@ function restOf({ rate }: Part, parts: readonly { readonly rate: Amount }[] = []
   return plus(rate, total(parts.map((part) => part.rate)), -1);
 }
 
-/** Assigns each transfer to a link. A transfer with an unknown end goes to the busiest link whose traffic it
- *  explains. */
+/** Assigns each mirror, source and consumer to a link. If the region at one of its ends is unknown, it goes
+ *  to the busiest link whose traffic matches its rate. */
 function placed(transfers: readonly Transfer[], wholes: readonly Part[]): Map<Part, Transfer[]> {
   const left = new Set(transfers);
   const result = new Map<Part, Transfer[]>();
@@ -114,18 +115,19 @@ function placed(transfers: readonly Transfer[], wholes: readonly Part[]): Map<Pa
     const known = ours.filter((each) => each.from && each.to && each.rate.messages > 0);
     const open = ours.filter((each) => !known.includes(each));
     const rest = restOf(whole, known);
-    // Behind a backlog, a mirror receives its messages in bursts, and a whole survey may fall between two.
+    // On a link with a backlog, a mirror receives its messages in bursts. The whole survey may fall between
+    // two bursts, and the mirror then looks idle.
     const isBlocked =
       known.length === 0 && pending.some((bytes) => bytes > whole.rate.bytes + BACKLOG_BYTES_MIN);
     const behind = open.filter(
       (each) => each.kind === "mirror" && each.lag * each.sizeBytes > BACKLOG_BYTES_MIN,
     );
-    // A mirror is also listed by its origin, but without its name. Prefer the entry that has the name.
+    // A mirror can appear twice: as a stream, and as an unnamed consumer of its origin. Prefer the stream.
     const named = behind.filter((each) => each.to !== undefined);
     const waiting = !isBlocked ? [] : named.length > 0 ? named : behind;
     const fit = bestFit(open, rest);
-    // Small local consumers fit into any large remainder, so they count only if they explain at least half of
-    // it.
+    // A consumer with a low rate fits into the unexplained traffic of any busy link, even if its client is
+    // local. So accept the matches only if they make up at least half of that traffic.
     const isExplained =
       waiting.length === 0 && sumOf(fit, ({ rate }) => weightOf(rate)) >= weightOf(rest) / 2;
     const found = [...known, ...(isExplained ? fit : [])];
@@ -153,9 +155,10 @@ async function storedSamples({ samplers }: Watch, transfers: Transfer[]): Promis
   return samples;
 }
 
-/** Returns a function that divides an account's remaining traffic on a link among the sampled subjects. A
- *  sample is also used for links between two other regions, if the message sizes are similar. It is used for
- *  links that leave its own region only if its subjects are published there too. */
+/** Returns a function that divides an account's non-JetStream traffic on a link among the sampled subjects.
+ *  It prefers samples taken in the receiving region. Otherwise it uses another region's samples with a
+ *  similar message size. The sending region's samples qualify only if their subjects are also published in
+ *  that region. */
 function crossingSubjects({ samplers }: Watch, rests: readonly Part[]): (rest: Part) => Part[] {
   const fits = [...samplers].map(([{ account, server }, subjects]) => {
     const arriving = rests.filter((rest) => rest.link.to === server.region && isOf(rest, account));
@@ -181,8 +184,8 @@ function crossingSubjects({ samplers }: Watch, rests: readonly Part[]): (rest: P
   };
 }
 
-/** Makes the parts add up to `whole`. They are scaled if they explain most of it, and one more part is added
- *  for the remainder. */
+/** Makes the parts add up to `whole` by appending a part for the remainder. If the parts already cover most
+ *  of `whole`, they are first scaled to match its bytes. */
 function completed(whole: Part, parts: readonly Part[]): Part[] {
   const sum = total(parts.map(({ rate }) => rate));
   if (sum.messages === 0 || weightOf(sum) < WHOLE_SHARE * weightOf(whole.rate))

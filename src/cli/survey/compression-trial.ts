@@ -8,8 +8,8 @@ import { CHUNK_HEAD_BYTES } from "../../wan/frame.ts";
 import { WINDOW_MILLIS_MAX } from "../../wan/queueing/constants.ts";
 import { ChunkWriter } from "../../wan/resumption/chunk-writer.ts";
 
-/** A tunnel's compressor has a history to draw on, so the first messages only warm up ours. They count only
- *  if no more follow. */
+/** The first messages only warm up the compressor, because a real tunnel's compressor is already warm. They
+ *  are included in the result only if the sample has no further messages. */
 const WARM_UP_MESSAGES = 16;
 /** A sample needs this many messages, or this many bytes. */
 const MESSAGES_MIN = 8;
@@ -20,7 +20,7 @@ const SAME_WRITE_MILLIS = 0.25;
 const CRLF = Buffer.from("\r\n");
 
 export interface SampledMessage {
-  /** The subject and the reply subject, as they appear in the protocol line. */
+  /** The subject and the reply subject, as they appear in the control line. */
   readonly subjects: string;
   readonly header: Uint8Array;
   readonly payload: Uint8Array;
@@ -37,7 +37,7 @@ export interface Sample {
   /** The number of messages in one socket write of a nats-server, and in one chunk of a tunnel. */
   readonly messagesPerWrite: number;
   readonly messagesPerChunk: number;
-  /** The compressed size as a share of the original size, including protocol lines. */
+  /** The compressed size as a share of the original size, including control lines. */
   readonly compressedShare: number;
 }
 

@@ -33,8 +33,8 @@ export class WatchedLink {
   readonly pending: number[] = [];
   /** The longest round trip of any connection at each poll, in milliseconds. */
   readonly rtts: number[] = [];
-  /** Maps the id of each server that has dialed to the last poll at which the receiver found its connection
-   *  busy, or to -1. */
+  /** The sending servers, by id. Each value is the last poll at which the receiving side saw that server's
+   *  connection busy, or -1 if it never did. */
   readonly dialers = new Map<string, number>();
   rttMillisMin = Number.POSITIVE_INFINITY;
 

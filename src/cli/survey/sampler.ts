@@ -16,7 +16,8 @@ const SUBSCRIPTIONS_MAX = 200;
 /** A subject is sampled at most PASSES times, each time long enough to receive about PASS_BYTES. */
 const PASSES = 4;
 const PASS_BYTES = 128 * 1024;
-/** Our subscription may outlive the application's by the sum of these two times. */
+/** The maximum duration of one sampling subscription, and the timeout for checking that an application still
+ *  subscribes. Our subscription may outlive the application's by the sum of the two. */
 const PASS_MILLIS_MAX = 1_000;
 const CHECK_MILLIS = 1_000;
 
@@ -78,7 +79,8 @@ export class Sampler {
     });
   }
 
-  /** Returns a stream in this account and region from which read() can sample a transfer's messages. */
+  /** Returns a stream that stores the messages of this mirror, source or consumer, so that read() can sample
+   *  them. The stream must be in this sampler's account and region. */
   storeOf({ stores }: Transfer): WatchedStream | undefined {
     return stores.find(
       ({ account, name, last }) =>
@@ -140,7 +142,8 @@ export class Sampler {
       .slice(0, CLIENTS_MAX);
   }
 
-  /** Returns one subscriber for each of the busiest subjects that these clients have at this moment. */
+  /** Finds the busiest subjects to which these clients currently subscribe, and returns one subscriber per
+   *  subject. */
   async #subscribersOf(clients: readonly { server: ServerIdentity; info: Field }[]): Promise<Subscriber[]> {
     const lists = clients.map(async ({ server, info }) => {
       const options = { cid: info.at("cid").number, subscriptions_detail: true };

@@ -34,7 +34,7 @@ export interface SurveyRegion {
 
 export interface SurveyTraffic {
   readonly messages_per_second: number;
-  /** Includes protocol lines and TLS records, as `isthmus status` does. */
+  /** Includes control lines and TLS records, as `isthmus status` does. */
   readonly bytes_per_second: number;
   /** An estimate that also includes the TCP and IP headers. */
   readonly packet_bytes_per_second: number;

@@ -8,8 +8,8 @@ import type { Watch } from "./watch.ts";
 /** A backlog counts only if it has at least this size, and the link needs at least this long to send it. */
 const PENDING_BYTES_MIN = 64 * 1024;
 const PENDING_SECONDS_MIN = 0.1;
-/** A backlog in socket buffers is visible only as a delay, so responses that are this late count as a
- *  sign. */
+/** Responses that are this late are a sign of congestion. A backlog in socket buffers shows only as such a
+ *  delay. */
 const LATE_MILLIS = 500;
 /** No round trip on earth takes this long, not even by satellite. */
 const RTT_MILLIS_MAX = 1_500;
@@ -33,7 +33,7 @@ export function stateOf(
     signs.push(`up to ${bytes(Math.max(...backlogs))} pending`);
 
   const lostCount = Math.max(link.sender.lostCount, link.receiver.lostCount);
-  // A delay has no direction and a slow consumer names no link, so blame only the busier direction.
+  // Late responses and slow consumers do not show which direction is congested, so blame the busier one.
   if (rate >= Math.max(BUSY_RATE_MIN, reverseRate)) {
     if (holdsResponses(watch, link)) signs.push("responses stuck behind other messages");
     const late = lateMillis(watch, link);
@@ -71,8 +71,9 @@ export function listOf(names: readonly string[]): string {
   return shown.length < 2 ? shown.join() : `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`;
 }
 
-/** Whether a server has not answered the last two polls, although its messages to our region keep coming.
- *  If its whole region is silent, it may just have another system account. */
+/** Whether a remote server's responses are stuck behind its other traffic: it has missed the last two polls,
+ *  but its messages keep arriving. A region that has never responded does not count, because it may just use
+ *  another system account. */
 function holdsResponses({ gateways, system, pollCount }: Watch, { from, to, dialers }: WatchedLink): boolean {
   const servers = gateways.serversOf(from);
   if (to !== system.home.region || servers.length === 0) return false;

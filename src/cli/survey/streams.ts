@@ -9,7 +9,8 @@ import type { ServerIdentity, SystemClient } from "./system-client.ts";
 const LISTED_MAX = 1_000;
 const LISTED_TOTAL_MAX = 10_000;
 
-/** What a stream stores with each message: its subject, and 16 to 30 bytes of its own. */
+/** The estimated bytes that a stream stores in addition to each message: the subject, and 16 to 30 bytes of
+ *  metadata. */
 const STORED_EXTRA_BYTES = 36;
 
 /** A stream or a consumer, as its leader has reported it. */
@@ -32,7 +33,8 @@ export interface Transfer {
   readonly kind: "mirror" | "source" | "consumer";
   readonly account: string;
   readonly name: string;
-  /** The regions at both ends. One is unknown for a consumer, or if the remote stream was not listed. */
+  /** The sending and the receiving region. `to` is unknown for a consumer, and either is unknown if the
+   *  stream in that region was not listed. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly rate: Amount;
@@ -63,7 +65,8 @@ export class Streams {
       this.skippedCount += streams + consumers - listed;
       this.#room -= listed;
       if (listed === 0) return;
-      // A mirror's consumer is not included in the count, and can be listed only with the other consumers.
+      // List consumers only if all of them fit the limit. JSZ does not count a mirror's consumer, and lists
+      // it only together with all other consumers.
       const consumer = listed === streams + consumers;
       // Never ask for `config`: it includes metadata, whose size each tenant chooses.
       const options = { accounts: true, streams: true, consumer, direct_consumer: true };
@@ -129,7 +132,8 @@ export class Streams {
       const lag = input.at("lag").number;
       let perSecond = growthOf(stream, "state", "last_seq");
       if (!mirror.exists && origin !== undefined) {
-        // Cap the rate at what the origin offered, because other sources and publishers also add messages.
+        // The stream's growth includes other sources and publishers. So cap this source's rate at the
+        // origin's growth plus the decrease in lag.
         const caughtUp = (first.detail.at("sources").items[at]?.at("lag").number ?? lag) - lag;
         const offered = growthOf(origin, "state", "last_seq") + caughtUp / (last.at - first.at || 1);
         perSecond = Math.max(0, Math.min(perSecond, offered));
@@ -172,8 +176,8 @@ function consumersOf(stream: WatchedStream): Transfer[] {
   }));
 }
 
-/** Removes the consumers that duplicate a known mirror or source. Each of those is also a consumer of its
- *  origin, under a name that does not identify it, so the consumer with the nearest rate is removed. */
+/** Removes the consumers that belong to the mirrors and sources in `copies`, so that no traffic counts twice.
+ *  A consumer's name does not reveal its mirror or source, so they are matched by the nearest rate. */
 function withoutCopies(consumers: readonly Transfer[], copies: readonly Transfer[] = []): Transfer[] {
   const { mirror: unnamed = [], consumer: others = [] } = Object.groupBy(consumers, ({ kind }) => kind);
   for (const { rate } of copies.filter((copy) => copy.rate.messages > 0)) {

@@ -8,9 +8,9 @@ import { Field } from "./field.ts";
 
 /** A response that is larger than this after decompression is ignored. */
 const RESPONSE_BYTES_MAX = 16 << 20;
-/** Once a remote region has sent this many bytes on the wire in response to ask(), it gets only broadcast
- *  requests. Tenants control the size of what is listed, such as subjects and sources, and no request option
- *  can limit it. */
+/** Maximum bytes on the wire of one remote region's responses to ask(). Beyond it, ask() skips that region.
+ *  We need this limit because tenants control the size of the listed data, such as subjects and sources, and
+ *  no request option limits it. */
 const REGION_BUDGET_BYTES = 2 << 20;
 /** The size of the header that requests gzip. */
 const HEADER_BYTES = 36;

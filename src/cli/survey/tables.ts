@@ -17,8 +17,8 @@ export function money(cost: number): string {
   return cost >= 100 ? Math.round(cost).toLocaleString("en-US") : cost.toFixed(2);
 }
 
-/** Formats the saving, such as "81 %". It is "≥ 40 %" if more than a tenth of the traffic was not sampled,
- *  and "?" if none was. */
+/** Formats the saving, such as "81 %". If more than a tenth of the traffic was not sampled, it is a lower
+ *  bound, such as "≥ 40 %". Without any sample it is "?". */
 export function savingOf(traffic: SurveyTraffic): string {
   const { bytes_per_second: all, sampled_bytes_per_second: sampled, saved_bytes_per_second: saved } = traffic;
   if (saved === undefined) return "?";
@@ -62,7 +62,7 @@ export function causeCells(cause: SurveyCause): string[] {
   return [causeName(cause), where, lag ? count(lag) : "", ...rateCells(cause).slice(1)];
 }
 
-/** The signs of all links, and then the others. */
+/** Returns the signs of trouble: first those of each link, then those that belong to no single link. */
 export function signsOf({ links, signs }: Survey): string[] {
   const ofLinks = links.filter((link) => link.signs.length > 0);
   return [...ofLinks.map((link) => `${linkName(link)}: ${link.signs.join(", ")}`), ...signs];

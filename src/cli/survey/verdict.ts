@@ -8,9 +8,9 @@ import type { Survey, SurveyLink, SurveyVerdict } from "./shape.ts";
 import { listOf } from "./signs.ts";
 import { linkName, money, savingOf } from "./tables.ts";
 
-/** The resource use of one tunnel on a 2.0 GHz Xeon. At low rates each message wakes the process, and above a
- *  quarter of a core, messages share wake-ups.
- *  Source: docs/operate/tunnel-production.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
+/** The resource use of one tunnel on a 2.0 GHz Xeon. At low rates, each message wakes the process and costs
+ *  `singleCoreSeconds`. Once the load reaches `wakeUpCores`, one wake-up handles several messages. Source:
+ *  docs/operate/tunnel-production.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
   restCores: 0.005,
@@ -24,8 +24,8 @@ const TUNNEL = {
 /** Traffic that takes this share of a tunnel's one core leaves too little room for peaks. */
 const CEILING_SHARE = 0.6;
 
-/** Tunnels are recommended to save money only if the saving covers their cores plus WORTH_MIN. Both amounts
- *  are per month. */
+/** To be recommended for their savings, tunnels must save at least WORTH_MIN more than their CPU cores cost,
+ *  at CORE_PRICE per core. Both amounts are per month. */
 const WORTH_MIN = 50;
 const CORE_PRICE = 30;
 /** The share that compression saves on JSON, which is assumed to be the best case for unsampled traffic. */

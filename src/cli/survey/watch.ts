@@ -32,7 +32,7 @@ export class Watch {
   readonly slowConsumers = new Map<string, number>();
   /** The meta leader at each poll, as our own server knows it; "" for none. */
   readonly metaLeaders: string[] = [];
-  /** Our own messages on a link, between the first and the last poll. */
+  /** Returns the traffic that the survey itself caused on a link between the first and the last poll. */
   own: (from: string, to: string) => Amount;
   seconds = 0;
   pollCount = 0;
@@ -148,7 +148,8 @@ export class Watch {
   }
 }
 
-/** Waits at least one step, because the first responses do not show whether more will come. */
+/** Waits until `isDone` returns true or the time is up. It always sleeps once first, because early responses
+ *  can look complete while more are on their way. */
 async function until(isDone: () => boolean, millisMax: number): Promise<void> {
   const endsAt = performance.now() + millisMax;
   do await Bun.sleep(STEP_MILLIS);

@@ -72,7 +72,8 @@ export function capabilitiesOf({ properties }: NatsUnit): string[] {
   return [`CapabilityBoundingSet=CAP_NET_BIND_SERVICE${readsAll ? " CAP_DAC_READ_SEARCH" : ""}`];
 }
 
-/** The names of the restrictions that do not apply to the tunnel. An unknown setting counts as one. */
+/** Returns the names of the unit's restrictions that do not apply to the tunnel. Unknown settings are assumed
+ *  to be restrictions. */
 export function droppedRestrictions(unit: NatsUnit): string[] {
   const keys = activeSettings(unit)
     .map(({ key }) => key)

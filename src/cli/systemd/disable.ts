@@ -28,7 +28,8 @@ export interface Progress {
   say(line: string): void;
 }
 
-/** Whether `disableTunnel` will restart this nats-server. One that the operator has stopped stays stopped. */
+/** Whether `disableTunnel` will restart this nats-server. A server that the operator stopped stays
+ *  stopped. */
 export function needsRestart(unit: NatsUnit): boolean {
   const { LoadState: load, ActiveState: state, Job: job } = unit.properties;
   if (load !== "loaded") return false;

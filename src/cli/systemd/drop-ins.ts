@@ -83,7 +83,8 @@ export function namesWithTunnels(): string[] {
 export interface TunnelChoices {
   /** The tunnel's own configuration. */
   readonly config?: string | undefined;
-  /** With "auto", a tunnel fails closed if it has rules, and is bypassed otherwise. */
+  /** What the nats-server does if its tunnel cannot start: run with plain gateways ("bypass"), or not start
+   *  ("stop"). "auto" means "stop" if the tunnel has rules, and "bypass" otherwise. */
   readonly onFailure: "auto" | "bypass" | "stop";
   /** Whether the tunnel had rules when it was enabled. It is stored here so that the nats-server's user
    *  cannot change it. */
@@ -133,9 +134,9 @@ function startUnitLines(name: string): string[] {
   return ["[Unit]", `Wants=${startUnit}`, `After=${startUnit}`];
 }
 
-/** Returns the drop-in that enables the tunnel. With `Wants`, the nats-server starts even if the tunnel
- *  fails. To fail closed, an `ExecStartPre` therefore requires that the tunnel has started, or that
- *  packaging/tunnel-supervisor has allowed a bypass after reading the note. */
+/** Returns the drop-in that enables the tunnel. Its `Wants` would let the nats-server start even if the
+ *  tunnel fails. Where that may be forbidden, an `ExecStartPre` blocks the start unless the tunnel has
+ *  started or packaging/tunnel-supervisor has allowed a bypass. */
 export function natsDropInText(name: string, choices: TunnelChoices): string {
   const { argumentsFile, startFolder } = placesOf(name);
   const { config, onFailure } = choices;
@@ -151,9 +152,9 @@ export function natsDropInText(name: string, choices: TunnelChoices): string {
   ]);
 }
 
-/** Returns the drop-in that appends `-c FILE` to the nats-server's command, which overrides its earlier `-c`.
- *  If the arguments file is missing, the variable expands to nothing. The start unit is listed again, so that
- *  this copy of the command is never used without being checked. */
+/** Returns the drop-in that appends `-c FILE` to a copy of the nats-server's command, overriding its earlier
+ *  `-c`. If the tunnel has not started, $ISTHMUS_ARGUMENTS is empty. The drop-in repeats the dependency on
+ *  isthmus-tunnel-start@.service, because that unit checks that the copy is up to date. */
 export function commandDropInText({ name, settings }: NatsUnit): string {
   const command = settings.findLast(({ key }) => key === "ExecStart")?.value;
   return textOf(RUNTIME_HEAD, startUnitLines(name), "[Service]", [
@@ -178,7 +179,8 @@ export function tunnelDropInText(unit: NatsUnit, setup: TunnelSetup): string {
   ]);
 }
 
-/** The watch unit connects to addresses that the tunnel names, so it gets the same network restrictions. */
+/** Returns the drop-in for the tunnel's watch unit. That unit connects to addresses that the tunnel supplies,
+ *  so it gets the tunnel's network restrictions. */
 export function watchDropInText(unit: NatsUnit): string {
   const settings = inheritedRestrictions(unit).filter((each) => /^(?:Slice|IP|RestrictNetwork)/.test(each));
   return textOf(RUNTIME_HEAD, "[Service]", settings.map(literal));

@@ -30,7 +30,7 @@ const LOG_LINES = 8;
 export interface EnablePlan extends TunnelCheck {
   readonly unit: NatsUnit;
   readonly choices: TunnelChoices;
-  /** The gateways that must come back. */
+  /** The gateways that must reconnect after the restart. */
   readonly wanted: GatewayRegions;
   /** True if the connected gateways could not be determined, so that `wanted` lists all regions in
    *  nats.conf. */
@@ -71,7 +71,8 @@ export async function planEnable(
   };
 }
 
-/** Changes the choices of an enabled tunnel without any check, because it may be failing right now. */
+/** Saves new options for a tunnel that is already enabled. It runs no checks, because the operator must be
+ *  able to change the options while the tunnel is failing. */
 export async function saveChoices(name: string, choices: TunnelChoices): Promise<void> {
   writeDropIn(placesOf(name).natsDropIn, natsDropInText(name, choices));
   await systemctl("daemon-reload");

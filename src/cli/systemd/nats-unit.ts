@@ -8,7 +8,8 @@ import { isOff, type UnitFile, type UnitSetting, unitSettings, wordsOf } from ".
 
 const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
 
-/** A line that replaces the command, or empties a list to which our drop-ins add. */
+/** Matches a line that would undo our drop-ins: it replaces ExecStart, or clears ExecStartPre or
+ *  EnvironmentFile. */
 const OVERRIDE = /^\s*(?:ExecStart\s*=|(?:ExecStartPre|EnvironmentFile)\s*=\s*$)/m;
 
 export interface NatsUnit {
@@ -21,9 +22,9 @@ export interface NatsUnit {
   readonly overriding: readonly string[];
 }
 
-/** Returns the name of the only unit that runs a nats-server or is listed in `enabled`. Those units count
- *  even when stopped, because a tunnel that fails closed keeps its server from running. Throws an Error that
- *  asks for --unit unless there is exactly one. */
+/** Returns the name of the only unit that runs a nats-server or has a tunnel (`enabled`). A unit with a
+ *  tunnel counts even when stopped, because a failed tunnel may keep its server from starting. Throws an
+ *  Error that asks for --unit unless there is exactly one such unit. */
 export async function findNatsUnit(enabled: readonly string[]): Promise<string> {
   const units = await showUnits("--property=Id,ExecStart,MainPID", "*.service");
   const running = units
@@ -38,13 +39,14 @@ export async function findNatsUnit(enabled: readonly string[]): Promise<string> 
   );
 }
 
-/** Thrown if systemd has loaded our copy of the nats-server's command, the copy may be outdated, and
- *  `daemon-reload` fails. */
+/** Thrown if `daemon-reload` fails while one of our drop-ins holds a copy of the nats-server's ExecStart.
+ *  systemd might then start the server with an outdated command. */
 export class OutdatedCommandError extends Error {}
 
 /**
- * Reads the unit as it will start next. systemd first loads its files if they have changed, and drops our
- * copy of its command if that is outdated. Throws an OutdatedCommandError if it cannot.
+ * Reads the unit as it will be at its next start, after a `daemon-reload` if its files have changed. Removes
+ * our drop-in with the copy of ExecStart if that copy is outdated. Throws an OutdatedCommandError if the copy
+ * exists and `daemon-reload` fails.
  */
 export async function readNatsUnit(name: string): Promise<NatsUnit> {
   const { natsUnit, commandDropIn } = placesOf(name.replace(/\.service$/, ""));
@@ -59,7 +61,8 @@ export async function readNatsUnit(name: string): Promise<NatsUnit> {
   const shown = await showUnit(natsUnit);
   const unit = withFiles(shown["NeedDaemonReload"] === "yes" ? await load() : shown);
   if (copy === null || copy === commandDropInText(unit)) return unit;
-  // If the reload fails, the file is put back, so that the next attempt finds it outdated again.
+  // Move the outdated drop-in aside. If `daemon-reload` fails, put it back, so that the next call tries
+  // again.
   const aside = `${commandDropIn}.outdated`;
   renameSync(commandDropIn, aside);
   const properties = await load().catch((error) => {

@@ -43,9 +43,9 @@ export interface TunnelCheck {
   readonly setup: TunnelSetup;
 }
 
-/** Checks the unit, then runs the tunnel's own check, and then has the nats-server check the file that the
- *  tunnel wrote. "aside" uses a temporary folder. "in place" uses the tunnel's own folder, so the nats-server
- *  must be stopped. Throws an Error with the diagnostics. */
+/** Checks the unit, the tunnel's configuration, and the file that the tunnel generates for the nats-server.
+ *  If `where` is "aside", that file goes into a temporary folder. With "in place" it goes into the tunnel's
+ *  own folder, so the nats-server must be stopped. Throws an Error with the diagnostics. */
 export async function checkTunnel(
   unit: NatsUnit,
   config: string | undefined,
@@ -122,14 +122,15 @@ export async function natsRefusal(unit: NatsUnit, words: readonly string[] = [])
   return failure?.split("\n").every((line) => WARNING.test(line)) === false ? failure : null;
 }
 
-/** Returns the `systemd-run` arguments for the same check without extra words, so that the supervisor can run
- *  it without the isthmus executable. `environmentFile` must contain environmentFileText(). */
+/** Returns the `systemd-run` arguments that run the unit's command with `-t`. With them,
+ *  packaging/tunnel-supervisor can check the nats-server without the isthmus executable. `environmentFile`
+ *  must contain environmentFileText(). */
 export function natsCheckArguments(unit: NatsUnit, environmentFile: string): string[] {
   return runArguments(unit, [...commandOf(unit), "-t"], natsSandbox(unit), environmentFile);
 }
 
 function natsSandbox(unit: NatsUnit): string[] {
-  // The server creates some folders while it reads its file, so it keeps its own limits on writing.
+  // Even with `-t`, nats-server creates some folders. So give the check the same write access as the unit.
   const own = ["ProtectSystem", "NoNewPrivileges", "PrivateTmp", "CapabilityBoundingSet"].map(
     (key) => `${key}=${unit.properties[key]}`,
   );

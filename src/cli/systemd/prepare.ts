@@ -1,6 +1,6 @@
-// Starts the tunnel before each start of its nats-server, from the unit and the files as they are now. It
-// runs as root in isthmus-tunnel-start@.service. If it fails, packaging/tunnel-supervisor reports the cause,
-// and the nats-server runs its own command.
+// Starts the tunnel before each start of its nats-server, using the server's current unit and configuration.
+// This runs as root in isthmus-tunnel-start@.service. If it fails, packaging/tunnel-supervisor reports the
+// cause, and the nats-server's command is left unchanged.
 
 import { droppedRestrictions } from "./confinement.ts";
 import {
@@ -34,7 +34,7 @@ export async function prepareTunnel(name: string): Promise<string[]> {
     { path: places.commandDropIn, text: commandDropInText(unit), mode: startFileMode(unit) },
   ].filter(({ path, text }) => readDropIn(path) !== text);
   for (const { path, text, mode } of changed) writeDropIn(path, text, mode);
-  // A reload also activates what the operator has staged in other units, so it happens only when needed.
+  // Avoid a needless `daemon-reload`, because it also activates the operator's pending edits of other units.
   if (changed.length > 0) await systemctl("daemon-reload");
   const since = new Date();
   try {

@@ -107,7 +107,7 @@ export function checkClientTls(settings: ClientSettings, locations: Locations): 
 export function buildClient(settings: ClientSettings) {
   const port = clientPort(settings);
   return {
-    /** Without a listener, the port of `listen` is 0. */
+    /** Whether the server accepts clients. If it does not, the port in `listen` is a placeholder, 0. */
     hasListener: port !== undefined,
     listen: listenAddress({ ...settings, port: port ?? 0 }),
     advertise: settings.client_advertise ?? null,

@@ -259,8 +259,8 @@ function checkInspect(remotes: readonly LeafRemoteSettings[], locations: Locatio
 
 /**
  * Warns about `request_isolation`. Two sidecars of one cluster detect each other by their presence
- * subscriptions in that cluster, and isolation hides these subscriptions. Both sidecars would then be active.
- * Each sidecar would send the other sidecar's incoming messages back to their region.
+ * subscriptions in that cluster, and isolation hides these subscriptions. Both sidecars would then be active,
+ * and a message that arrives through one would be sent back to its origin by the other.
  */
 export function checkIsolation(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const message =

@@ -400,7 +400,7 @@ function linkKeyOf(remote: LeafRemoteSettings): string {
   return JSON.stringify([urls.sort(), account, credentials, nkey]);
 }
 
-/** A server's protocol line may be this many times as long as a client's. Source: leafnode.md §1. */
+/** A server's control line may be this many times as long as a client's. Source: leafnode.md §1. */
 const CONTROL_LINE_FACTOR = 16;
 
 export function buildLeaf(settings: Settings, leaf: LeafSettings) {

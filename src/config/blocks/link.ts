@@ -70,7 +70,7 @@ const TRAFFIC_CLASSES_HELP =
   "Priorities and limits on a slow link. A message uses the first matching class, and may overtake other classes.";
 const TRAFFIC_CLASSES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
 
-/** The range of `max_rate`, in bytes per second. The socket accepts up to 64 KiB at once, and protocol lines
+/** The range of `max_rate`, in bytes per second. The socket accepts up to 64 KiB at once, and control lines
  *  such as PING wait until those bytes are sent. At the minimum rate, that takes one second. */
 const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 

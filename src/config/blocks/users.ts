@@ -138,7 +138,7 @@ export function writtenUsers(settings: UserSettings): WrittenUser[] {
     const { user, password } = authorization;
     // nats-server ignores a password without a user if there is also a list of users.
     const isGiven = user !== undefined || (password !== undefined && authorization.users === undefined);
-    // In nats-server this single user has no permissions, not even the default ones.
+    // As in nats-server, no permissions restrict this single user, not even `default_permissions`.
     const rest = { account: GLOBAL_ACCOUNT, nkey: undefined, connectionTypes: [], permissions: undefined };
     if (isGiven) users.push({ ...rest, user, password, path: ["authorization"] });
     users.push(...usersOf(authorization, GLOBAL_ACCOUNT, ["authorization"]));

@@ -242,7 +242,7 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
     if (others.includes(remote) && isOnlyEntry) take(remote, urlsOf(remote), ["gateway", "gateways", at]);
   }
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {
-    // With hub: true, each server of a cluster needs a remote of its own.
+    // Skip remotes with `hub: true`. They need one entry per server, so a single URL is correct.
     if (!remote.disabled && !remote.hub) take(remote, leafUrlsOf(remote), ["leafnodes", "remotes", at]);
   }
   const write = "write urls with several servers";
@@ -253,8 +253,9 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
 }
 
 /**
- * Warns if a sidecar cannot read its cluster's imports. Both clusters would then apply an import, even if
- * only the importing account crosses regions.
+ * Warns if a sidecar has no `inspect` remote with which to read its cluster's account imports. Without it,
+ * the clusters in both regions would apply the same import, even if only the importing account crosses
+ * regions.
  */
 export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: LintInput): void {
   if (gateway === undefined || leafnodes === undefined || leafnodes.cluster_has_no_imports) return;

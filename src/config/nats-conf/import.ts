@@ -240,7 +240,7 @@ function bare(text: string): Scalar {
 /** Some YAML readers take these words for booleans. */
 const BOOLEAN_WORD = /^(y|n|yes|no|on|off)$/i;
 
-/** Without quotes, `$NAME` would be a variable. */
+/** Whether a string must be quoted in YAML. Unquoted, `$NAME` would be read as a variable. */
 function needsQuotes(text: string, { secret }: ValueKind): boolean {
   return text.startsWith("$") || BOOLEAN_WORD.test(text) || Boolean(secret);
 }

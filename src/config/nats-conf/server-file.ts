@@ -51,9 +51,10 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
     quoted(resolve(each)),
   );
   const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
-  // Each region keeps its number of URLs, because a new JetStream cluster derives its expected size from
-  // them. Up to 2.12, nats-server counts the resolved addresses instead, so URLs with a host name are kept.
-  // Dialing those URLs fails at the TLS handshake, and the server learns the loopback URLs from the tunnel.
+  // Give each region as many URLs as it has in nats.conf, because a new JetStream cluster derives its
+  // expected size from that number. Up to 2.12, nats-server counts the resolved addresses instead, so only
+  // URLs with an IP address are replaced by loopback URLs. Dials to the other URLs fail at the TLS handshake,
+  // which is harmless, because the server also learns the loopback URLs from the tunnel.
   const entries = remotes
     .filter(({ urls }) => urls.length > 0)
     .map((remote) => {

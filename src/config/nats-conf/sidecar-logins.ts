@@ -224,7 +224,8 @@ function addToAccount(root: ConfKey, name: string, login: string, isSystem: bool
   else root.get("accounts").add(`${JSON.stringify(name)} { users: [ ${entry} ] }`);
 }
 
-/** With gateways and leaf nodes, nats-server exits unless `system_account` names one of `accounts`. */
+/** Declares the system account if the file has gateways but no `system_account`. A nats-server with both
+ *  gateways and leaf nodes exits unless that key names one of its `accounts`. */
 function declareSystemAccount(root: ConfKey, getsUser: boolean): void {
   if (!root.get("gateway").exists || systemKeyOf(root).exists) return;
   const accounts = root.get("accounts");
@@ -236,8 +237,8 @@ function declareSystemAccount(root: ConfKey, getsUser: boolean): void {
 }
 
 /**
- * Returns the clients' login, for the sidecars to use. Adding a list of users to an existing listener would
- * lock out its leaf nodes, which log in as clients do.
+ * Returns the clients' login, so that the sidecars can use it too. The sidecars get no users of their own
+ * here, because a list of users would lock out existing leaf nodes that use the clients' login.
  */
 function clientLogin(root: ConfKey): object {
   const login = root.get("authorization");

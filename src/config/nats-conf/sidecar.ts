@@ -162,7 +162,8 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
       urls: [...entry.get("url").items, ...entry.get("urls").items].map(({ secret }) => secret),
     }))
     .filter(({ name }) => name !== old.get("name").text && !regions.has(name.split("/")[0]!));
-  // `region/*` needs a certificate to identify the server. Without TLS, the name comes from the environment.
+  // With the name `region/*`, each sidecar finds its number from its certificate. Without TLS it has none, so
+  // the name comes from the environment.
   const server = hasTls
     ? { name: `${region}/*` }
     : { name: yamlVariable("GATEWAY_NAME"), advertise: yamlVariable("GATEWAY_HOST") };

@@ -143,7 +143,8 @@ function differingKeys(one: ServerSettings, other: ServerSettings): string[] {
   return [...keys].filter((key) => !isDeepStrictEqual(before.get(key), after.get(key)));
 }
 
-/** Reads the additions against a placeholder nats.conf, so region and account names are not checked. */
+/** Reads a tunnel's YAML file of Isthmus-only keys on its own. A placeholder stands in for nats.conf, so
+ *  region and account names are not checked. */
 export function readAdditions(additions: string, source: ConfigurationSource): Loaded {
   const settings = serverSettingsOf(confOf("gateway { name: this-region, port: 7222 }"));
   const hop = hopOf(gatewayKeyOf(settings), LOOPBACK_PORT);
@@ -175,7 +176,8 @@ function readWithAdditions(
   }
 }
 
-/** Returns null if an operator or an unset variable hides the accounts. Source: opts.go, parseAccounts. */
+/** Returns the names of the accounts in nats.conf. Returns null if they cannot be known, which is the case in
+ *  operator mode or if an unset variable defines them. Source: opts.go, parseAccounts. */
 function accountNamesOf(root: ConfKey): string[] | null {
   const accounts = root.get("accounts");
   const { value } = accounts;
@@ -193,12 +195,12 @@ const appliedEntries: typeof entriesOf = (map, kind, path, locations) => {
   const isAbsent = ({ key, value }: ConfEntry): boolean => {
     const name = key.toLowerCase();
     const isZero = name === "timeout" && contentOf(value) === 0n;
-    // An unset variable is an empty text too, but the nats-server may have a value for it.
+    // An unset variable also reads as "", but does not count as empty: it may be set for the nats-server.
     const isEmpty = MAY_BE_EMPTY.has(name) && contentOf(value) === "" && value.variable === null;
     return isZero || isEmpty || ignored.includes(name);
   };
   const entries = entriesOf(map, kind, path, locations, isAbsent);
-  // A tunnel has no clients, and so no default address for them.
+  // Drop the top-level `host`. It is the address for clients, and a tunnel accepts none.
   if (path.length === 0) return entries.filter(({ key }) => key !== "host");
   return entries.flatMap(withoutCertificateList);
 };
@@ -218,7 +220,8 @@ function check(root: ConfKey): void {
     const remedy = "to connect clusters without gateways, see docs/guide/sidecar.md";
     return gateway.refuse(`is missing: a tunnel carries the gateways of a super-cluster; ${remedy}`);
   }
-  // nats-server applies keys that differ only in case in a random order, even if one is used as a variable.
+  // If two keys differ only in case, nats-server applies both in a random order. It does so even if one of
+  // them is used as a variable.
   const spellings = [...new Set((root.value as ConfMap).entries.map(({ key }) => key))];
   for (const name of ["gateway", "ocsp"])
     if (spellings.filter((key) => key.toLowerCase() === name).length > 1)
@@ -267,8 +270,9 @@ export function listenOf(gateway: ConfKey): { host: string; port: number } {
 }
 
 /**
- * Returns the loopback hop's parameters. The salt tells servers on one machine apart by port or loopback
- * address. It leaves out any other host, so that all machines in a region derive the same URLs, which keeps
+ * Returns the parameters from which the loopback addresses between a nats-server and its tunnel are derived.
+ * The salt includes the gateway port, so that servers on one machine get different addresses. It includes the
+ * host only if that is a loopback address. All machines in a region then derive the same URLs, which keeps
  * the URL lists short.
  */
 function hopOf(gateway: ConfKey, port: number): LoopbackHop {

@@ -47,7 +47,7 @@ export function name(wants: string, example: string) {
 /** Returns why the text is not a valid name, or null if it is. */
 export function nameProblem(value: string): string | null {
   if (value === "") return "a name cannot be empty";
-  // A control character in a name would end or split a protocol line.
+  // A control character in a name would end or split a control line.
   const bad = /[\s\p{Cc}]/u.test(value);
   return bad ? "a name cannot contain spaces or control characters" : null;
 }
@@ -171,7 +171,7 @@ export function subjects(one: ReturnType<typeof subject> = subject()) {
   return choice([one, list(one, wants, example)], { wants, example });
 }
 
-/** Values that disable a flag or feature, and are therefore accepted. */
+/** The values that turn an unsupported feature off. Isthmus accepts the feature's key with such a value. */
 export const OFF: readonly unknown[] = [false];
 
 export const CERT_STORE = { what: "the Windows certificate store" };

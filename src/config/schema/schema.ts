@@ -97,7 +97,7 @@ export interface ReloadRule {
   readonly restart?: true;
   /** Existing connections keep the old value. */
   readonly later?: true;
-  /** What the change does to connections, as text that follows "this applies at once and". */
+  /** What the change does to connections. The text completes the sentence "this applies at once and …". */
   readonly touches?: string;
 }
 
@@ -228,8 +228,8 @@ export function alternativeOf(kind: ValueKind, value: unknown): ValueKind {
   if (Array.isArray(value)) return alternative(kind, "list");
   if (typeof value !== "object" || value === null) return alternative(kind, "scalar");
   const map = alternative(kind, "map");
-  // A scalar such as `resolver: MEMORY` may be parsed into an object. Such an object is recognized by a field
-  // that is not a key of the block.
+  // Some scalars, such as `resolver: MEMORY`, are parsed into objects. Unlike a parsed block, such an object
+  // has a field that is not one of the block's keys.
   const isScalar = map.is === "block" && Object.keys(value).some((name) => !Object.hasOwn(map.keys, name));
   return isScalar ? alternative(kind, "scalar") : map;
 }
