@@ -249,27 +249,32 @@ export class Cluster {
     this.election.onProbeRead();
   }
 
-  /** Stops forwarding, and keeps each connection open if possible.
+  /** Stops forwarding. It keeps each connection open if possible, and resets it otherwise.
    *
-   *  If this server yields, the peer waits until our pending messages are delivered. Otherwise they are
-   *  dropped and counted, because they could arrive after the peer's newer ones. Only a reset drops messages
-   *  that are already in the kernel, so advanceTimers() later resets each connection whose hub does not
-   *  respond. */
+   *  If this server yields, the peer waits until the pending messages of the open connections are delivered.
+   *  All other pending messages are dropped and counted, because they could arrive after the peer's newer
+   *  ones. Only a reset drops messages that are already in the kernel, so advanceTimers() later resets each
+   *  connection whose hub does not respond. */
   standDown(isYielding: boolean, now: Millis): void {
     for (const check of this.#all) {
       const { hub, session } = check;
       if (!session.ready) continue;
       const mayStay = responds(check) && (isYielding || !session.hasPendingMessages);
       if (!mayStay || !session.stopForwarding()) {
-        session.close("Standby", null, !(isYielding && mayStay));
+        session.close("Standby", null, true);
         continue;
       }
       // End the presence subscription last: once the peer sees it gone, it takes over without a fence.
-      hub.hide();
+      if (!isYielding) hub.hide();
       check.standsBy = false;
       check.isWithdrawing = true;
       this.#ping(check, 0, now);
     }
+  }
+
+  /** Ends the presence subscriptions that standDown() has kept for a yield. Call it after the drain. */
+  hide(): void {
+    for (const { hub } of this.#all) if (hub.term !== null) hub.hide();
   }
 
   /** Marks each connection as a standby in monitoring. */

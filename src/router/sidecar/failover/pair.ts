@@ -136,7 +136,7 @@ export class Pair {
     // End the drain at once if the yield is over, or if the peer gets no more heartbeats and may therefore
     // take over without waiting.
     const mustEndDrain = !election.isYielding || leader?.isLinked !== true;
-    if (this.#drain?.tick(now, mustEndDrain) === true) this.#drain = null;
+    if (this.#drain?.tick(now, mustEndDrain) === true) this.#endDrain();
     if (now >= this.#scansAt) this.#scan(now);
     cluster.send(now);
     const reach = event === null ? seen.reach : this.#reach;
@@ -183,7 +183,7 @@ export class Pair {
 
   #roleChanged(before: RegionRole, now: Millis): void {
     const { role } = this.election;
-    this.#drain = null;
+    if (this.#drain !== null) this.#endDrain();
     if (before === "active") this.#standDown(now);
     // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
     if (role === "standby") for (const each of this.host.downstream()) each.close("Standby");
@@ -221,6 +221,13 @@ export class Pair {
     this.cluster.standDown(isYielding, now);
     if (isYielding) this.#drain = new Drain([...regions.filter(({ ready }) => ready), ...hubs], now);
     else for (const session of regions) drop(session);
+  }
+
+  /** The presence subscriptions last until the drain ends. A peer that has lost its gateway connections to
+   *  this server takes over as soon as they are gone, and this server may not have noticed that loss. */
+  #endDrain(): void {
+    this.#drain = null;
+    this.cluster.hide();
   }
 
   get #reach(): Reach {

@@ -3,8 +3,9 @@
 
 import { expect, test } from "bun:test";
 import { Count } from "../../../../src/lib/counters.ts";
+import { presenceSubject } from "../../../../src/router/sidecar/failover/presence.ts";
 import type { PlannedCause } from "../../../../src/router/sidecar/failover/status.ts";
-import { presenceOf, Scene } from "./scene.ts";
+import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
 const BODY = "x".repeat(1_000);
 const STOOD_DOWN = { role: "standby", term: 1, cause: "yield", isYielding: true } as const;
@@ -63,6 +64,24 @@ test.each([
   expect(yielded(scene).pass(150).heartbeat?.role).toBe("active");
   if (reads) scene.hub.resumeReading();
   expect([scene.pass(150).hub.ended, scene.hub.received().includes("a")]).toEqual([ended, reads]);
+});
+
+test("a connection to the cluster that cannot stay open is reset, so that nothing arrives late", () => {
+  const scene = Scene.active();
+  scene.toRegion.send(...Array.from({ length: 2_000 }, (_, i) => `RS+ $G subject.${i}`));
+  scene.hub.readableBytes = 0;
+  scene.fromRegion.send("RMSG $G here 1", "a");
+  const { hub, heartbeat } = yielded(scene).pass(100);
+  expect([heartbeat?.role, hub.ended, hub.session.abort]).toEqual(["standby", "Standby", true]);
+});
+
+test("the presence subscription lasts as long as the drain, for a standby that gets no heartbeats", () => {
+  const scene = Scene.active();
+  const [presence] = presencesIn(scene.hub.received()).filter(({ term }) => term !== null);
+  const ending = `LS- ${presenceSubject(presence!, scene.heartbeat!.key)}`;
+  scene.toRegion.answersPings = false;
+  expect(yielded(scene).pass(200).hub.received()).not.toContain(ending);
+  expect(scene.pass(100).hub.received()).toContain(ending);
 });
 
 test("the backlog is dropped at once if the standby could take over without a heartbeat", () => {
