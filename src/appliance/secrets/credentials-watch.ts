@@ -110,7 +110,11 @@ export class CredentialsWatch {
     if (!isQuiet) this.#read = now;
     this.#newest = next;
     const due = this.#outdated(next).filter((remote) => isDue(remote, next));
-    if (pair !== null && due.some(isForwarding)) await this.yieldRole(pair);
+    const forwarding = due.filter(isForwarding);
+    if (pair !== null && forwarding.length > 0) {
+      if (pair.status.standbys > 0) await Bun.sleep(standbyScanMillis(forwarding, next));
+      if (this.#newest === next) await this.yieldRole(pair);
+    }
     if (this.#newest !== next) return;
     if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
       this.#use(next);
@@ -169,6 +173,18 @@ function isDue(remote: LeafRemote, { logins }: CredentialsSet): boolean {
   const [old, newest] = [credentials!, logins.get(credentialsFile!)!];
   if (!isForwarding(remote) || old.clusterAccount !== newest.clusterAccount) return true;
   return old.expiresAt - Date.now() < RENEWAL_MILLIS;
+}
+
+/**
+ * How long the active server waits before it yields for these remotes. The standby's files were probably
+ * renewed at the same time, so it gets the time for its next scan, and another CHECK_MILLIS to log in.
+ * Otherwise it would take over with its old credentials, and then yield back. The wait takes at most half of
+ * the time for which the old credentials are still valid.
+ */
+function standbyScanMillis(remotes: readonly LeafRemote[], { contents }: CredentialsSet): Millis {
+  const expiresAt = Math.min(...remotes.map(({ options }) => options.credentials!.expiresAt));
+  const scanMillis = CHECK_MILLIS + contents.size * PAUSE_MILLIS_PER_FILE;
+  return Math.max(0, Math.min(scanMillis + CHECK_MILLIS, (expiresAt - Date.now()) / 2));
 }
 
 function isForwarding({ session, options }: LeafRemote): boolean {

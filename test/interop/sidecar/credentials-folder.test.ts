@@ -210,12 +210,7 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     expect((await isthmus("yield", "--admin", pathOf(active, ".sock"))).code).toBe(0);
     await hasState(active, "MAIN", "standby");
     const renew = async (): Promise<void> => {
-      // The present standby goes first. Otherwise it could take over before it has noticed its new file.
-      const { process, log } = world.member(active);
-      await give(active, main);
-      await process.logged(/Credentials renewed/, WITHIN_MILLIS, log.length);
-      await hasState(active, "MAIN", "standby");
-      await give(standby, main);
+      for (const name of PAIR) await give(name, main);
       await hasState(standby, "MAIN", "standby");
       for (const name of PAIR) await hasProblems(name);
     };
