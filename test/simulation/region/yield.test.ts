@@ -18,6 +18,7 @@ test.each<[string, Fault]>([
   ["the old server's link is congested", (world, old) => world.throttle(old, world.west, 0.4, 4_000)],
   ["the old server pauses for 3 s", (_, old) => old.process.freeze(3_000)],
   ["the standby pauses for 3 s", (_, __, standby) => standby.process.freeze(3_000)],
+  ["the standby loses the cluster", (world, _, standby) => world.sever(standby, world.hubs, 1_500)],
   ["the standby is killed", (_, __, standby) => standby.restart(1_000)],
 ])("a yield duplicates and reorders nothing if %s", (_, fault) => {
   for (const at of MOMENTS) {

@@ -12,6 +12,7 @@ export class RoleGaps {
   /** Whether, at the last check, this server was waiting for the region to get an active server. It waits as
    *  a candidate in the election, and after it has yielded to its peer. */
   #wasWaiting = false;
+  #wasForwarding = false;
   /** Why and when the previous process ended. It is null unless that left the region without an active
    *  server. */
   #restart: { readonly cause: IncidentCause; readonly gapSince: Millis } | null = null;
@@ -45,11 +46,14 @@ export class RoleGaps {
     // Record a time without an active server only if that is certain. A candidate without a link to its peer
     // cannot know whether the peer has taken over.
     const isCertain = role === "candidate" ? servers.every(({ link }) => link !== "down") : pair.isForwarding;
-    if (this.#wasWaiting && isCertain && this.#forwardedAt !== NEVER)
+    // A server can stand down and become active again between two checks, as after a yield that fails.
+    const hasResumed = this.#wasForwarding && pair.isForwarding && election.since > this.#checkedAt;
+    if ((this.#wasWaiting || hasResumed) && isCertain && this.#forwardedAt !== NEVER)
       log.add({ about: About.Own, cause: "no_active", gapSince: this.#forwardedAt, at: now });
     if (presence === "lost")
       log.add({ about: About.Own, cause: "cluster_split", gapSince: this.#checkedAt, at: now });
     this.#wasWaiting = role === "candidate" || pair.isYielding;
+    this.#wasForwarding = pair.isForwarding;
     this.#checkedAt = now;
     if (pair.isForwarding) this.#forwardedAt = now;
     else if (active !== "") this.#forwardedAt = election.peer!.seenAt;
