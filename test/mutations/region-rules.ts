@@ -1,4 +1,4 @@
-// How `bun run sim rules` leaves out each rule of docs/develop/decisions/0016-one-active-server.md.
+// How `bun run sim rules` leaves out rules 1 to 11 of docs/develop/decisions/0016-one-active-server.md.
 
 import type { Mutation } from "./mutations.ts";
 

@@ -14,7 +14,7 @@ const USAGE = `bun run sim COMMAND
   replay SEED              prints all that happens in one seed
   replay "seed 7, …"       the same for the line of a trial, which may be edited
   first [count]            stops at the first seed that fails
-  rules [count] [rule…]    leaves out each rule, and prints the first seed that notices
+  rules [count] [rule…]    leaves out rules 1 to 11 in turn, and prints the first seed that notices
   border [count] [first]   runs a hostile region, and prints the seeds that fail for each kind of violation
   border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed
   tunnel [count] [first]   runs tunnels through congestion and failovers, and prints the seeds that fail
