@@ -19,7 +19,13 @@ const PRELOAD = `Bun.plugin({
 
 test("the manifest, the documents and CI name the tested version of Bun", () => {
   expect([engines.bun, dependencies.bun]).toEqual([BUN_VERSION, BUN_VERSION]);
-  for (const path of ["README.md", "CONTRIBUTING.md", ".ci/run", ".github/workflows/release.yaml"]) {
+  for (const path of [
+    "README.md",
+    "CONTRIBUTING.md",
+    ".ci/run",
+    ".github/workflows/release.yaml",
+    ".github/workflows/search.yaml",
+  ]) {
     const text = readFileSync(join(REPO_ROOT, path), "utf8");
     const named = [...text.matchAll(/(?:bun@|bun\.com\) )([\d.]+\d)/g)].map(([, version]) => version);
     expect([path, ...new Set(named)]).toEqual([path, BUN_VERSION]);

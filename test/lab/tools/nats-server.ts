@@ -34,7 +34,8 @@ export interface Found {
 const found = new Map<NatsLine, Found | undefined>();
 
 /** The binary for a release line: `$NATS_SERVER`, or else the one on the PATH, or else the one in the cache
- *  of this repository. It must be the release in NATS_LINES or a later one of the same line. */
+ *  of this repository. It must be the release in NATS_LINES or a later one of the same line. For the newest
+ *  line, `$NATS_SERVER` may also name a release of a later line, so that a new release can be tried. */
 export function findNatsServer(line: NatsLine): Found | undefined {
   if (!found.has(line)) found.set(line, search(line));
   return found.get(line);
@@ -62,10 +63,12 @@ export function versionOf(path: string): string | undefined {
 }
 
 function search(line: NatsLine): Found | undefined {
-  for (const path of [process.env["NATS_SERVER"], Bun.which("nats-server"), cachedNatsServer(line)]) {
+  const named = process.env["NATS_SERVER"];
+  for (const path of [named, Bun.which("nats-server"), cachedNatsServer(line)]) {
     if (!path || !existsSync(path)) continue;
     const version = versionOf(path);
-    if (version && Bun.semver.satisfies(version, `~${NATS_LINES[line]}`)) return { path, version };
+    const range = path === named && !OLD_LINES.includes(line) ? ">=" : "~";
+    if (version && Bun.semver.satisfies(version, range + NATS_LINES[line])) return { path, version };
   }
   return undefined;
 }
