@@ -12,30 +12,30 @@ const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?[sm
 const PREFIX = { takes: "prefix", pattern: /^[^\s.*>]+(?:\.[^\s.*>]+)*$/ };
 
 export const BENCH_FLAGS: readonly Flag[] = [
-  { names: ["--from"], takes: "url", help: "NATS server at which the messages are published" },
-  { names: ["--to"], takes: "url", help: "NATS server at which they are received and answered" },
-  { names: ["--size"], takes: "bytes", pattern: /^\d{1,8}$/, help: "Size of a payload (default: 512)" },
+  { names: ["--from"], takes: "url", help: "NATS server to publish to" },
+  { names: ["--to"], takes: "url", help: "NATS server to subscribe and reply on" },
+  { names: ["--size"], takes: "bytes", pattern: /^\d{1,8}$/, help: "Payload size (default: 512)" },
   {
     names: ["--rate"],
     takes: "count|max",
     pattern: /^(?:[1-9]\d{0,7}|max)$/,
-    help: "Messages per second; max is unlimited (default: 1000)",
+    help: "Messages per second, or max for no limit (default: 1000)",
   },
-  { names: ["--subjects"], takes: "count", pattern: /^[1-9]\d{0,7}$/, help: "Subjects (default: 100)" },
+  { names: ["--subjects"], takes: "count", pattern: /^[1-9]\d{0,7}$/, help: "Number of subjects (default: 100)" },
   {
     names: ["--requests"],
     takes: "percent",
     pattern: /^(?:100|\d{1,2}(?:\.\d+)?)%?$/,
-    help: "Share of requests among the messages (default: 10)",
+    help: "Percentage of messages that are requests (default: 10)",
   },
-  { names: ["--duration"], ...DURATION, help: "Such as 10s or 5m (default: 30s)" },
-  { names: ["--subject"], ...PREFIX, help: "Prefix of its subjects (default: isthmus.bench)" },
-  { names: ["--inbox-prefix"], ...PREFIX, help: "Prefix of its reply subjects (default: _INBOX)" },
-  { names: ["--timeout"], ...DURATION, help: "Time limit for each wait (default: 5s)" },
+  { names: ["--duration"], ...DURATION, help: "Length of the test, such as 10s or 5m (default: 30s)" },
+  { names: ["--subject"], ...PREFIX, help: "Subject prefix (default: isthmus.bench)" },
+  { names: ["--inbox-prefix"], ...PREFIX, help: "Reply subject prefix (default: _INBOX)" },
+  { names: ["--timeout"], ...DURATION, help: "Time to wait for a connection or a message (default: 5s)" },
   { names: ["--json"], help: "Print JSON" },
   ...LOGIN.flatMap((each) => [
     flagOf(each),
-    { names: [`--to-${each.key}`], takes: each.takes, help: "  for --to, if it differs" },
+    { names: [`--to-${each.key}`], takes: each.takes, help: "  The same for the --to server, if it differs" },
   ]),
   TLS_FIRST,
 ];

@@ -12,12 +12,12 @@ export const LOGIN = [
   { key: "user", takes: "name", variable: "NATS_USER", saved: "user", help: "User" },
   { key: "password", takes: "password", variable: "NATS_PASSWORD", saved: "password", help: "Password" },
   { key: "token", takes: "token", variable: "NATS_TOKEN", saved: "token", help: "Token" },
-  { key: "creds", takes: "file", variable: "NATS_CREDS", saved: "creds", help: "Credentials" },
+  { key: "creds", takes: "file", variable: "NATS_CREDS", saved: "creds", help: "Credentials file" },
   { key: "nkey", takes: "file", variable: "NATS_NKEY", saved: "nkey", help: "File with an NKey seed" },
   { key: "jwt", takes: "jwt", variable: "NATS_JWT", saved: "user_jwt", help: "User JWT" },
   { key: "seed", takes: "seed", variable: "NATS_SEED", saved: "user_seed", help: "NKey seed" },
   { key: "tlscert", takes: "file", variable: "NATS_CERT", saved: "cert", help: "Client certificate" },
-  { key: "tlskey", takes: "file", variable: "NATS_KEY", saved: "key", help: "Its private key" },
+  { key: "tlskey", takes: "file", variable: "NATS_KEY", saved: "key", help: "Client private key" },
   { key: "tlsca", takes: "file", variable: "NATS_CA", saved: "ca", help: "Certificate authority" },
 ] as const;
 
@@ -29,7 +29,7 @@ const METHODS: readonly (readonly (keyof ClientLogin)[])[] = [
   ["nkey", "jwt", "seed"],
 ];
 
-export const TLS_FIRST: Flag = { names: ["--tlsfirst"], help: "Begin with the TLS handshake" };
+export const TLS_FIRST: Flag = { names: ["--tlsfirst"], help: "Perform the TLS handshake before the server sends INFO" };
 
 export function flagOf({ key, takes, variable, help }: (typeof LOGIN)[number]): Flag {
   return { names: [`--${key}`], takes, help: `${help} (default: $${variable})` };

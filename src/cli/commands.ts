@@ -36,22 +36,22 @@ const CONFIG: Flag = {
 /** The flags of commands that need the admin socket. */
 const SOCKET_FLAGS: readonly Flag[] = [
   JSON_OUTPUT,
-  { names: ["--admin"], takes: "file", help: "Admin socket of the server" },
+  { names: ["--admin"], takes: "file", help: "Path of the server's admin socket" },
 ];
 
 /** The flags of commands that work with either the admin socket or the monitoring port. */
 const SOCKET_OR_PORT_FLAGS: readonly Flag[] = [
   ...SOCKET_FLAGS,
-  { names: ["--url"], ...URL, help: "Its monitoring port" },
+  { names: ["--url"], ...URL, help: "URL of the server's monitoring port" },
 ];
 
 const SUPER_CLUSTER_FLAGS: readonly Flag[] = [
-  { names: ["--server"], takes: "name", help: "With tunnels: only this server" },
+  { names: ["--server"], takes: "name", help: "Show only this server (tunnels only)" },
   {
     names: ["--price"],
     takes: "number",
     pattern: /^\d{1,6}(?:\.\d{1,9})?$/,
-    help: "With tunnels: the price of one GB",
+    help: "Price per GB of inter-region traffic (tunnels only)",
   },
 ];
 
@@ -61,7 +61,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   demo: DEMO,
   survey: SURVEY,
   "tunnel run": {
-    help: "Run a tunnel at the gateway address of this host's nats-server",
+    help: "Run a tunnel for this host's nats-server in the foreground",
     words: [],
     flags: TUNNEL_RUN_FLAGS,
     run: tunnelRun,
@@ -70,92 +70,92 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   "tunnel disable": TUNNEL_DISABLE,
   "tunnel prepare": TUNNEL_PREPARE,
   status: {
-    help: "Show every region and every problem, and exit with 0 or 1",
+    help: "Show all regions and their problems; exit with 1 if there is a problem",
     words: [],
     flags: [
-      { names: ["--all"], help: "Show all problems, links and servers, even beyond one screen" },
+      { names: ["--all"], help: "Show all problems, links and servers (default: one screen)" },
       ...SUPER_CLUSTER_FLAGS,
       ...SOCKET_OR_PORT_FLAGS,
     ],
     run: status,
   },
   dismiss: {
-    help: "With tunnels: stop reporting a missing region or server, or a bypass",
+    help: "Stop reporting a removed region, server or tunnel (tunnels only)",
     words: ["<name>"],
     flags: SOCKET_FLAGS,
     run: withClient(dismiss),
   },
   check: {
-    help: "Report all errors and warnings of a configuration file",
+    help: "Check a configuration file for errors and warnings",
     words: [],
     extraWordAdvice: "write isthmus check -c FILE",
     flags: [CONFIG, JSON_OUTPUT],
     run: check,
   },
   import: {
-    help: "Convert a nats-server configuration, or add sidecars to it",
+    help: "Convert a nats-server configuration to YAML, or add sidecars to it",
     words: ["<nats.conf>", "[region=host,host]..."],
     flags: [
-      { names: ["--sidecar"], help: "Write the files for the sidecars of this cluster, given all regions" },
+      { names: ["--sidecar"], help: "Generate this cluster's sidecar files; list every region as region=host,host" },
       { names: ["--region"], takes: "name", help: "With --sidecar: the region of this cluster" },
       {
         names: ["--servers"],
         takes: "host,host",
         pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
-        help: "With --sidecar: its nats-servers (default: the hosts that the file names)",
+        help: "With --sidecar: this cluster's nats-servers (default: the hosts in nats.conf)",
       },
       {
         names: ["-o", "--output"],
         takes: "file",
-        help: "File to write; with --sidecar, a folder",
+        help: "Output file, or output directory with --sidecar",
       },
     ],
     run: importFile,
   },
   plan: {
-    help: "Show what a reload would change, and which traffic its rules would stop",
+    help: "Show what a reload would change, and which traffic it would block",
     words: [],
     flags: [
-      { ...CONFIG, help: "New configuration (default: the file of the server)" },
-      { names: ["--from"], takes: "file", help: "Compare with this file, without a server" },
+      { ...CONFIG, help: "New configuration (default: the server's own file)" },
+      { names: ["--from"], takes: "file", help: "Compare with this file instead of a running server" },
       ...SOCKET_FLAGS,
     ],
     run: plan,
   },
   explain: {
-    help: "Show who receives a message, and why others do not",
+    help: "Show who would receive a message on a subject, and why others would not",
     words: ["<account>", "<subject>"],
     flags: [
       { names: ["--reply"], takes: "subject", help: "Reply subject of the message" },
-      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), help: "Its source" },
-      { names: ["--leaf"], takes: "name", help: "The leaf node or hub that sends it" },
-      { names: ["--size"], ...COUNT, takes: "bytes", help: "Its size" },
+      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), help: "Type of connection that sends the message" },
+      { names: ["--leaf"], takes: "name", help: "Leaf node or hub that sends the message" },
+      { names: ["--size"], ...COUNT, takes: "bytes", help: "Size of the message" },
       ...SOCKET_OR_PORT_FLAGS,
     ],
     run: withClient(explainMessage),
   },
   healthcheck: {
-    help: "Query /healthz, and exit with 0 or 1",
+    help: "Query /healthz; exit with 1 if the server is unhealthy",
     words: [],
     flags: [
-      { names: ["--ready"], help: "Wait until /readyz?now=1 succeeds instead" },
-      { names: ["--any-rules"], help: "With --ready: a standby may have other rules than the active server" },
-      { names: ["--live"], help: "Query /livez instead" },
-      { names: ["--timeout"], ...SECONDS, help: "Time limit" },
+      { names: ["--ready"], help: "Wait until the server is ready (/readyz?now=1)" },
+      { names: ["--any-rules"], help: "With --ready: accept a standby whose rules differ from the active server's" },
+      { names: ["--live"], help: "Query /livez instead of /healthz" },
+      { names: ["--timeout"], ...SECONDS, help: "Maximum time to wait" },
       ...SOCKET_OR_PORT_FLAGS,
     ],
     run: healthcheck,
   },
   traffic: {
-    help: "Show which subjects cross, what they cost, and which are denied or dropped",
+    help: "Show inter-region traffic by subject, including denied and dropped messages",
     words: [],
     flags: [
-      { names: ["--period"], ...oneOf(PERIODS), help: "Time to show (default: minute)" },
-      { names: ["--region"], takes: "name", help: "Only the traffic with this region" },
+      { names: ["--period"], ...oneOf(PERIODS), help: "Period to show (default: minute)" },
+      { names: ["--region"], takes: "name", help: "Only traffic to and from this region" },
       { names: ["--direction"], ...oneOf(DIRECTIONS), help: "Only this direction" },
       { names: ["--account"], takes: "name", help: "Only this account" },
       { names: ["--verdict"], ...oneOf(VERDICTS), help: "Only messages with this verdict" },
-      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", help: `By ${TRAFFIC_SORTS.join(", ")}` },
+      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", help: `Sort by ${TRAFFIC_SORTS.join(", ")}` },
       { names: ["--limit"], ...COUNT, help: "Number of rows (default: one screen)" },
       { names: ["--all"], help: "Show all rows" },
       ...SUPER_CLUSTER_FLAGS,
@@ -165,13 +165,13 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         names: ["--url"],
         ...URL,
         isRepeatable: true,
-        help: "Its monitoring port; repeat it to add up servers",
+        help: "URL of a server's monitoring port; repeat to combine several servers",
       },
     ],
     run: watchable(traffic),
   },
   tap: {
-    help: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
+    help: "Print the live messages of a region, server, client or connection (such as cid:N)",
     words: ["<link>"],
     flags: [
       { names: ["--account"], takes: "name", help: "Only messages of this account" },
@@ -185,16 +185,16 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: withClient(tap),
   },
   bench: {
-    help: "Load a running deployment through two NATS servers",
+    help: "Run a load test between two NATS servers",
     words: [],
     flags: BENCH_FLAGS,
     run: bench,
   },
   diag: {
-    help: "Write an archive for a bug report, without secrets",
+    help: "Collect diagnostics for a bug report, with secrets removed",
     words: [],
     flags: [
-      { names: ["-o", "--output"], takes: "file", help: "File to write; - is standard output" },
+      { names: ["-o", "--output"], takes: "file", help: "Output file, or - for standard output" },
       ...SOCKET_OR_PORT_FLAGS,
     ],
     run: withClient(diagnose),
@@ -206,13 +206,13 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: withClient(reload),
   },
   drain: {
-    help: "Close clients one by one, then stop",
+    help: "Enter lame duck mode: close client connections gradually, then stop",
     words: [],
     flags: SOCKET_FLAGS,
     run: withClient(drain),
   },
   kick: {
-    help: "Close a connection: cid:N, gid:N, lid:N",
+    help: "Close a client (cid:N), gateway (gid:N) or leaf node (lid:N) connection",
     words: ["<connection>"],
     flags: SOCKET_FLAGS,
     run: withClient(kick),
@@ -224,7 +224,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: withClient(logLevel),
   },
   yield: {
-    help: "Stand down, and let the standby take over; exits with 1 if it does not",
+    help: "Hand over to the standby; exit with 1 if it does not take over",
     words: [],
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: SOCKET_FLAGS,

@@ -87,11 +87,11 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
   {
     names: ["--ports_file_dir"],
     takes: "dir",
-    help: "Write the listen addresses to isthmus_<pid>.ports here",
+    help: "Directory for isthmus_<pid>.ports, which lists the listen addresses",
     sets: ["portsFileDir"],
     key: keys.ports_file_dir,
   },
-  { names: ["-l", "--log"], takes: "file", help: "File for the log", sets: ["logFile"], key: keys.log_file },
+  { names: ["-l", "--log"], takes: "file", help: "File to redirect log output", sets: ["logFile"], key: keys.log_file },
   {
     names: ["--log_size_limit"],
     takes: "size",

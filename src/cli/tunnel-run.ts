@@ -41,14 +41,14 @@ const WAY_OUT =
   "To leave the bypass, correct the cause, stop both the nats-server and the tunnel, and start them again.";
 
 export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
-  { names: ["--nats-conf"], takes: "file", help: "Configuration of the nats-server, which is never edited" },
-  { names: ["--write"], takes: "file", help: "File to write, with which the nats-server must start" },
+  { names: ["--nats-conf"], takes: "file", help: "The nats-server's configuration file (never modified)" },
+  { names: ["--write"], takes: "file", help: "Configuration file to generate; start the nats-server with it" },
   { names: ["-c", "--config"], takes: "file", help: "YAML file with rules, links, monitoring and logging" },
   {
     names: ["--on-failure"],
     takes: "bypass|stop",
     pattern: /^(?:bypass|stop)$/,
-    help: "What to do if the tunnel cannot start (default: stop if it has rules)",
+    help: "What to do if the tunnel cannot start (default: stop if it has rules, else bypass)",
   },
   {
     names: ["--loopback-port"],
@@ -56,8 +56,8 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
     pattern: /^[1-9]\d{0,4}$/,
     help: `Port between the tunnel and its nats-server (default: ${LOOPBACK_PORT})`,
   },
-  { names: ["-t"], help: "Check everything, write the file, and exit" },
-  { names: ["--json"], help: "With -t: print what was found" },
+  { names: ["-t"], help: "Test the configuration, generate the --write file, and exit" },
+  { names: ["--json"], help: "With -t: print the result as JSON" },
   ...SERVER_FLAGS.filter(({ names }) => ["-m", "--admin", "-P", "-l", "-D"].includes(names[0]!)),
 ];
 

@@ -23,23 +23,23 @@ const COMMON: readonly Flag[] = [
     names: ["--timeout"],
     takes: "seconds",
     pattern: /^\d{1,6}$/,
-    help: `Time for the gateways to come back (default: ${TIMEOUT_SECONDS})`,
+    help: `Time to wait for the gateways to reconnect (default: ${TIMEOUT_SECONDS})`,
   },
-  { names: ["--dry-run"], help: "Only check, and show what would happen" },
-  { names: ["-y", "--yes"], help: "Do not ask on a terminal" },
+  { names: ["--dry-run"], help: "Run the checks and show the plan, but change nothing" },
+  { names: ["-y", "--yes"], help: "Do not ask for confirmation" },
 ];
 
 export const TUNNEL_ENABLE: Command = {
-  help: "Restart this host's nats-server with a tunnel, under systemd",
+  help: "Add a tunnel to this host's nats-server and restart it (requires systemd)",
   words: [],
   flags: [
-    { ...UNIT, help: "Its unit (default: the one that runs a nats-server)" },
-    { names: ["-c", "--config"], takes: "file", help: "Rules and other settings for the tunnel" },
+    { ...UNIT, help: "The nats-server's systemd unit (default: detected)" },
+    { names: ["-c", "--config"], takes: "file", help: "YAML file with rules and other tunnel settings" },
     {
       names: ["--on-failure"],
       takes: "bypass|stop|auto",
       pattern: /^(?:bypass|stop|auto)$/,
-      help: "If the tunnel fails (default: auto, which stops only with rules)",
+      help: "What to do if the tunnel fails (default: auto, which is stop if it has rules, else bypass)",
     },
     ...COMMON,
   ],
@@ -47,9 +47,9 @@ export const TUNNEL_ENABLE: Command = {
 };
 
 export const TUNNEL_DISABLE: Command = {
-  help: "Restart this host's nats-server without its tunnel",
+  help: "Remove the tunnel from this host's nats-server and restart it",
   words: [],
-  flags: [{ ...UNIT, help: "Its unit (default: each one with a tunnel)" }, ...COMMON],
+  flags: [{ ...UNIT, help: "The nats-server's systemd unit (default: all units with a tunnel)" }, ...COMMON],
   run: disable,
 };
 

@@ -5,40 +5,60 @@ import { HELP } from "./flags.ts";
 import { table } from "./output.ts";
 import { DEFAULT_SOCKETS, DEFAULT_URL } from "./server-client.ts";
 
-const NOTES = `isthmus <command> --help lists the options of a command.
+const INTRODUCTION = `Isthmus connects NATS regions over a WAN, either as a proxy for the gateways
+of your nats-servers (a tunnel) or as a gateway and leaf node server (a router).
 
-Options override the configuration file. They can be written with one dash or two, and with a
-space or = before the value. -T=false turns an option off.
-
-Commands that ask a running server use its admin socket (--admin); those that only read also work
-with its monitoring port (--url). Default: ${DEFAULT_SOCKETS},
-else ${DEFAULT_URL}. Exit code: 0 on success, 1 if the server reports a problem, 2 if the
-server cannot be reached (for status: 1).
+Usage: isthmus <command> [options]
+       isthmus [server options]       Run a router
 `;
 
-/** Returns the help of a command. The help of the server itself (name "") also lists all commands. */
+/** The names of the commands, grouped by task. */
+const TASKS: Readonly<Record<string, readonly string[]>> = {
+  "Evaluate Isthmus": ["demo", "survey", "bench"],
+  "Set up a tunnel": ["tunnel enable", "tunnel disable", "tunnel run", "tunnel prepare"],
+  Configure: ["import", "check", "plan", "reload"],
+  "Monitor and troubleshoot": ["status", "traffic", "explain", "tap", "healthcheck", "diag"],
+  "Manage a running server": ["log-level", "kick", "drain", "yield", "dismiss"],
+};
+
+const NOTES = `Run isthmus <command> --help for the options of a command.
+
+Server options override the configuration file. An option takes one dash or two, and its value
+follows a space or =. To turn an option off, set it to false, as in -T=false.
+
+Commands reach a running server through its admin socket (--admin). Read-only commands can also
+use its monitoring port (--url). By default they try ${DEFAULT_SOCKETS},
+then the socket of this host's tunnel, and then ${DEFAULT_URL}.
+
+The exit code is 0 on success, 1 if the server reports a problem, and 2 if it cannot be reached
+(status and healthcheck exit with 1 in that case too).
+`;
+
+/** Returns the help of a command. The help of the server itself (name "") first lists all commands. */
 export function usage(name: string): string {
   const { help, flags } = COMMANDS[name]!;
-  const options = section(
-    "Options",
+  const options = table(
     [...flags, HELP].map(({ names, takes, help }) => [
       names.join(", ") + (takes === undefined ? "" : ` <${takes}>`),
       help,
     ]),
   );
-  if (name !== "") return [`Usage: isthmus ${synopsis(name)} [options]\n`, `${help}.\n`, options].join("\n");
-  const commands = Object.entries(COMMANDS)
-    .filter(([other]) => other !== "")
-    .map(([other, command]) => [synopsis(other), command.help]);
-  const head = "Usage: isthmus [options]\n       isthmus <command> [options]\n";
-  return [head, options, section("Commands", commands), NOTES].join("\n");
+  if (name !== "")
+    return [`Usage: isthmus ${synopsis(name)} [options]\n`, `${help}.\n`, section("Options", options)].join(
+      "\n",
+    );
+  // All groups are cut from one table, so that their columns line up.
+  const lines = table(
+    Object.values(TASKS).flatMap((names) => names.map((each) => [each, COMMANDS[each]!.help])),
+  );
+  const tasks = Object.entries(TASKS).map(([task, names]) => section(task, lines.splice(0, names.length)));
+  return [INTRODUCTION, ...tasks, section("Server options (as in nats-server)", options), NOTES].join("\n");
 }
 
 function synopsis(name: string): string {
   return [name, ...COMMANDS[name]!.words].join(" ");
 }
 
-function section(title: string, rows: readonly string[][]): string {
-  const lines = table(rows).map((line) => `    ${line}\n`);
-  return `${title}:\n${lines.join("")}`;
+function section(title: string, lines: readonly string[]): string {
+  return `${title}:\n${lines.map((line) => `    ${line}\n`).join("")}`;
 }

@@ -120,23 +120,28 @@ describe("mistakes", () => {
 });
 
 test.each(["-h", "--help -p 1", "help"])(
-  "%p lists the flags of the server and all commands",
+  "%p says what Isthmus is, and lists all commands by task before the server's flags",
   async (line) => {
     const { exitCode, stdout } = await commandLine(split(line));
     expect(exitCode).toBe(0);
     expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(37);
-    expect(stdout).toMatch(/^ +explain <account> <subject> +Show who receives/m);
+    const [commands = "", options] = stdout.split("\nServer options");
+    expect(commands).toMatch(/^Isthmus connects [^.]+\.\n\nUsage: /);
+    expect(commands).toMatch(/^Set up a tunnel:\n +tunnel enable +Add a tunnel/m);
+    const listed = [...commands.matchAll(/^ {4}(\S.*?) {2}/gm)].map(([, name]) => name);
+    expect(["", ...listed].sort()).toEqual(Object.keys(COMMANDS).sort());
+    expect(options).toContain("-c, --config <file>");
   },
 );
 
 test.each(["kick -h", "help kick"])("%p shows the help of one command", async (line) => {
   expect((await commandLine(split(line))).stdout).toBe(`Usage: isthmus kick <connection> [options]
 
-Close a connection: cid:N, gid:N, lid:N.
+Close a client (cid:N), gateway (gid:N) or leaf node (lid:N) connection.
 
 Options:
     --json          Print JSON
-    --admin <file>  Admin socket of the server
+    --admin <file>  Path of the server's admin socket
     -h, --help      Show this message
 `);
 });
