@@ -44,9 +44,26 @@ function splitCommand(argv: readonly string[]): [name: string, rest: readonly st
   if (Object.hasOwn(COMMANDS, `${first} ${rest[0]}`)) return [`${first} ${rest[0]}`, rest.slice(1)];
   const group = Object.keys(COMMANDS).filter((name) => name.startsWith(`${first} `));
   if (group.length > 0 && ["-h", "--help"].includes(rest[0] ?? "")) return ["", rest];
-  if (group.length > 0) throw new Error(`write one of: ${group.map((name) => `isthmus ${name}`).join(", ")}`);
-  const near = nearest(first, Object.keys(COMMANDS));
-  throw new Error(
-    `unknown command ${JSON.stringify(first)}; ${near === null ? "see --help" : `did you mean ${near}?`}`,
+  if (group.length === 0) throw unknownCommand(first, nearestCommand(first), "see --help");
+  const [second = ""] = rest;
+  const choices = `use one of: ${group.map((name) => `isthmus ${name}`).join(", ")}`;
+  if (second === "" || second.startsWith("-")) throw new Error(`missing subcommand; ${choices}`);
+  const near = nearest(
+    second,
+    group.map((name) => name.slice(first.length + 1)),
+  );
+  throw unknownCommand(`${first} ${second}`, near && `${first} ${near}`, choices);
+}
+
+/** Also finds a command whose first word was left out, such as `tunnel enable` for `enable`. */
+function nearestCommand(word: string): string | null {
+  const names = [...Object.keys(COMMANDS), "help", "version"];
+  const firstWords = names.map((name) => name.split(" ")[0]!);
+  return names.find((name) => name.endsWith(` ${word}`)) ?? nearest(word, firstWords);
+}
+
+function unknownCommand(typed: string, near: string | null, advice: string): Error {
+  return new Error(
+    `unknown command ${JSON.stringify(typed)}; ${near === null ? advice : `did you mean ${near}?`}`,
   );
 }

@@ -59,6 +59,8 @@ test.each<[string, string, string[], Record<string, string>]>([
 });
 
 describe("mistakes", () => {
+  const TUNNEL_COMMANDS = "isthmus tunnel run, isthmus tunnel enable, isthmus tunnel disable, isthmus tunnel prepare";
+
   test.each([
     ["-q", "unknown flag -q; see --help"],
     ["--prot 5", "unknown flag --prot; did you mean --port?"],
@@ -77,6 +79,11 @@ describe("mistakes", () => {
     ["-c=", "-c requires a value; write -c <file>"],
     ["launch", 'unknown command "launch"; see --help'],
     ["relaod", 'unknown command "relaod"; did you mean reload?'],
+    ["tunel enable", 'unknown command "tunel"; did you mean tunnel?'],
+    ["tunnel enabel", 'unknown command "tunnel enabel"; did you mean tunnel enable?'],
+    ["enable", 'unknown command "enable"; did you mean tunnel enable?'],
+    ["tunnel", `missing subcommand; use one of: ${TUNNEL_COMMANDS}`],
+    ["tunnel xyzzy", `unknown command "tunnel xyzzy"; use one of: ${TUNNEL_COMMANDS}`],
     ["-D tap", 'unexpected argument "tap"; see --help'],
     ["-", "invalid flag -; see --help"],
     ["---p 1", "invalid flag ---p; see --help"],
@@ -91,6 +98,7 @@ describe("mistakes", () => {
   test.each([
     ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; write isthmus check -c FILE'],
     ["check -p 1", "unknown flag -p; see --help"],
+    ["status --jsno", "unknown flag --jsno; did you mean --json?"],
     ["import", "missing <nats.conf>; see --help"],
     ["explain a", "missing <subject>; see --help"],
     ["explain a b c", 'unexpected argument "c"; see --help'],
