@@ -1,7 +1,7 @@
 // An HTTP client for a running server's admin socket or monitoring port.
 
 import { type HttpRequest, parseJson, readText, sendRequest } from "../connection/net/http-client.ts";
-import { isListening, SERVICE_SOCKET, usualSockets } from "../connection/net/unix-socket.ts";
+import { isListening, SERVICE_SOCKET, tunnelSocket, usualSockets } from "../connection/net/unix-socket.ts";
 import { causeOf } from "../lib/system-error.ts";
 import { SERVER_HEADER } from "../lib/version.ts";
 import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
@@ -10,10 +10,10 @@ import { CommandError } from "./command.ts";
 /** The default monitoring address. */
 export const DEFAULT_URL = "http://127.0.0.1:8222";
 
-/** The default socket paths as text, for help and error messages. */
+/** The default socket paths as text, for the help. */
 export const DEFAULT_SOCKETS = `${SERVICE_SOCKET} or ~/.isthmus.sock`;
 
-const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user may open it)`;
+const SOCKET_ACCESS = "Only root and the server's user can open an admin socket.";
 
 const RESPONSE_MILLIS = 10_000;
 /** Requests about the super-cluster get more time, because a tunnel waits for the other tunnels, and may
@@ -40,6 +40,8 @@ export class ServerClient {
   readonly #unix: string | undefined;
   /** True if the user gave no address. The default address may belong to a nats-server on this host. */
   readonly #isGuessed: boolean;
+  /** The default sockets that were tried before the default address. */
+  readonly #triedSockets: readonly string[];
 
   /**
    * Returns a client for the server that the flags name, or else for the first default socket that answers,
@@ -56,12 +58,13 @@ export class ServerClient {
     const tunnels: string[] = [];
     for (const socket of tunnelSockets()) if (await isListening(socket)) tunnels.push(socket);
     if (tunnels.length > 1) throw new Error(`several tunnels run; write --admin ${tunnels.join(" or ")}`);
-    return new ServerClient({ admin: tunnels[0] });
+    return new ServerClient({ admin: tunnels[0] }, DEFAULT_URL, [...sockets, tunnelSocket("*")]);
   }
 
-  constructor({ admin, url }: ServerAddress, defaultUrl = DEFAULT_URL) {
+  constructor({ admin, url }: ServerAddress, defaultUrl = DEFAULT_URL, triedSockets = usualSockets()) {
     this.address = admin ?? url ?? defaultUrl;
     this.#isGuessed = (admin ?? url) === undefined;
+    this.#triedSockets = triedSockets;
     this.#base = admin === undefined ? this.address.replace(/\/+$/, "") : "http://admin";
     this.#unix = admin;
   }
@@ -72,7 +75,9 @@ export class ServerClient {
 
   /** Throws unless this client uses the admin socket. */
   requireAdmin(): void {
-    if (!this.isAdmin) throw new Error(`this needs the admin socket; write ${SOCKET_FLAG}`);
+    if (this.isAdmin) return;
+    const cause = this.#isGuessed ? this.#noSocketText() : "this command requires the admin socket";
+    throw new Error(`${cause}\nIf Isthmus is running, use --admin SOCKET. ${SOCKET_ACCESS}`);
   }
 
   /** Throws CommandError if the server cannot be reached. Returns a body that is not JSON as text. */
@@ -106,10 +111,10 @@ export class ServerClient {
 
   /** Returns the response with its body unread. Throws CommandError if the server cannot be reached. */
   async open(path: string, request: HttpRequest): Promise<Response> {
-    const hint = this.#isGuessed ? `; write --url URL, or ${SOCKET_FLAG}` : "";
     const options = { ...request, unix: this.#unix };
     const response = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
-      throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
+      const cause = `${this.address} cannot be reached: ${causeOf(error)}`;
+      throw new CommandError(this.#isGuessed ? this.#notFoundText(cause) : cause, EXIT_UNREACHABLE);
     });
     // The Server header shows whether this is Isthmus, but a proxy may replace it. So if the user gave the
     // address, check the header only after a 404.
@@ -117,8 +122,22 @@ export class ServerClient {
     if (!isSuspect || response.headers.get("server") === SERVER_HEADER) return response;
     const other = `the program at ${this.address} is not Isthmus`;
     const why = this.#isGuessed
-      ? `no admin socket answers, and ${other}${hint}`
-      : `${other}; write the monitoring port of Isthmus, not that of a nats-server`;
+      ? this.#notFoundText(other)
+      : `${other}; use Isthmus's monitoring port, not a nats-server's`;
     throw new CommandError(`${why}\nFor nats-servers without Isthmus, run isthmus survey.`, EXIT_UNREACHABLE);
+  }
+
+  /** Lists every place that was tried. `portProblem` describes what happened at the default address. */
+  #notFoundText(portProblem: string): string {
+    return [
+      "found no running Isthmus:",
+      `  ${this.#noSocketText()}`,
+      `  ${portProblem}`,
+      `If it is running, use --admin SOCKET or --url URL. ${SOCKET_ACCESS}`,
+    ].join("\n");
+  }
+
+  #noSocketText(): string {
+    return `no admin socket responds at ${this.#triedSockets.join(", ")}`;
   }
 }

@@ -39,7 +39,7 @@ export function watchable(run: Command["run"]): Command["run"] {
       try {
         [report, failure] = [await nextReport(), null];
       } catch (error) {
-        failure = printable((error as Error).message);
+        failure = printable((error as Error).message.replace(/\n */g, " "));
       }
     }
   };

@@ -126,7 +126,16 @@ describe("Isthmus", () => {
     expect(existsSync(server.socket)).toBe(true);
     const left = await ServerClient.find({}, [server.socket]);
     expect([left.isAdmin, left.address]).toEqual([false, "http://127.0.0.1:8222"]);
-    expect(() => left.requireAdmin()).toThrow("write --admin SOCKET");
+    expect(() => left.requireAdmin()).toThrow("use --admin SOCKET");
+  });
+
+  test("that is not found gives a message with every place that was tried", async () => {
+    const [socket, url] = [join(dir, "none.sock"), `http://127.0.0.1:${freePort()}`];
+    const client = await ServerClient.find({}, [socket]);
+    expect(() => client.requireAdmin()).toThrow(`at ${socket}, /run/isthmus-tunnel/*/admin.sock\n`);
+    expect(await new ServerClient({}, url, [socket]).get("/healthz").catch(String)).toContain(
+      `found no running Isthmus:\n  no admin socket responds at ${socket}\n  ${url} cannot be reached: `,
+    );
   });
 
   test("is not mistaken for another healthy program on the default port, such as a nats-server", async () => {
