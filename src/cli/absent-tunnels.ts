@@ -25,7 +25,7 @@ export class AbsentTunnelError extends Error {
   ) {
     const hasSeveral = problems.length + running.length > 1;
     const reasons = problems.map(({ socket, reason }) => (hasSeveral ? `${socket}:\n${reason}` : reason));
-    const others = running.map((socket) => `Another tunnel is running; to ask it, write --admin ${socket}`);
+    const others = running.map((socket) => `Another tunnel is running; to query it, use --admin ${socket}`);
     super([...reasons, ...others].join("\n\n"));
   }
 }
@@ -94,10 +94,10 @@ function readNote(path: string): string {
     handle = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     const bytes = Buffer.alloc(NOTE_BYTES_MAX);
     const text = bytes.toString("utf8", 0, readSync(handle, bytes)).trim();
-    return printableLines(text) || `No tunnel answers, and ${path} does not say why.`;
+    return printableLines(text) || `No tunnel responds, and ${path} does not say why.`;
   } catch (error) {
     const remedy = isDenied(path) ? " Run this command as root." : "";
-    return `No tunnel answers, and ${path} cannot be read: ${causeOf(error as Error)}.${remedy}`;
+    return `No tunnel responds, and ${path} cannot be read: ${causeOf(error as Error)}.${remedy}`;
   } finally {
     if (handle !== undefined) closeSync(handle);
   }

@@ -29,7 +29,7 @@ export const reload = adminCommand<Reloaded>(
 
 export const drain = adminCommand(
   () => ["POST", "/-/lame-duck"],
-  () => ["the server closes its clients one by one, and then stops"],
+  () => ["entering lame duck mode: the server will close its clients gradually and then stop"],
 );
 
 export const kick = adminCommand<{ name: string }>(
@@ -42,7 +42,7 @@ export const logLevel = adminCommand<{ level: string; before?: string }>(
     level === undefined
       ? ["GET", "/-/log-level"]
       : ["PUT", `/-/log-level?level=${encodeURIComponent(level)}`],
-  ({ level, before }) => [before === undefined ? level : `${level}, before: ${before}`],
+  ({ level, before }) => [before === undefined ? level : `${level} (was ${before})`],
 );
 
 export const yieldToStandby = adminCommand<{ active: string }>(
@@ -56,7 +56,7 @@ export const dismiss = adminCommand<Dismissal>(
     `dismissed ${server === undefined ? `the region ${region}` : `${server} of ${region}`}`,
     ...(unreached.length === 0
       ? []
-      : [`${namesText(unreached)} did not answer; repeat this command if the problem comes back with them`]),
+      : [`${namesText(unreached)} did not respond; run this command again if the problem reappears`]),
   ],
 );
 

@@ -21,7 +21,12 @@ export const BENCH_FLAGS: readonly Flag[] = [
     pattern: /^(?:[1-9]\d{0,7}|max)$/,
     help: "Messages per second, or max for no limit (default: 1000)",
   },
-  { names: ["--subjects"], takes: "count", pattern: /^[1-9]\d{0,7}$/, help: "Number of subjects (default: 100)" },
+  {
+    names: ["--subjects"],
+    takes: "count",
+    pattern: /^[1-9]\d{0,7}$/,
+    help: "Number of subjects (default: 100)",
+  },
   {
     names: ["--requests"],
     takes: "percent",
@@ -46,7 +51,7 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   const { from, to } = flags;
   if (from === undefined || to === undefined) {
     throw new CommandError(
-      "write --from <url> --to <url>, one NATS server in each region",
+      "--from <url> and --to <url> are required; use one NATS server in each region",
       EXIT_NOT_MEASURED,
     );
   }
@@ -129,8 +134,8 @@ function report(result: Result, problems: readonly string[]): string {
   );
   const limits = {
     generator:
-      `The generator is the limit (${count(100 * result.generatorCpu)} % of a core), not the deployment.\n` +
-      "Run several at once, on free cores or other machines, and add their rates.",
+      `The load generator is the limit (${count(100 * result.generatorCpu)} % of a core), not the deployment.\n` +
+      "Run several instances of isthmus bench at once, on free cores or other machines, and add their rates.",
     deployment: "The deployment is the limit. The delays include the time in its queues.",
   };
   return [

@@ -99,7 +99,7 @@ function report(file: string, { digest, diagnostics, isAdditions }: Checked): st
   const warnings = diagnostics.length === 0 ? "" : `, with ${counted(diagnostics.length, "warning")}`;
   const valid = isAdditions
     ? `isthmus: ${file} is valid as a tunnel's addition to nats.conf${warnings}\n` +
-      `To check its regions and accounts too, run isthmus plan -c ${file} beside the tunnel, or isthmus ` +
+      `To check its regions and accounts too, run isthmus plan -c ${file} on the tunnel's host, or isthmus ` +
       `tunnel enable --dry-run -c ${file}\n`
     : `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
   return diagnosticLines(diagnostics) + valid;

@@ -29,7 +29,10 @@ const METHODS: readonly (readonly (keyof ClientLogin)[])[] = [
   ["nkey", "jwt", "seed"],
 ];
 
-export const TLS_FIRST: Flag = { names: ["--tlsfirst"], help: "Perform the TLS handshake before the server sends INFO" };
+export const TLS_FIRST: Flag = {
+  names: ["--tlsfirst"],
+  help: "Perform the TLS handshake before the server sends INFO",
+};
 
 export function flagOf({ key, takes, variable, help }: (typeof LOGIN)[number]): Flag {
   return { names: [`--${key}`], takes, help: `${help} (default: $${variable})` };
@@ -71,12 +74,14 @@ export function readContext(name: string, environment: Environment): NatsContext
   } catch (error) {
     // The message of a syntax error may quote a password.
     const cause = error instanceof SyntaxError ? "invalid JSON" : causeOf(error as Error);
-    throw new Error(`cannot read the context ${name} in ${file}: ${cause}; nats context ls lists them`);
+    throw new Error(
+      `cannot read the context ${name} in ${file}: ${cause}; run nats context ls to list the contexts`,
+    );
   }
   const unsupported = ["nsc", "socks_proxy", "windows_cert_store"].find((key) => saved[key]);
   if (unsupported !== undefined)
     throw new Error(
-      `the context ${name} uses ${unsupported}, which is not supported; write --server and --creds`,
+      `the context ${name} uses ${unsupported}, which is not supported; use --server and --creds`,
     );
   const textOf = (key: string): string | undefined =>
     (typeof saved[key] === "string" && saved[key]) || undefined;

@@ -88,7 +88,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   check: {
     help: "Check a configuration file for errors and warnings",
     words: [],
-    extraWordAdvice: "write isthmus check -c FILE",
+    extraWordAdvice: "use isthmus check -c FILE",
     flags: [CONFIG, JSON_OUTPUT],
     run: check,
   },
@@ -96,7 +96,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     help: "Convert a nats-server configuration to YAML, or add sidecars to it",
     words: ["<nats.conf>", "[region=host,host]..."],
     flags: [
-      { names: ["--sidecar"], help: "Generate this cluster's sidecar files; list every region as region=host,host" },
+      {
+        names: ["--sidecar"],
+        help: "Generate this cluster's sidecar files; list every region as region=host,host",
+      },
       { names: ["--region"], takes: "name", help: "With --sidecar: the region of this cluster" },
       {
         names: ["--servers"],
@@ -127,7 +130,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     words: ["<account>", "<subject>"],
     flags: [
       { names: ["--reply"], takes: "subject", help: "Reply subject of the message" },
-      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), help: "Type of connection that sends the message" },
+      {
+        names: ["--from"],
+        ...oneOf(["client", "leaf", "gateway"]),
+        help: "Type of connection that sends the message",
+      },
       { names: ["--leaf"], takes: "name", help: "Leaf node or hub that sends the message" },
       { names: ["--size"], ...COUNT, takes: "bytes", help: "Size of the message" },
       ...SOCKET_OR_PORT_FLAGS,
@@ -139,7 +146,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     words: [],
     flags: [
       { names: ["--ready"], help: "Wait until the server is ready (/readyz?now=1)" },
-      { names: ["--any-rules"], help: "With --ready: accept a standby whose rules differ from the active server's" },
+      {
+        names: ["--any-rules"],
+        help: "With --ready: accept a standby whose rules differ from the active server's",
+      },
       { names: ["--live"], help: "Query /livez instead of /healthz" },
       { names: ["--timeout"], ...SECONDS, help: "Maximum time to wait" },
       ...SOCKET_OR_PORT_FLAGS,
@@ -155,7 +165,12 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       { names: ["--direction"], ...oneOf(DIRECTIONS), help: "Only this direction" },
       { names: ["--account"], takes: "name", help: "Only this account" },
       { names: ["--verdict"], ...oneOf(VERDICTS), help: "Only messages with this verdict" },
-      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", help: `Sort by ${TRAFFIC_SORTS.join(", ")}` },
+      {
+        names: ["--sort"],
+        ...oneOf(TRAFFIC_SORTS),
+        takes: "column",
+        help: `Sort by ${TRAFFIC_SORTS.join(", ")}`,
+      },
       { names: ["--limit"], ...COUNT, help: "Number of rows (default: one screen)" },
       { names: ["--all"], help: "Show all rows" },
       ...SUPER_CLUSTER_FLAGS,
@@ -226,7 +241,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   yield: {
     help: "Hand over to the standby; exit with 1 if it does not take over",
     words: [],
-    extraWordAdvice: "a server yields all accounts together; write isthmus yield",
+    extraWordAdvice: "a server yields all of its accounts at once, so this command takes no argument",
     flags: SOCKET_FLAGS,
     run: withClient(yieldToStandby),
   },

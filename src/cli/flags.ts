@@ -64,9 +64,9 @@ function switchValue(written: string, value: string): string {
 }
 
 function checkedValue(written: string, { takes, pattern }: Flag, value: string): string {
-  const write = `write ${written} <${takes}>`;
-  if (value === "") throw new Error(`${written} requires a value; ${write}`);
-  if (pattern?.test(value) === false) throw new Error(`invalid value ${JSON.stringify(value)}; ${write}`);
+  const advice = `use ${written} <${takes}>`;
+  if (value === "") throw new Error(`${written} requires a value; ${advice}`);
+  if (pattern?.test(value) === false) throw new Error(`invalid value ${JSON.stringify(value)}; ${advice}`);
   return value;
 }
 

@@ -30,7 +30,7 @@ export function importFile(invocation: Invocation, out: Out): number {
   const file = words[0]!;
   if (flags["sidecar"] === "true") return importRegion(invocation, out);
   if (words.length > 1 || "region" in flags || "servers" in flags)
-    throw new Error("regions and servers are for --sidecar; see --help");
+    throw new Error("--region, --servers and region arguments require --sidecar; see --help");
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -58,7 +58,7 @@ function importRegion(invocation: Invocation, out: Out): number {
   if (taken.length > 0) throw new Error(`${taken.join(", ")}: already exists`);
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
-  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/sidecar.md:\n`);
+  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/guide/sidecar.md):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }
@@ -69,7 +69,7 @@ function requestOf({ words, flags }: Invocation): SidecarRequest {
   const region = flags["region"] ?? "";
   if (!regions.has(region))
     throw new Error(
-      `name the region of this cluster, and list all with their sidecars: --region east ${REGIONS}`,
+      `set this cluster's region, and list every region with its sidecars: --region east ${REGIONS}`,
     );
   if (new Set(regions.get(region)!.map(({ port }) => port ?? GATEWAY_PORT)).size > 1)
     throw new Error(`the sidecars of ${region} share one file, so they need the same port`);
@@ -83,7 +83,8 @@ function requestOf({ words, flags }: Invocation): SidecarRequest {
 
 function regionOf(word: string) {
   const [, name, hosts] = /^([\w-]+)=(.+)$/.exec(word) ?? [];
-  if (name === undefined) throw new Error(`${JSON.stringify(word)} is no region; write ${REGIONS}`);
+  if (name === undefined)
+    throw new Error(`${JSON.stringify(word)} is not a region with hosts; use ${REGIONS}`);
   const addresses = hosts!.split(",").map((host) => {
     const parsed = parseAdvertise(host);
     if ("problem" in parsed) throw new Error(`region ${name}: ${parsed.problem}`);

@@ -39,7 +39,9 @@ export async function plan(invocation: Invocation, out: Out): Promise<number> {
 async function askServer({ flags }: Invocation): Promise<Planned> {
   const { config: file } = flags;
   if (file !== undefined && isNatsConf(file)) {
-    throw new Error("only YAML can be sent to the server; omit -c for its own file, or write --from <file>");
+    throw new Error(
+      "only YAML can be sent to the server; omit -c to use the server's own file, or use --from <file>",
+    );
   }
   const server = await ServerClient.find(flags);
   server.requireAdmin();
@@ -55,7 +57,7 @@ async function askServer({ flags }: Invocation): Promise<Planned> {
 
 function compareFiles(from: string, { flags, environment }: Invocation): Planned {
   const { config: to, admin } = flags;
-  if (to === undefined) throw new Error("--from needs the new configuration; write -c <file>");
+  if (to === undefined) throw new Error("--from needs the new configuration; use -c <file>");
   if (admin !== undefined) throw new Error("--from and --admin cannot be combined");
   const [before, after] = [loadAnyFile(from, environment), loadAnyFile(to, environment)];
   return { changes: planOf(before, after), ...newWarnings(before.warnings, after) };

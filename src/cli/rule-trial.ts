@@ -20,15 +20,16 @@ const ROWS_MAX = 10;
 const CELL_COLUMNS_MAX = 56;
 
 const UNCERTAINTIES: Readonly<Record<Uncertainty, string>> = {
-  pattern: "the change affects only a part of these",
+  pattern: "the change affects only some of these subjects",
   remainder: "their accounts and subjects are not known",
-  inbox: "responses pass an allow list, other messages to inboxes do not",
-  named: "denied for a subject in the reply or headers, or by earlier rules",
+  inbox: "an allow list passes responses, but not other messages to inboxes",
+  named: "denied because of a reply subject or a header, or by earlier rules",
 };
 
-const NOT_TRIED = "Not tried: subjects in replies and headers, for which a message can be denied too.";
+const NOT_TRIED =
+  "Not checked: reply subjects and subjects in headers, which can also cause a message to be denied.";
 const NOT_KNOWN =
-  "Not known: what was never sent because rules withheld interest, and whether denied messages are wanted.";
+  "Not known: traffic never sent because rules withheld interest, and whether anyone wants denied messages.";
 
 export function trialLines(trial: RuleTrial): string[] {
   const { enabled, server_name: name, messages, stopped, allowed } = trial;

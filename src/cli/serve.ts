@@ -91,7 +91,13 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
     sets: ["portsFileDir"],
     key: keys.ports_file_dir,
   },
-  { names: ["-l", "--log"], takes: "file", help: "File to redirect log output", sets: ["logFile"], key: keys.log_file },
+  {
+    names: ["-l", "--log"],
+    takes: "file",
+    help: "File to redirect log output",
+    sets: ["logFile"],
+    key: keys.log_file,
+  },
   {
     names: ["--log_size_limit"],
     takes: "size",
@@ -120,7 +126,7 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
   if (flags["version"] === "true") out.line(`isthmus: v${PRODUCT_VERSION}`);
   else if (flags["signal"] !== undefined) sendSignal(flags["signal"]);
   else if (flags["t"] === "true") {
-    if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
+    if (file === null) throw new Error("-t requires a configuration file; use -c <file>");
     return check(invocation, out, options.overrides);
   } else {
     const loaded = loadConfiguration(file, options);

@@ -57,7 +57,8 @@ export class ServerClient {
     await requireNoAbsentTunnel([...sockets, ...tunnelSockets()]);
     const tunnels: string[] = [];
     for (const socket of tunnelSockets()) if (await isListening(socket)) tunnels.push(socket);
-    if (tunnels.length > 1) throw new Error(`several tunnels run; write --admin ${tunnels.join(" or ")}`);
+    if (tunnels.length > 1)
+      throw new Error(`several tunnels are running; use --admin ${tunnels.join(" or ")}`);
     return new ServerClient({ admin: tunnels[0] }, DEFAULT_URL, [...sockets, tunnelSocket("*")]);
   }
 

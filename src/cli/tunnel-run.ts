@@ -42,7 +42,11 @@ const WAY_OUT =
 
 export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
   { names: ["--nats-conf"], takes: "file", help: "The nats-server's configuration file (never modified)" },
-  { names: ["--write"], takes: "file", help: "Configuration file to generate; start the nats-server with it" },
+  {
+    names: ["--write"],
+    takes: "file",
+    help: "Configuration file to generate; start the nats-server with it",
+  },
   { names: ["-c", "--config"], takes: "file", help: "YAML file with rules, links, monitoring and logging" },
   {
     names: ["--on-failure"],
@@ -76,7 +80,9 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
   const { flags, environment } = invocation;
   const { "nats-conf": natsConf, write: path, config: file = null } = flags;
   if (natsConf === undefined || path === undefined)
-    throw new Error("name both files: --nats-conf /etc/nats/nats.conf --write /var/lib/nats/tunneled.conf");
+    throw new Error(
+      "both files are required, as in --nats-conf /etc/nats/nats.conf --write /var/lib/nats/tunneled.conf",
+    );
   const marker = `${path}.may-bypass`;
   const additions = readAndMark(file, marker, environment);
   const admin = flags["admin"] ?? additions.adminSocket;
@@ -107,7 +113,7 @@ function optionsOf(
   natsConf: string | null,
 ) {
   const loopbackPort = Number(flags["loopback-port"] ?? LOOPBACK_PORT);
-  if (loopbackPort > PORT_MAX) throw new Error(`--loopback-port: a port is at most ${PORT_MAX}`);
+  if (loopbackPort > PORT_MAX) throw new Error(`--loopback-port: the port must be at most ${PORT_MAX}`);
   return { environment, overrides: overridesOf(flags), tunnel: { natsConf, started, loopbackPort } };
 }
 
@@ -116,7 +122,7 @@ async function prepare(run: TunnelRun, running: ServerMode | null) {
   const conf = loadClusterFile(run.natsConf, run.environment);
   const loaded = loadWith(run, serverSettingsOf(conf));
   if (running === "bypass")
-    throw new Error("The nats-server is running in bypass, and has the gateway address until it stops.");
+    throw new Error("The nats-server is running in bypass, and holds the gateway address until it stops.");
   const complete = await prepareHost(running === null ? conf : null, loaded.configuration.gateway!, run.path);
   return { conf, loaded, complete };
 }
@@ -153,7 +159,7 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
   out.write("stderr", loaded.warnings.map((warning) => `${formatDiagnostic(warning)}\n`).join(""));
   const advice = `start nats-server -c ${run.path}`;
   if (run.flags["json"] === "true") out.line(JSON.stringify(checked));
-  else out.line(`A tunnel can take ${checked.listen} for "${checked.region}"; ${advice}`);
+  else out.line(`A tunnel can listen on ${checked.listen} for region "${checked.region}"; ${advice}`);
   return 0;
 }
 
@@ -201,7 +207,8 @@ async function bypassOrThrow(run: TunnelRun, cause: string, out: Out): Promise<v
   } catch (error) {
     throw failure((error as Error).message);
   }
-  if (onFailure === "stop") throw failure(`No nats-server can start with ${run.path} until the tunnel does.`);
+  if (onFailure === "stop")
+    throw failure(`No nats-server can start with ${run.path} until the tunnel is running.`);
   const text = `${IN_BYPASS}\n${cause}\n${WAY_OUT}\n`;
   const note = run.socket === null ? null : bypassNoteOf(run.socket);
   const stopped = idleUntilStopped();

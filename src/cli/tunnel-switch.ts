@@ -62,11 +62,11 @@ export const TUNNEL_PREPARE: Command = {
 
 async function prepare({ words: [name = ""] }: Invocation, out: Out): Promise<number> {
   requireRoot();
-  if (!UNIT.pattern.test(name)) throw new Error(`${name} is not the name of a unit`);
+  if (!UNIT.pattern.test(name)) throw new Error(`${name} is not a valid unit name`);
   try {
     // The tunnel's files must not change while the nats-server is running.
     if ((await showUnit(placesOf(name).natsUnit))["MainPID"] !== "0")
-      throw new Error(`${name} is running; systemd runs this command by itself before each start`);
+      throw new Error(`${name} is running; systemd runs this command automatically before each start`);
     for (const line of await prepareTunnel(name)) out.line(line);
     return 0;
   } catch (error) {
@@ -77,7 +77,8 @@ async function prepare({ words: [name = ""] }: Invocation, out: Out): Promise<nu
 }
 
 async function enable({ flags }: Invocation, out: Out): Promise<number> {
-  if (!isSystemdRunning()) throw new Error("this needs systemd; without it, see isthmus tunnel run --help");
+  if (!isSystemdRunning())
+    throw new Error("this command requires systemd; without it, see isthmus tunnel run --help");
   requireRoot();
   const onFailure = flags["on-failure"] as TunnelChoices["onFailure"] | undefined;
   const name = flags["unit"]?.replace(/\.service$/, "") ?? (await findNatsUnit(namesWithTunnels()));
@@ -105,10 +106,10 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
   const { name } = unit;
   if (action === "nothing") return [`${name} already runs with its tunnel; see isthmus status.`];
   const regions = [...new Set([...wanted.outbound, ...wanted.inbound])].join(", ");
-  const guess = plan.isGuessed ? " (no monitoring port tells which regions are connected now)" : "";
+  const guess = plan.isGuessed ? " (all regions in nats.conf, since no monitoring port responds)" : "";
   const restart = [
-    ["restarts", `${name} once, in lame duck mode of up to ${seconds(setup.lameDuckMillis)}`],
-    ["waits for", `${regions || "the tunnel"}${guess}, and else takes the change back`],
+    ["restarts", `${name} once, with lame duck mode for up to ${seconds(setup.lameDuckMillis)}`],
+    ["waits for", `${regions || "the tunnel"}${guess} to connect; otherwise it rolls back`],
   ];
   const isRunning = unit.properties["MainPID"] !== "0";
   const noRestart = isRunning ? "nothing" : `nothing: the tunnel starts when ${name} does`;
@@ -130,7 +131,7 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
 function failureText(name: string, { onFailure, hasRules }: TunnelChoices): string {
   if (onFailure === "bypass" || (onFailure === "auto" && !hasRules))
     return `${name} uses plain gateways${onFailure === "bypass" ? ", without any of the tunnel's rules" : ""}`;
-  return `${name} does not start, not even for local clients; --on-failure bypass changes that`;
+  return `${name} does not start, not even for local clients; use --on-failure bypass to allow plain gateways`;
 }
 
 async function disable({ flags }: Invocation, out: Out): Promise<number> {
@@ -153,7 +154,7 @@ async function disable({ flags }: Invocation, out: Out): Promise<number> {
 }
 
 function requireRoot(): void {
-  if (process.getuid?.() !== 0) throw new Error("this changes units of systemd; run it as root");
+  if (process.getuid?.() !== 0) throw new Error("this command changes systemd units; run it as root");
 }
 
 /** Returns false for a dry run. On a terminal it asks for confirmation, and throws if the user declines. */

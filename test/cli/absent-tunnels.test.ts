@@ -54,6 +54,6 @@ test("under systemd, a running tunnel hides no other one, and its own old note d
   await checkHost();
   await Bun.write(`${folder}-start/b/bypass`, "The disk is full.");
   expect(await rejectionOf(checkHost())).toEndWith(
-    `${folder}/b/admin.sock:\nThe disk is full.\n\nAnother tunnel is running; to ask it, write --admin ${socket}`,
+    `${folder}/b/admin.sock:\nThe disk is full.\n\nAnother tunnel is running; to query it, use --admin ${socket}`,
   );
 });

@@ -181,7 +181,7 @@ describe("isthmus plan", () => {
     expect(await commandLine(["plan", "-c", file, "--from", admin.file])).toEqual(PAYLOAD);
     writeFileSync(file, "prot: 1");
     expect((await commandLine([...ask, file])).stderr).toStartWith(`${file}:1:1 prot: unknown key`);
-    expect((await commandLine([...ask, "nats.conf"])).stderr).toContain("write --from");
+    expect((await commandLine([...ask, "nats.conf"])).stderr).toContain("use --from");
   });
 });
 

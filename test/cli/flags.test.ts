@@ -59,7 +59,8 @@ test.each<[string, string, string[], Record<string, string>]>([
 });
 
 describe("mistakes", () => {
-  const TUNNEL_COMMANDS = "isthmus tunnel run, isthmus tunnel enable, isthmus tunnel disable, isthmus tunnel prepare";
+  const TUNNEL_COMMANDS =
+    "isthmus tunnel run, isthmus tunnel enable, isthmus tunnel disable, isthmus tunnel prepare";
 
   test.each([
     ["-q", "unknown flag -q; see --help"],
@@ -70,13 +71,13 @@ describe("mistakes", () => {
     ["-sl reload=1=2", "invalid signal parameters: 2"],
     ["-ms 0", "--https_port: a port must be between 1 and 65535, or -1 for a free port, not 0"],
     ["--log_size_limit 5", "--log_size_limit: too small: the minimum is 1024 bytes"],
-    ["-p", "-p requires a value; write -p <port>"],
-    ["-p 1.5", 'invalid value "1.5"; write -p <port>'],
+    ["-p", "-p requires a value; use -p <port>"],
+    ["-p 1.5", 'invalid value "1.5"; use -p <port>'],
     ["-m 99999", "--http_port: a port must be between 1 and 65535, or -1 for a free port, not 99999"],
     ["-a nats://h", "--addr: expected a host name or address without a port; write 127.0.0.1"],
     ["-D=maybe", '-D must be true or false, not "maybe"'],
-    ["-t", "-t requires a configuration file; write -c <file>"],
-    ["-c=", "-c requires a value; write -c <file>"],
+    ["-t", "-t requires a configuration file; use -c <file>"],
+    ["-c=", "-c requires a value; use -c <file>"],
     ["launch", 'unknown command "launch"; see --help'],
     ["relaod", 'unknown command "relaod"; did you mean reload?'],
     ["tunel enable", 'unknown command "tunel"; did you mean tunnel?'],
@@ -96,16 +97,16 @@ describe("mistakes", () => {
   });
 
   test.each([
-    ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; write isthmus check -c FILE'],
+    ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; use isthmus check -c FILE'],
     ["check -p 1", "unknown flag -p; see --help"],
     ["status --jsno", "unknown flag --jsno; did you mean --json?"],
     ["import", "missing <nats.conf>; see --help"],
     ["explain a", "missing <subject>; see --help"],
     ["explain a b c", 'unexpected argument "c"; see --help'],
-    ["explain a b --from moon", 'invalid value "moon"; write --from <client|leaf|gateway>'],
-    ["status --url h:1", 'invalid value "h:1"; write --url <http://host:port>'],
+    ["explain a b --from moon", 'invalid value "moon"; use --from <client|leaf|gateway>'],
+    ["status --url h:1", 'invalid value "h:1"; use --url <http://host:port>'],
     ["status --url http://h --admin s", "--admin and --url cannot be combined"],
-    ["traffic --period week", 'invalid value "week"; write --period <minute|hour|day>'],
+    ["traffic --period week", 'invalid value "week"; use --period <minute|hour|day>'],
     ["traffic --all --limit 3", "--all and --limit cannot be combined"],
     ["status --__proto__ x", "unknown flag --__proto__; see --help"],
   ])("%p", async (line, message) => {

@@ -83,7 +83,9 @@ describe("a unit", () => {
     "is refused if a drop-in with %s would override ours",
     (line) => {
       const unit = unitOf("", { "/zzz.conf": line });
-      expect(refusalsOf(unit)).toEqual([expect.stringMatching(/zzz.conf .*give it an earlier name/)]);
+      expect(refusalsOf(unit)).toEqual([
+        expect.stringMatching(/zzz.conf .*rename it so that it sorts earlier/),
+      ]);
       expect(refusalsOf(unitOf("", { "/zzz.conf": "EnvironmentFile=/etc/default/nats" }))).toEqual([]);
     },
   );
@@ -138,7 +140,7 @@ describe("the flags of a nats-server", () => {
 
   test("are refused if a further flag would have no effect, without showing a value", () => {
     for (const word of ["secret", "--"])
-      expect(() => natsFlagsOf(["-c", "a", "-js", word])).toThrow(/^argument 4 is no flag, [^"]+$/);
+      expect(() => natsFlagsOf(["-c", "a", "-js", word])).toThrow(/^argument 4 is not a flag, [^"]+$/);
     expect(() => natsFlagsOf(["-c", "a", "-m", "-1"])).toThrow("-m needs a fixed port");
   });
 });

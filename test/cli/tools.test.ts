@@ -93,7 +93,7 @@ describe("Isthmus", () => {
       return [code, out + err];
     };
     expect(await run("log-level")).toEqual([0, "info\n"]);
-    expect(await run("log-level", "debug")).toEqual([0, "debug, before: info\n"]);
+    expect(await run("log-level", "debug")).toEqual([0, "debug (was info)\n"]);
     expect(await run("log-level", "loud")).toEqual([
       1,
       "isthmus log-level: level must be one of error, warn, info, debug, trace\n",
@@ -112,9 +112,12 @@ describe("Isthmus", () => {
     ]);
     expect(await run("yield", "APP")).toEqual([
       1,
-      'isthmus yield: unexpected argument "APP"; a server yields all accounts together; write isthmus yield\n',
+      'isthmus yield: unexpected argument "APP"; a server yields all of its accounts at once, so this command takes no argument\n',
     ]);
-    expect(await run("drain")).toEqual([0, "the server closes its clients one by one, and then stops\n"]);
+    expect(await run("drain")).toEqual([
+      0,
+      "entering lame duck mode: the server will close its clients gradually and then stop\n",
+    ]);
   });
 
   test("without an address, commands use the default socket if it answers, else the monitoring port", async () => {

@@ -169,7 +169,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await dropIn(DEBIAN, "nats-server", `ExecStart=\nExecStart=/bin/sh -c 'exec nats-server -c ${CONF}'`);
     await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; ${RESTART}`);
     await expectHolder(DEBIAN, "nats-server");
-    expect(await statusOf(DEBIAN)).toMatch(/test\.conf:3: ExecStart: \/bin\/sh is no nats-server/);
+    expect(await statusOf(DEBIAN)).toMatch(/test\.conf:3: ExecStart: \/bin\/sh is not a nats-server/);
   });
 
   test("a restart of only the tunnel keeps the settings of the running server, and is no failure", async () => {

@@ -60,7 +60,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
       /nats-server\.conf, as nats.*0\.0\.0\.0:7222.*for +west/s,
     );
     for (const [lines, reason] of [
-      ["ExecStart=\nExecStart=/bin/sh /srv/start", /test\.conf:3: ExecStart: \/bin\/sh is no nats-server/],
+      ["ExecStart=\nExecStart=/bin/sh /srv/start", /test\.conf:3: ExecStart: \/bin\/sh is not a nats-server/],
       ["ExecStart=\nExecStart=/usr/sbin/nats-server -js", /test\.conf:3: ExecStart: there is no -c/],
       ["SocketBindDeny=any", /test\.conf:2: SocketBindDeny: /],
       ["IPAddressDeny=any", /loopback/],
@@ -77,7 +77,9 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
       /Continue\?.*nothing was/s,
     );
     await here("systemd-run --unit other nats-server -p 4333");
-    expect(await rejectionOf(here(ENABLE))).toMatch("nats-server and other run a nats-server; write --unit");
+    expect(await rejectionOf(here(ENABLE))).toMatch(
+      "nats-server and other each run a nats-server; use --unit",
+    );
     await here("systemctl stop other");
     expect(await rejectionOf(here(`echo 'max_paylod: 1' >>${CONF}; ${ENABLE}`))).toMatch(
       /conf:\d+.*max_paylod/,
@@ -93,13 +95,13 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     [
       "reaches no region",
       "InaccessiblePaths=/etc/hosts",
-      /gateway to west.* is not back after 5 s\.\n.*west/s,
+      /gateway to west.* has not reconnected after 5 s\.\n.*west/s,
     ],
   ])("enable takes itself back if the tunnel %s", async (_, lines, reason) => {
     await dropIn(TUNNEL, lines);
     const said = await here(`${ENABLE} --timeout 5`).catch(String);
     expect(said).toMatch(reason);
-    expect(said).toMatch(/exit 1.*reaches west with plain gateways.*the change was taken back/s);
+    expect(said).toMatch(/exit 1.*reaches west with plain gateways.*the change was rolled back/s);
   });
 
   test("the watchdog replaces a frozen tunnel, and the nats-server runs on", async () => {
@@ -156,7 +158,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     );
     expect(await here(`${ENABLE} --unit lab`)).toMatch(/lab reaches (?:east, west|west, east) through/);
     expect(await here(`${ENABLE} --unit nats-server`)).toMatch(/reaches (?:lab, west|west, lab) through/);
-    expect(await rejectionOf(here("isthmus status"))).toMatch("several tunnels run; write --admin");
+    expect(await rejectionOf(here("isthmus status"))).toMatch("several tunnels are running; use --admin");
     expect((await here(DISABLE)).match(/ with plain gateways, /g)).toHaveLength(2);
     await here("systemctl stop lab");
   });

@@ -61,12 +61,12 @@ export async function openEndpoint(
 ): Promise<Endpoint> {
   const url = URL.parse(address.includes("://") ? address : `nats://${address}`);
   if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
-    throw new Error("invalid URL; write nats://host:port, or begin it with tls://, ws:// or wss://");
+    throw new Error("invalid URL; use nats://host:port, or the scheme tls://, ws:// or wss://");
   }
   // An @ after the host means that the password has an unescaped / ? or #. Refuse the URL, because a part of
   // the password would be printed as the host or the path.
   if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
-    throw new Error("invalid URL; name one server, and write / ? # in a password as %2F %3F %23");
+    throw new Error("invalid URL; specify one server, and escape / ? # in a password as %2F %3F %23");
   }
   const name = `${url.protocol}//${url.host}${url.pathname === "/" ? "" : url.pathname}`;
   try {
@@ -134,7 +134,7 @@ function connectProblem(name: string, error: unknown): string {
   if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
     return `TLS with ${name} failed (${message}); check --tlsca, --tlscert, --tlskey and --tlsfirst`;
   }
-  return `cannot connect to ${name} (${message}); it must be the client port of a NATS server`;
+  return `cannot connect to ${name} (${message}); check that this is a NATS server's client port`;
 }
 
 async function failureOf(name: string, connection: NatsConnection, ifDenied: string): Promise<never> {

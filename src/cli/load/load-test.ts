@@ -152,7 +152,7 @@ export class LoadTest {
   #pathProblem(subject: string, reply: string): string {
     const [from, to, within] = [this.from.name, this.to.name, `within ${this.load.timeoutMillis / 1000} s`];
     const explain = (what: string): string =>
-      `"isthmus explain <account> ${what}" on its active server says why`;
+      `run "isthmus explain <account> ${what}" on the active server to see why`;
     return this.#probe === "sent"
       ? `no receiver: nothing from ${from} reached ${to} ${within}. Both logins must be in the same account, ` +
           `and the rules must let the subject cross (--subject). In the first region, ${explain(subject)}`

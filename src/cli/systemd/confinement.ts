@@ -60,7 +60,9 @@ function withoutSpecifiers({ key, value, file, line }: UnitSetting, name: string
   };
   return value.replace(/%([%a-zA-Z])/g, (specifier, letter: string) => {
     if (values[letter] !== undefined) return values[letter];
-    throw new Error(`${file}:${line}: ${key}: the tunnel cannot replace ${specifier}; write its value`);
+    throw new Error(
+      `${file}:${line}: ${key}: the tunnel cannot expand ${specifier}; replace it with its value`,
+    );
   });
 }
 

@@ -52,7 +52,7 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
   removeDropIn(natsDropIn);
   if (!(await announceRemoval(places.socket)))
     progress.say(
-      "Not all tunnels could be told. If one reports this server as in bypass, run isthmus dismiss.",
+      "Some tunnels could not be notified. If they report a bypass for this server, run isthmus dismiss.",
     );
   let hasFailed = false;
   if (isSystemdRunning()) {
@@ -73,7 +73,8 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
   // rmSync, rm would not follow it.
   const folders = [dirname(places.socket), places.stateFolder, places.startFolder];
   await runTool("rm", "-rf", "--one-file-system", ...folders);
-  if (hasFailed) throw new Error(`${name} has no tunnel now, but does not start; see journalctl -u ${name}`);
+  if (hasFailed)
+    throw new Error(`${name} no longer has a tunnel, but failed to start; see journalctl -u ${name}`);
 }
 
 async function restartWithoutTunnel(unit: NatsUnit, setup: TunnelSetup | null, progress: Progress) {
@@ -103,15 +104,17 @@ async function awaitServer(name: string, wanted: GatewayRegions, monitor: string
       ? await Bun.sleep(START_MILLIS).then(() => null)
       : await awaitRegions(wanted, () => natsRegions(monitor), progress.timeoutMillis, hasFailed);
   if (await hasFailed()) return false;
-  if (wait?.connected == null) progress.say(`${name} runs. No monitoring port tells of its gateways.`);
+  if (wait?.connected == null)
+    progress.say(`${name} is running. Its gateways were not checked, because no monitoring port responds.`);
   else if (wait.missing.length > 0)
-    progress.say(`The gateway ${wait.missing.join(" and ")} is not back yet.`);
+    progress.say(`The gateway ${wait.missing.join(" and ")} has not reconnected yet.`);
   else progress.say(reachedText(name, "with plain gateways", wait.connected, wait.tookMillis));
   return true;
 }
 
 export function reachedText(name: string, how: string, { outbound }: GatewayRegions, millis: number): string {
-  if (outbound.length === 0) return `${name} runs ${how}. As before, it is connected to no other region.`;
+  if (outbound.length === 0)
+    return `${name} is running ${how}. As before, it is not connected to any other region.`;
   return `${name} reaches ${outbound.join(", ")} ${how}, ${seconds(millis)} after its start.`;
 }
 

@@ -103,7 +103,7 @@ export async function enableTunnel(plan: EnablePlan, progress: Progress): Promis
     writeDropIn(natsDropIn, before);
     await restart(name).finally(() => endRestart(name));
   }
-  throw new Error(`the change was taken back, because ${reason}`);
+  throw new Error(`the change was rolled back, because ${reason}`);
 }
 
 /** Restarts the nats-server. Returns lines that explain the failure, or none if the gateways reconnect. */
@@ -138,7 +138,8 @@ async function restartWithTunnel({ unit, wanted }: EnablePlan, progress: Progres
     progress.say(reachedText(unit.name, "through its tunnel", connected, tookMillis));
     return [];
   }
-  const what = connected === null ? "tunnel does not answer" : `gateway ${missing.join(" and ")} is not back`;
+  const what =
+    connected === null ? "tunnel has not responded" : `gateway ${missing.join(" and ")} has not reconnected`;
   const problems = (await tunnelStatus(socket))?.problems ?? [];
   return [
     `The ${what} after ${seconds(progress.timeoutMillis)}.`,

@@ -21,14 +21,16 @@ export function natsFlagsOf(words: readonly string[]): NatsFlags {
   for (let at = 0; at < words.length; at++) {
     const [, name, attached] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(words[at]!) ?? [];
     if (name === undefined)
-      throw new Error(`argument ${at + 1} is no flag, so the nats-server ignores all later flags; remove it`);
+      throw new Error(
+        `argument ${at + 1} is not a flag, so the nats-server ignores all later flags; remove it`,
+      );
     const value = SWITCHES.has(name) ? "" : (attached ?? words[++at] ?? "");
     if (name === "c" || name === "config") natsConf = value;
     if (!/^(?:ms?|https?_port)$/.test(name)) continue;
     if (!/^[1-9]\d{0,4}$/.test(value))
-      throw new Error(`-${name} needs a fixed port; write one, or remove it`);
+      throw new Error(`-${name} needs a fixed port; set one, or remove the flag`);
     monitor = { scheme: name === "ms" || name === "https_port" ? "https" : "http", port: Number(value) };
   }
-  if (natsConf === "") throw new Error("there is no -c, so the nats-server has no gateways; write -c FILE");
+  if (natsConf === "") throw new Error("there is no -c, so the nats-server has no gateways; add -c FILE");
   return { natsConf, monitor };
 }

@@ -33,9 +33,10 @@ export async function findNatsUnit(enabled: readonly string[]): Promise<string> 
     .map((unit) => unit["Id"]!.replace(/\.service$/, ""));
   const names = [...new Set([...running, ...enabled])];
   if (names.length === 1) return names[0]!;
-  if (names.length > 1) throw new Error(`${names.sort().join(" and ")} run a nats-server; write --unit NAME`);
+  if (names.length > 1)
+    throw new Error(`${names.sort().join(" and ")} each run a nats-server; use --unit NAME`);
   throw new Error(
-    "no unit of systemd runs a nats-server; write --unit NAME, or without systemd see isthmus tunnel run --help",
+    "no systemd unit runs a nats-server; use --unit NAME, or without systemd see isthmus tunnel run --help",
   );
 }
 
@@ -53,7 +54,7 @@ export async function readNatsUnit(name: string): Promise<NatsUnit> {
   const copy = readDropIn(commandDropIn);
   const load = async (): Promise<UnitProperties> => {
     await systemctl("daemon-reload").catch(({ message }: Error) => {
-      const text = `systemd cannot load the changes of ${natsUnit}: ${message}`;
+      const text = `systemd cannot load the changes to ${natsUnit}: ${message}`;
       throw copy === null ? new Error(text) : new OutdatedCommandError(text);
     });
     return showUnit(natsUnit);
@@ -131,11 +132,12 @@ export function isNatsServer(program: string | undefined): boolean {
 /** The settings that a tunnel in a separate unit cannot share, keyed by the reason. */
 const UNSHARED: Readonly<Record<string, RegExp>> = {
   "the tunnel needs the nats-server's user": /^DynamicUser$/,
-  "the tunnel would see other files than the nats-server":
+  "the tunnel would not see the same files as the nats-server":
     /^(?:Root(?:Directory|Image)|Bind(?:ReadOnly)?Paths|TemporaryFileSystem|MountImages|Extension(?:Images|Directories))$/,
   "the tunnel would not get these credentials": /^(?:Load|Set|Import)Credential(?:Encrypted)?$/,
-  "the tunnel would be in another network": /^(?:PrivateNetwork|NetworkNamespacePath|BindNetworkInterface)$/,
-  "this may keep the nats-server from its tunnel":
+  "the tunnel would be in a different network":
+    /^(?:PrivateNetwork|NetworkNamespacePath|BindNetworkInterface)$/,
+  "this may prevent the nats-server from reaching its tunnel":
     /^(?:SocketBindDeny|AppArmorProfile|SELinuxContext|SmackProcessLabel)$/,
 };
 
@@ -146,11 +148,13 @@ const HARMLESS = /^(?:mkdir|chown|chgrp|chmod|sleep|test|true)$/;
 export function refusalsOf(unit: NatsUnit): string[] {
   const { name, properties, settings, overriding } = unit;
   if (properties["LoadState"] !== "loaded")
-    return [`the unit ${name} is ${properties["LoadState"]}; write --unit with that of the nats-server`];
+    return [`the unit ${name} is ${properties["LoadState"]}; set --unit to the nats-server's unit`];
   if (properties["Transient"] === "yes") return [`${name} is a transient unit; give it a unit file`];
-  if (!/^\w[\w.@-]*$/.test(name)) return [`the name ${name} may have only letters, digits and _.@-`];
+  if (!/^\w[\w.@-]*$/.test(name)) return [`the name ${name} may contain only letters, digits and _.@-`];
   if (overriding.length > 0)
-    return overriding.map((path) => `${path} would override ${DROP_IN_PREFIX}.conf; give it an earlier name`);
+    return overriding.map(
+      (path) => `${path} would override ${DROP_IN_PREFIX}.conf; rename it so that it sorts earlier`,
+    );
   return settings.flatMap((setting) => {
     if (isOff(settings, setting.key)) return [];
     const reason = refusalOf(setting);
@@ -163,11 +167,11 @@ function refusalOf({ key, value }: UnitSetting): string | undefined {
   const program = wordsOf(value)[0]?.replace(/^[-@:+!|]+/, "") ?? "";
   if (key === "ExecStart") {
     if (!isNatsServer(program))
-      return `${program} is no nats-server; start the nats-server directly, ${byHand}`;
+      return `${program} is not a nats-server; start the nats-server directly, ${byHand}`;
     if (/^-?[@:+!|]/.test(value)) return `its prefix changes how the command runs; remove it, ${byHand}`;
   }
   if (key === "ExecStartPre" && !isNatsServer(program) && !HARMLESS.test(basename(program)))
-    return `${program} may write files that the tunnel has read before; move it to an earlier unit, ${byHand}`;
+    return `${program} may change files after the tunnel has read them; move it to an earlier unit, ${byHand}`;
   const reason = Object.keys(UNSHARED).find((each) => UNSHARED[each]!.test(key));
   return reason === undefined ? undefined : `${reason}; remove it, ${byHand}`;
 }

@@ -85,7 +85,7 @@ export async function checkTunnel(
 /** The sandbox of the packaged unit, as properties of a transient one. */
 async function tunnelSandbox(unit: NatsUnit): Promise<string[]> {
   const path = (await showUnit(placesOf(unit.name).tunnelUnit))["FragmentPath"];
-  if (!path) throw new Error("there is no unit isthmus-tunnel@.service; install the .deb or the .rpm");
+  if (!path) throw new Error("there is no unit isthmus-tunnel@.service; install the .deb or .rpm package");
   const settings = unitSettings([{ path, text: readFileSync(path, "utf8") }])
     .filter(({ key }) => BUILT_IN.test(key) || SANDBOX.test(key))
     .map(({ key, value }) => `${key}=${value}`);
@@ -173,7 +173,7 @@ async function runAs(unit: NatsUnit, command: readonly string[], settings: reado
     const error = await runTool("systemd-run", ...words).then(
       () => null,
       ({ message }: Error) =>
-        `${command[0]} does not run with the user and environment of ${unit.name}: ${message}`,
+        `${command[0]} failed with the user and environment of ${unit.name}: ${message}`,
     );
     const errors = headOf(errorsFile).trim();
     return { output: headOf(outputFile), errors, failure: error === null ? null : errors || error };

@@ -94,7 +94,7 @@ describeWith("the traffic of sidecars", ["isthmus", "2.15"], () => {
   test("shows what a removed rule would let through, and nothing if no rule changes", async () => {
     const { text } = await planned(pair().active, { deny: [] });
     expect(text).toMatch(/newly allow 1 message .*\n.*\n +to WEST +APP +orders\.secret /);
-    expect(text).toContain("Not known: what was never sent");
+    expect(text).toContain("Not known: traffic never sent");
     expect(text).not.toContain("stop");
     expect(await planned(pair().active, {})).toEqual({ text: "no changes\n", trial: undefined! });
   });

@@ -125,9 +125,9 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
   });
 
   test.each([
-    [["east=a"], "name the region of this cluster"],
-    [["--region", "east", "west=a"], "name the region of this cluster"],
-    [["--region", "east", "east"], '"east" is no region'],
+    [["east=a"], "set this cluster's region"],
+    [["--region", "east", "west=a"], "set this cluster's region"],
+    [["--region", "east", "east"], '"east" is not a region with hosts'],
     [["--region", "east", "east=a", "east=b"], "listed twice"],
     [["--region", "east", "east=a,"], "region east: "],
     [["--region", "east", "east=a:1,b:2"], "need the same port"],

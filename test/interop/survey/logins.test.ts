@@ -43,7 +43,7 @@ describe.concurrent("isthmus survey", () => {
 
   test("names a server that does not answer, a refused login, a missing context and a wrong file", async () => {
     const failures = [
-      [["-s", `127.0.0.1:${freePort()}`], "it must be the client port of a NATS server"],
+      [["-s", `127.0.0.1:${freePort()}`], "check that this is a NATS server's client port"],
       [["-s", east("SYS").replace("SYS-pass", "secret")], "refused the login"],
       [["-s", east("SYS"), "--sample", east("APP").replace("APP-pass", "secret")], "refused the login"],
       [["--context", "missing"], "cannot read the context missing"],

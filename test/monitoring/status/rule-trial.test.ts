@@ -140,14 +140,14 @@ They would stop 432 k messages (120/s):
 They may stop up to 7.2 k messages (2/s):
   LINK     ACCOUNT  SUBJECTS  MESSAGES  RATE  BYTES    RULE
   to west  SHOP     logs.*    7.2 k     2/s   200 B/s  ${WEST}
-    unsure: the change affects only a part of these, such as logs.us
+    unsure: the change affects only some of these subjects, such as logs.us
 
 They would newly allow 1 message (1/h):
   LINK     ACCOUNT  SUBJECTS  MESSAGES  RATE  BYTES  RULE
   to west  SHOP     pay       1         1/h   1 B/s  ${WEST}
 
-Not tried: subjects in replies and headers, for which a message can be denied too.
-Not known: what was never sent because rules withheld interest, and whether denied messages are wanted.`);
+Not checked: reply subjects and subjects in headers, which can also cause a message to be denied.
+Not known: traffic never sent because rules withheld interest, and whether anyone wants denied messages.`);
 });
 
 test("plan shows ten rows of a list, and says when nothing was counted", () => {
