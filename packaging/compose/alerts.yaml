@@ -82,7 +82,7 @@ groups:
           unless on (region) isthmus_problems{severity="critical"}
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "Region {{ $labels.region }} may have lost messages that nobody could count. Run isthmus status" }
+        annotations: { summary: "Region {{ $labels.region }} may have lost an unknown number of messages. Run isthmus status" }
       - alert: IsthmusMessagesUnconfirmed    # a planned restart can cause it
         expr: >-
           max by (region) (isthmus_unconfirmed_messages) > 0
