@@ -56,7 +56,7 @@ export function commonSigns({ gateways, metaLeaders, slowConsumers, streams }: W
   const signs = [...slowConsumers].map(([region, count]) => `${many(count, "slow gateway")} in ${region}`);
   const leaders = metaLeaders.filter((leader) => leader !== "");
   const changes = leaders.filter((leader, at) => at > 0 && leader !== leaders[at - 1]).length;
-  if (changes > 0) signs.push(`${many(changes, "election")} of the meta leader`);
+  if (changes > 0) signs.push(`${many(changes, "meta leader election")}`);
   if (leaders.length < metaLeaders.length)
     signs.push(`no meta leader in ${metaLeaders.length - leaders.length} of ${metaLeaders.length} polls`);
   if (streams.electionCount > 0) signs.push(`${many(streams.electionCount, "stream")} with a new leader`);

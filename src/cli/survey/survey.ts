@@ -128,23 +128,23 @@ function causesOf(parts: readonly Part[], pricePerGb: number): SurveyCause[] {
 function blindSpotOf(watch: Watch, linkCount: number): string {
   const { system, gateways, failure, pollCount } = watch;
   if (system.isRefused)
-    return "This login is not of the system account, which alone may see gateways. Give one with --context, --creds or --user.";
+    return "Only a system account user can see gateways. Log in as one with --context, --creds or --user.";
   if (gateways.servers.length === 0) return `${failure || `${system.home.name} has not answered`}.`;
   if (gateways.links.length === 0)
     return gateways.servers.some(({ hasGateway }) => hasGateway)
       ? "No gateway is connected; see the servers' logs."
       : "";
   if (system.regionsOverBudget.length > 0)
-    return `The survey's own responses from ${listOf(system.regionsOverBudget)} were large enough to fill a link; run it there.`;
+    return `The survey's own responses from ${listOf(system.regionsOverBudget)} were large enough to congest a link; run it there.`;
   const isHeard = (region: string): boolean =>
     gateways.silentCount(region) === 0 &&
     gateways.serversOf(region).every(({ poll }) => poll === pollCount - 1);
   const silent = gateways.regions.filter((region) => !isHeard(region));
   if (silent.length > 0 || linkCount === 0)
     return `Too few responses came from ${listOf(silent)}. A link may be congested, or a server down; run the survey there.`;
-  if (pollCount < POLLS_MIN) return "It was too short to rule out a congested link; raise --seconds.";
+  if (pollCount < POLLS_MIN) return "The survey was too short to rule out a congested link; raise --seconds.";
   const late = gateways.links.filter((link) => isLate(watch, link)).map(linkName);
-  return late.length === 0 ? "" : `Responses are late on ${listOf(late)}. A thin link may be congested.`;
+  return late.length === 0 ? "" : `Responses are late on ${listOf(late)}. A slow link may be congested.`;
 }
 
 function missingServers({ gateways, pollCount, failure, seconds }: Watch): string[] {
@@ -159,9 +159,9 @@ function missingServers({ gateways, pollCount, failure, seconds }: Watch): strin
     ...(failure === "" ? [] : [failure]),
     ...(rough.length === 0 ? [] : [`the exact rate of ${listOf(rough)}, which only its receivers know`]),
     ...(silent.length === 0 ? [] : [`no response from ${listOf(silent)}`]),
-    ...(gone.length === 0 ? [] : [`no last response from ${listOf(gone)}`]),
+    ...(gone.length === 0 ? [] : [`no final response from ${listOf(gone)}`]),
     ...(gateways.links.some(({ hasTunnel }) => hasTunnel)
-      ? ["what your tunnels save already: see isthmus status"]
+      ? ["what your tunnels already save: see isthmus status"]
       : []),
   ];
 }
@@ -173,13 +173,13 @@ function missingDetails(
   const wireOf = (some: readonly Part[]): number => sumOf(some, (part) => bytesOf(part).wire);
   const least = REMARK_SHARE * wireOf(parts);
   const remarks: string[] = [];
-  if (hasTooManyAccounts) remarks.push("accounts: too many to list without harm");
+  if (hasTooManyAccounts) remarks.push("accounts: too many to list safely");
   else if (wireOf(parts.filter(({ account }) => account === "")) > least)
     remarks.push(
-      `accounts: ${gateways.servers.every(countsAccounts) ? "a backlog hides them" : "that needs nats-server 2.11 or later"}`,
+      `accounts: ${gateways.servers.every(countsAccounts) ? "a backlog hides them" : "requires nats-server 2.11 or later"}`,
     );
   if (streams.skippedCount > 0)
-    remarks.push(`${count(streams.skippedCount)} streams and consumers: too many to list without harm`);
+    remarks.push(`${count(streams.skippedCount)} streams and consumers: too many to list safely`);
   for (const { account, server } of samplers.keys())
     if (account === "") remarks.push(`a sample at ${server.name}, which has not answered the system account`);
   const unsampled = parts.filter(({ sample }) => sample === undefined);
@@ -191,7 +191,7 @@ function missingDetails(
   const share = Math.round((100 * wireOf(unsampled)) / wireOf(parts));
   const advice = wasTried
     ? "requests, queue groups and remote streams are not sampled"
-    : `add --sample with a login${account && ` of ${account}`} in ${link.to}`;
+    : `add --sample with a login${account && ` for ${account}`} in ${link.to}`;
   remarks.push(`how ${share} % of the bytes compress: ${advice}`);
   const guessed = wireOf(unsampled) - sumOf(unsampled, ({ rate }) => rate.bytes);
   if (guessed > least)

@@ -36,7 +36,7 @@ export function headline({ regions, seconds, server_name: name }: Survey): strin
 /** Explains the columns. */
 export function legend({ price_per_gb: price, totals }: Survey): string {
   const extra = Math.round(100 * (totals.packet_bytes_per_second / totals.bytes_per_second - 1)) || 0;
-  return `Cost is for a month at --price ${price} per GB. TCP and IP add about ${extra} %.`;
+  return `Cost is per month at --price ${price} per GB. TCP and IP add about ${extra} %.`;
 }
 
 export function ownText({ own_bytes: own }: Survey): string {

@@ -51,7 +51,7 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
   if (hasTunnels)
     return verdict(
       "unclear",
-      "Tunnels run already.",
+      "Tunnels are already running.",
       "The servers count bytes before compression: see isthmus status.",
     );
   const [busiest] = loads.toSorted((one, other) => ceilingShareOf(other) - ceilingShareOf(one));
@@ -84,7 +84,7 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
   if (blindSpot !== "") return verdict("unclear", "The survey cannot tell.", blindSpot);
   const unsampled = 1 - totals.sampled_bytes_per_second / (totals.bytes_per_second || 1);
   const best = (totals.saved_cost ?? 0) + BEST_SAVED_SHARE * unsampled * totals.cost;
-  const facts = `No link is congested, and ${bytesPerSecond(Math.round(totals.bytes_per_second))} cost ${money(totals.cost)} a month.`;
+  const facts = `No link is congested, and ${bytesPerSecond(Math.round(totals.bytes_per_second))} cost ${money(totals.cost)} per month.`;
   if (best >= worth) {
     const advice = `Tunnels could save up to ${money(best)}; --sample measures how much.`;
     return verdict("unclear", "It depends on how your messages compress.", facts, advice, needs);
@@ -95,7 +95,7 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
     "You do not need Isthmus.",
     facts,
     gain,
-    "If this was not your busiest hour, look again then.",
+    "If this was not your busiest hour, run the survey again then.",
   );
 }
 
@@ -143,9 +143,9 @@ function subjectOf(links: readonly SurveyLink[]): string {
 /** This text must promise no more than "When a link is congested" in docs/reference/tunnel-differences.md. */
 function queueingText({ regions }: Findings): string {
   if (!regions.every(({ servers }) => servers.every(({ version }) => isTestedNats(version))))
-    return "But fair queuing stays off, because this Isthmus was not tested with your nats-server version.";
+    return "But fair queuing stays off, because this release was not tested with your nats-server version.";
   return (
-    "Other accounts and Raft would pass a backlog, and live traffic would pass consumers that catch up. " +
+    "Other accounts and Raft would skip the backlog, and live traffic would overtake catch-up traffic. " +
     "An account that publishes too much would still wait."
   );
 }
@@ -157,13 +157,13 @@ function savingText({ totals, links }: Findings): string {
   const isNear = links.some((link) => link.cost > 0.1 * totals.cost && (link.rtt_ms ?? 1e3) <= NEAR_MILLIS);
   return (
     `Compression would save ${savingOf(totals)} of the bytes, and ` +
-    `${money(cost)} a month${isNear ? ", once link.price_per_gb turns it on for near regions" : ""}.`
+    `${money(cost)} per month${isNear ? ", once link.price_per_gb turns it on for nearby regions" : ""}.`
   );
 }
 
 function needsText({ count: length, cores }: SurveyVerdict["tunnels"]): string {
   return (
     `${many(length, "tunnel")} would need ${bytes(TUNNEL.memoryBytes)} each plus any backlog, and ` +
-    `${cores.toFixed(cores < 0.1 ? 2 : 1)} cores together.`
+    `${cores.toFixed(cores < 0.1 ? 2 : 1)} cores in total.`
   );
 }

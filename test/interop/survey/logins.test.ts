@@ -37,7 +37,7 @@ describe.concurrent("isthmus survey", () => {
   test("lists the servers for another account than the system account, and says what it needs", async () => {
     const { code, words } = await run(["-s", east("APP")]);
     expect(words).toMatch(/2 regions, 2 servers.* east-1 \(2\.15\.\d+\); west-1/);
-    expect(words).toContain("The survey cannot tell. This login is not of the system account");
+    expect(words).toContain("The survey cannot tell. Only a system account user can see gateways");
     expect(code).toBe(2);
   });
 
@@ -78,7 +78,7 @@ describe.concurrent("isthmus survey", () => {
     ]);
     expect([guided.code, guided.words]).toEqual([0, expect.stringContaining("at --price 0.09 per GB")]);
     expect([selected.code, selected.words]).toEqual([0, expect.stringContaining("from west-1")]);
-    expect(named.words).toContain("not of the system account");
+    expect(named.words).toContain("Only a system account user");
     expect(elsewhere.err).toContain("refused the login");
   });
 

@@ -78,7 +78,7 @@ describe("isthmus survey", () => {
     const link = linkOf(blind!, "west", "east");
     expectNear(link.bytes_per_second / link.messages_per_second, bytesPerMessage(cluster), 0.05);
     expect(link).not.toHaveProperty("saved_bytes_per_second");
-    expect(blind!.unseen.join()).toContain("add --sample with a login of APP in east");
+    expect(blind!.unseen.join()).toContain("add --sample with a login for APP in east");
     expect([blind!.verdict.kind, sampled!.verdict.kind]).toEqual(["unclear", "not needed"]);
   });
 
