@@ -26,7 +26,7 @@ const PROCESS = {
     "server_id server_name version nats_version gateway",
     "Always 1. The labels identify this server.",
   ),
-  isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz has the reason."),
+  isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz gives the reason."),
   isthmus_problems: gauge(
     "region kind severity",
     "Problems in `isthmus status`: a tunnel's own, or all that a sidecar knows. `critical`: messages do not cross.",
@@ -34,11 +34,11 @@ const PROCESS = {
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
   isthmus_lost_messages: gauge(
     "region",
-    "Messages that certainly did not arrive, in incidents of the last hour. A tunnel has only its own.",
+    "Messages that certainly did not arrive, in incidents of the last hour. A tunnel counts only its own.",
   ),
   isthmus_unconfirmed_messages: gauge(
     "region",
-    "Messages that were sent but never confirmed in those incidents. They may have arrived.",
+    "Messages that were sent but never confirmed, in incidents of the last hour. They may have arrived.",
   ),
   isthmus_unknown_loss_incidents: gauge(
     "region",
@@ -76,7 +76,7 @@ const PROCESS = {
   isthmus_stale_connections_total: counter("kind", "Connections closed because PINGs were not answered."),
   isthmus_subscriptions: gauge("", "Subscriptions of clients and leaf nodes."),
   isthmus_messages_total: counter("direction", "Messages received and sent on all connections."),
-  isthmus_payload_bytes_total: counter("direction", "Payload bytes of these messages, including headers."),
+  isthmus_payload_bytes_total: counter("direction", "Payload bytes of the messages, including headers."),
   isthmus_routed_messages_total: counter(
     "path",
     "Received messages by the path that routed them: fast, or slow, which takes several times the CPU.",
@@ -87,7 +87,7 @@ const PROCESS = {
   ),
   isthmus_lost_bytes_total: counter(
     "",
-    "Bytes that waited, or that another Isthmus server did not confirm, when their connection was closed.",
+    "Bytes that were pending, or not yet acknowledged by another Isthmus server, when their connection was closed.",
   ),
   isthmus_metrics_left_out: gauge(
     "what",
@@ -98,7 +98,7 @@ const PROCESS = {
 const REGIONS = {
   isthmus_region_up: gauge(
     "region own_region",
-    "1 while a gateway of this other, configured region is connected in both directions, else 0.",
+    "1 while a gateway to this configured remote region is connected in both directions, else 0.",
   ),
   isthmus_region_active: gauge(
     "gateway region",
@@ -136,43 +136,43 @@ const GATEWAYS = {
     LINK,
     "Approximate age of the oldest byte in the send buffer; 0 if it is empty.",
   ),
-  isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, with TLS."),
+  isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, including TLS."),
   isthmus_gateway_sent_plain_bytes_total: counter(
     LINK,
-    "The same before compression, which saves the difference.",
+    "Bytes sent, before compression. Subtract the wire bytes to get the savings.",
   ),
   isthmus_gateway_price_per_gb: gauge(
     "gateway region",
     "Configured price of 1,000,000,000 bytes sent; 0 if there is none.",
   ),
   isthmus_gateway_messages_total: counter(LINK, "Messages of all accounts on this connection."),
-  isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of these messages, including headers."),
+  isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of the messages, including headers."),
   isthmus_gateway_dropped_messages_total: counter(
     "gateway region direction cause",
     "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
   ),
   isthmus_gateway_traffic_class_pending_bytes: gauge(
     "gateway region traffic_class",
-    "Bytes that wait for a slow link, by traffic class (gateway.link.traffic_classes).",
+    "Bytes queued for a slow link, by traffic class (gateway.link.traffic_classes).",
   ),
   isthmus_gateway_traffic_class_pending_age_seconds: gauge(
     "gateway region traffic_class",
-    "Age of the oldest message that waits for a slow link; 0 if none does.",
+    "Age of the oldest message queued for a slow link; 0 if there is none.",
   ),
   isthmus_gateway_traffic_class_dropped_messages_total: counter(
     "gateway region traffic_class account cause",
-    "Messages dropped while they waited for a slow link.",
+    "Messages dropped while queued for a slow link.",
   ),
 } as const;
 
 const TUNNELS = {
   isthmus_tunnel_info: gauge(
     "region server host",
-    "Always 1. `host` is `shared` beside the nats-server `server`, or else `own`.",
+    "Always 1. `host` is `shared` if the tunnel runs on the host of the nats-server `server`, else `own`.",
   ),
   isthmus_tunnel_bypassed: gauge(
     "region server",
-    "1 for each server that this tunnel has seen with a tunnel, and that now runs without one.",
+    "1 for each server that used to have a tunnel and now runs without one.",
   ),
   isthmus_link_deliveries: gauge(
     "from to state hop",
@@ -180,15 +180,18 @@ const TUNNELS = {
   ),
   isthmus_link_delay_seconds: gauge(
     "from to",
-    "Time from our nats-server to the remote one, for the messages that wait longest. Absent if unknown.",
+    "Delay from the local nats-server to the remote one, for the messages that wait longest. Absent if unknown.",
   ),
-  isthmus_link_rtt_seconds: gauge("from to", "Round trip between the two, without the tunnel's queue."),
+  isthmus_link_rtt_seconds: gauge("from to", "Round-trip time, excluding the tunnel's queue."),
   isthmus_link_last_arrival_age_seconds: gauge(
     "from to",
-    "Time since the remote server was last known to read.",
+    "Time since the remote server was last known to have read data.",
   ),
-  isthmus_link_wire_bytes_total: counter("from to", "Bytes on the wire, after compression and with TLS."),
-  isthmus_link_plain_bytes_total: counter("from to", "The same before compression."),
+  isthmus_link_wire_bytes_total: counter(
+    "from to",
+    "Bytes on the wire, after compression and including TLS.",
+  ),
+  isthmus_link_plain_bytes_total: counter("from to", "Bytes sent, before compression."),
   isthmus_link_month_wire_bytes: gauge(
     "from to month",
     "Bytes on the wire in this month (UTC), across restarts.",
@@ -198,7 +201,7 @@ const TUNNELS = {
     "from to month",
     "Cost of the bytes on the wire. Absent without `price_per_gb`.",
   ),
-  isthmus_link_month_saved_cost: gauge("from to month", "The same for the saved bytes."),
+  isthmus_link_month_saved_cost: gauge("from to month", "Cost that compression has saved in this month."),
   isthmus_link_lost_messages_total: counter(
     "from to",
     "Messages that certainly did not arrive, across restarts. `to` is empty if no single link lost them.",
@@ -220,7 +223,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_payload_bytes_total: counter(
     GATEWAY_ACCOUNT,
-    "Payload bytes of these messages, including headers.",
+    "Payload bytes of the messages, including headers.",
   ),
   isthmus_gateway_account_suppressed_messages_total: counter(
     GATEWAY_ACCOUNT,
@@ -228,7 +231,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_sent_wire_bytes_total: counter(
     "gateway region account",
-    "Bytes sent to the remote cluster for the account, after compression and with TLS.",
+    "Bytes sent to the remote cluster for the account, after compression and including TLS.",
   ),
   isthmus_gateway_account_refused_messages_total: counter(
     `${GATEWAY_ACCOUNT} rule`,
@@ -236,7 +239,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_refused_queue_messages_total: counter(
     GATEWAY_ACCOUNT,
-    "Those that a tunnel has denied after a queue group was chosen. No other member gets them.",
+    "Messages that a tunnel denied after a queue group was chosen. No other member receives them.",
   ),
   isthmus_gateway_account_refused_interest_total: counter(
     "gateway region account",
@@ -276,9 +279,9 @@ const LEAFS = {
   isthmus_leaf_messages_total: counter(`${LEAF} direction`, "Messages received and sent."),
   isthmus_leaf_payload_bytes_total: counter(
     `${LEAF} direction`,
-    "Payload bytes of these messages, including headers.",
+    "Payload bytes of the messages, including headers.",
   ),
-  isthmus_leaf_sent_wire_bytes_total: counter(LEAF, "Bytes written to the connection, with TLS."),
+  isthmus_leaf_sent_wire_bytes_total: counter(LEAF, "Bytes written to the connection, including TLS."),
   isthmus_leaf_compression_bytes_total: counter(
     `${LEAF} direction side`,
     "Bytes on compressed links: plain before compression, wire after compression.",
@@ -289,15 +292,15 @@ const LEAFS = {
   ),
   isthmus_leaf_traffic_class_pending_bytes: gauge(
     `${LEAF} traffic_class`,
-    "Bytes that wait for a slow link, by traffic class (leafnodes.link.traffic_classes).",
+    "Bytes queued for a slow link, by traffic class (leafnodes.link.traffic_classes).",
   ),
   isthmus_leaf_traffic_class_pending_age_seconds: gauge(
     `${LEAF} traffic_class`,
-    "Age of the oldest message that waits for a slow link; 0 if none does.",
+    "Age of the oldest message queued for a slow link; 0 if there is none.",
   ),
   isthmus_leaf_traffic_class_dropped_messages_total: counter(
     `${LEAF} traffic_class cause`,
-    "Messages dropped while they waited for a slow link.",
+    "Messages dropped while queued for a slow link.",
   ),
   isthmus_leaf_refused_messages_total: counter(LEAF, "Received messages that permissions denied."),
   isthmus_leaf_closed_total: counter(
