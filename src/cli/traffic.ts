@@ -122,7 +122,7 @@ function linkLines({ links }: Trafficz, limit: number, columns: number): string[
 
 function rowLines({ rows }: Trafficz, limit: number, columns: number): string[] {
   if (rows.length === 0)
-    return ["no such messages in this time; names of regions and accounts are case-sensitive"];
+    return ["no matching messages in this period; names of regions and accounts are case-sensitive"];
   const shown = chosenRows(rows, limit);
   const cost = shown.some((row) => row.cost !== undefined) ? "COST" : "";
   const heads = ["LINK", "ACCOUNT", "SUBJECTS", "VERDICT", "MESSAGES", "BYTES", "SHARE", cost];

@@ -137,7 +137,7 @@ export const REQUESTS: readonly MonitorRequest[] = [
     return new HttpResponse(yield* jsonInSlices(historyz(source, options), 0), JSON_TYPE);
   }),
   endpoint({ path: "/trafficz", title: "Traffic by subject" }, TRAFFICZ_OPTIONS, trafficz),
-  endpoint({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
+  endpoint({ path: "/explainz", title: "Who receives a subject" }, EXPLAINZ_OPTIONS, explainz),
 
   // The following endpoints belong to JetStream or the Go runtime, so their responses are empty.
   endpoint({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),

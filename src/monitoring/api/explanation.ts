@@ -142,7 +142,7 @@ function regionRow(name: string, gateways: readonly ExplainedRegion[]): Explanat
     interest +
     trafficClass +
     serversText(name, gateways);
-  const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
+  const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} per million messages`;
   return {
     text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,
     cells: [name, sends ? "sends" : "does not send", mode, why, sizeText(bytes), price],

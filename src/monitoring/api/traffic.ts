@@ -108,7 +108,7 @@ export function uncountedText({ active, missing = [], without_tunnel: plain = []
   if (active !== undefined)
     return `This server is a standby: ${active} forwards and counts the messages now.`;
   return [
-    missing.length === 0 ? "" : `Not counted, since they give no answer: ${namesText(missing)}.`,
+    missing.length === 0 ? "" : `Not counted, because they do not respond: ${namesText(missing)}.`,
     plain.length === 0 ? "" : `Counted only where it reaches a tunnel: the traffic of ${namesText(plain)}.`,
   ]
     .join(" ")

@@ -132,7 +132,7 @@ function Controls(): JSX.Element {
       <button type="button" aria-pressed={live.isPaused} onClick={() => live.pause(!live.isPaused)}>
         {live.isPaused ? "Resume" : "Pause"}
       </button>
-      <button type="button" onClick={change} aria-label={`Colours: ${theme}. Change to ${next}`}>
+      <button type="button" onClick={change} aria-label={`Theme: ${theme}. Change to ${next}`}>
         <span aria-hidden="true">{theme === "auto" ? "◐" : theme === "light" ? "☀" : "☾"}</span> {theme}
       </button>
     </div>

@@ -161,7 +161,7 @@ function TunneledPanel({ connections }: { connections: readonly TunneledConnecti
         columns={TUNNELED}
         rows={connections}
         keyOf={({ connection }) => String(connection.cid)}
-        empty="No connection passes this tunnel now."
+        empty="No connections use this tunnel now."
       />
     </section>
   );
@@ -173,8 +173,8 @@ const DROPS_SHOWN = 20;
 const TRAFFIC_CLASSES: readonly Column<NonNullable<TrafficClassFields["traffic_classes"]>[number]>[] = [
   { title: "Class", cell: ({ name }) => <Name text={name} /> },
   figure("Priority", ({ priority }) => String(priority)),
-  figure("Waiting messages", ({ pending_msgs }) => count(pending_msgs)),
-  figure("Waiting bytes", ({ pending_bytes }) => bytes(pending_bytes)),
+  figure("Queued messages", ({ pending_msgs }) => count(pending_msgs)),
+  figure("Queued bytes", ({ pending_bytes }) => bytes(pending_bytes)),
   figure("Oldest", ({ pending_msgs, pending_age_ms }) =>
     duration(pending_msgs === 0 ? null : pending_age_ms),
   ),
@@ -182,7 +182,7 @@ const TRAFFIC_CLASSES: readonly Column<NonNullable<TrafficClassFields["traffic_c
 
 const CAUSES: Readonly<Record<TrafficClassDrop["cause"], string>> = {
   max_age: "waited longer than max_age",
-  max_pending: "more than max_pending or max_backlog waited",
+  max_pending: "exceeded max_pending or max_backlog",
   closed: "the connection ended",
   unconfirmed: "sent but unconfirmed, so they may have arrived",
 };
@@ -205,7 +205,7 @@ function TrafficClassesPanel({
     <section class="panel" aria-label="Traffic classes">
       <div class="bar">
         <h3>Traffic classes</h3>
-        <span class="quiet">messages that wait for this link</span>
+        <span class="quiet">messages queued for this link</span>
       </div>
       <Table
         label="Traffic classes"

@@ -65,7 +65,7 @@ export function MapPage(): JSX.Element {
           {status.regions.length > 1 ? (
             <HistoryCharts name="regions" sum="between regions" />
           ) : (
-            <HistoryCharts name="total" sum="in all" />
+            <HistoryCharts name="total" sum="in total" />
           )}
           {links.length > 0 ? (
             <LinkTable cards={peers} history={history} />

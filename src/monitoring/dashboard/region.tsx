@@ -72,7 +72,7 @@ export function RegionServers(props: {
         .map(({ key, name, cluster, state, why }) => (
           <span key={key} class="member" title={why}>
             <StateIcon state={state} />
-            <Name text={name === cluster ? "not met yet" : name} />
+            <Name text={name === cluster ? "not seen yet" : name} />
             <span class="role">
               {state === "up" ? connectedText(name) : LINK_STATES[state].toLowerCase()}
             </span>

@@ -57,7 +57,7 @@ export function Matrix({ superCluster: { regions, links } }: { superCluster: Sup
           </span>
         ))}
         <span>
-          Each link has its delay, the hop at fault, and its rate; ≥ if some servers are not counted.
+          Each link shows its delay, the hop at fault, and its rate; ≥ if some servers are not counted.
         </span>
       </p>
     </section>

@@ -61,7 +61,7 @@ function Price(): JSX.Element {
   }, [live, price, isValid]);
   return (
     <>
-      {!isValid && <span class="why">Write a number, such as 0.02.</span>}
+      {!isValid && <span class="why">Enter a number, such as 0.02.</span>}
       <Field label="Price per GB" value={text} hint="as configured" onValue={setText} />
     </>
   );

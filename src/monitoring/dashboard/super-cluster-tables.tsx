@@ -103,7 +103,7 @@ export function DeliveriesPanel({ deliveries }: { deliveries: readonly Delivery[
         columns={DELIVERIES}
         rows={deliveries}
         keyOf={(delivery) => deliveries.indexOf(delivery)}
-        empty="No connection passes this tunnel now."
+        empty="No connections use this tunnel now."
       />
     </section>
   );

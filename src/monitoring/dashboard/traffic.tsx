@@ -81,7 +81,7 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
         />
         <Choice label="Direction" value={direction} choices={allOr(DIRECTIONS)} onValue={setDirection} />
         <Choice label="Verdict" value={verdict} choices={allOr(VERDICTS)} onValue={setVerdict} />
-        <Field label="Account" value={account} hint="its whole name" onValue={setAccount} />
+        <Field label="Account" value={account} hint="full name" onValue={setAccount} />
       </div>
       {error !== "" && <p class="trouble">{error}</p>}
       <Totals found={response} link={regions.find(({ name }) => name === region)} />
@@ -193,7 +193,7 @@ function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRowsProps
         keyOf={subjectKeyOf}
         sort={sort}
         onSort={onSort}
-        empty={response === null ? error || "Loading …" : "No such messages in this time."}
+        empty={response === null ? error || "Loading …" : "No matching messages in this period."}
       />
     </section>
   );

@@ -56,12 +56,12 @@ function whyUnknown({ tunnel, accounts }: TunnelCore, account: string): string |
   if (accountNames !== null) return accountNames.includes(account) ? null : "does not exist";
   // With an operator, a nats-server loads an account only when it is used.
   if (isAccountKey(systemAccount))
-    return isAccountKey(account) ? null : "is no public key; with an operator, see nsc list accounts";
+    return isAccountKey(account) ? null : "is not a public key; in operator mode, see nsc list accounts";
   // Since 2.9, a nats-server names each of its accounts when a gateway connects.
   const ready = [...tunnel.connections].filter((connection) => connection.ready);
   const id = accounts.idOf(account);
   if (ready.length === 0 || (id !== 0 && ready.some(({ relay }) => relay.accounts.all.has(id)))) return null;
-  return "is unknown: no nats-server has named it to this tunnel";
+  return "is unknown: no nats-server has announced it to this tunnel";
 }
 
 function explainRegion(

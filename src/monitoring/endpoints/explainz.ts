@@ -153,7 +153,9 @@ function senderOf(core: Core, account: number, name: string): LeafSession | null
   const named = links.find(({ remoteName }) => remoteName === name);
   if (named !== undefined) return named;
   const where = `account ${core.accounts.text(account)}`;
-  throw new QueryError(`no leaf node ${JSON.stringify(name)} is connected in ${where}; /leafz has the names`);
+  throw new QueryError(
+    `no leaf node ${JSON.stringify(name)} is connected in ${where}; /leafz lists the names`,
+  );
 }
 
 function leadsToHub(link: LeafSession): boolean {

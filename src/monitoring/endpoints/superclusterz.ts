@@ -10,7 +10,7 @@ import { TRAFFIC_FILTERS } from "./trafficz.ts";
 const price = parsed(text("price"), (given) => {
   if (given === "") return undefined;
   if (/^\d{1,6}(?:\.\d{1,9})?$/.test(given)) return Number(given);
-  throw new QueryError(`Invalid price ${JSON.stringify(given)}: write the price of one GB, such as 0.02`);
+  throw new QueryError(`Invalid price ${JSON.stringify(given)}: use the price per GB, such as 0.02`);
 });
 
 export const SUPERCLUSTERZ_OPTIONS = declared({ price });

@@ -30,7 +30,7 @@ function oneOf<Value extends string, const Absent extends string>(
   return parsed(text(name), (given) => {
     const value = given === "" ? absent : values.find((each) => each === given);
     if (value !== undefined) return value;
-    throw new QueryError(`Invalid ${name} ${JSON.stringify(given)}: write one of ${values.join(", ")}`);
+    throw new QueryError(`Invalid ${name} ${JSON.stringify(given)}: use one of ${values.join(", ")}`);
   });
 }
 

@@ -33,7 +33,7 @@ const REFUSED_MILLIS: Millis = 60_000;
 /** The failures that are caused by this tunnel's configuration, and so do not mean that the server is
  *  missing. */
 export const UNASKED = {
-  password: "it runs a tunnel, but this one has no password for its address",
+  password: "it runs a tunnel, but this tunnel has no password for its address",
   name: "it answers, but this tunnel does not know the host name in its certificate",
 };
 

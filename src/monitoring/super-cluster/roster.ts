@@ -339,7 +339,13 @@ function distinct<T extends ResponseHeader>(
   // Assume that each failed address without a name belongs to one of the `unseen` servers. Skip that many
   // servers, so that none is listed twice.
   const named = unseen.slice(unnamed.length, REGION_URL_MAX).map((name) => {
-    return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
+    return {
+      region,
+      name,
+      address: "",
+      failure: "it is not reachable at any address of its region",
+      isSilent: false,
+    };
   });
   return [
     ...byName.values(),

@@ -278,7 +278,7 @@ describe("interest", () => {
     const [us, eu] = [wanting(server, "us"), wanting(server, "eu")];
     us.send(...subjects(1_000));
     server.wait(120_000);
-    expect(reasons(server)).toEqual([expect.stringContaining("only a new connection brings")]);
+    expect(reasons(server)).toEqual([expect.stringContaining("until the next reconnect")]);
     reload(server, { interestBytes, memoryBytes: 1_024 * MIB });
     expect(us.session.closing).toBeNull();
     reload(server, { interestBytes: 2 * MIB });

@@ -138,10 +138,10 @@ describeInBrowser("the page", () => {
     const brightness = (): Promise<number> =>
       page.evaluate("Number(/\\d+/.exec(getComputedStyle(document.body).backgroundColor)[0])");
     expect(await brightness()).toBeLessThan(60);
-    await page.getByRole("button", { name: /^Colours: auto/ }).click();
+    await page.getByRole("button", { name: /^Theme: auto/ }).click();
     expect(await brightness()).toBeGreaterThan(200);
     await page.reload();
-    await page.getByRole("button", { name: /^Colours: light/ }).click();
+    await page.getByRole("button", { name: /^Theme: light/ }).click();
     expect(await brightness()).toBeLessThan(60);
   });
 

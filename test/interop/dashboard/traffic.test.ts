@@ -92,7 +92,7 @@ describeInBrowser("the traffic page", () => {
     await asked;
     await page.getByRole("region", { name: "Sent" }).waitFor({ state: "detached" });
     await page.getByLabel("Direction").selectOption("outbound");
-    await page.getByText("No such messages").waitFor();
+    await page.getByText("No matching messages").waitFor();
     expect(complaints).toEqual([]);
   });
 
@@ -125,7 +125,7 @@ describeInBrowser("the traffic page", () => {
       expect(await page.getByRole("tabpanel").textContent()).not.toContain("\u202E");
       expect(await tooWide(page)).toEqual([]);
       await page.goto(`${page.url()}/${encodeURIComponent(names[1]! + names[3]!)}`);
-      await page.getByText("No such messages").waitFor();
+      await page.getByText("No matching messages").waitFor();
       expect(await page.locator("#app script, #app img").count()).toBe(0);
       expect([await page.evaluate("globalThis.pwned ?? null"), await tooWide(page), complaints]).toEqual([
         null,

@@ -69,5 +69,5 @@ test("each account has the bytes that it sent to a nats-server, and their cost",
   expect(costs[0]!).toBeWithin(300, 320);
   expect(costs[1]!).toBeWithin(100, 110);
   const explained = await isthmus("explain", "SHOP", "orders", "--size", "1000", "--url", url);
-  expect(explained.out).toMatch(/^ +PEER .* 1030000 for a million messages$/m);
+  expect(explained.out).toMatch(/^ +PEER .* 1030000 per million messages$/m);
 });

@@ -141,7 +141,12 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     await world.member("WEST").kill();
     const { regions } = await lists(east, ["west! account down Dial Failed APP,BILLING"], 10_000);
     expect(regions[1]).toMatchObject({ link: "up", report: { accounts: 2, accounts_up: 0 } });
-    await explains(east, "APP", "orders.eu", /that region has lost its cluster in this account: Dial Failed/);
+    await explains(
+      east,
+      "APP",
+      "orders.eu",
+      /that region is disconnected from its cluster in this account: Dial Failed/,
+    );
     await explains(active, "APP", "orders.eu", /the link to the cluster is down/);
     // The warning is for the restart of the cluster in an earlier test.
     const alerts = ["critical IsthmusOutage west", "warning IsthmusLossUnknown west"];
@@ -276,7 +281,7 @@ describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
       await until("all accounts are connected", isUp, 60_000);
       await world.member("WEST").kill();
       await lists(east, ["west! account down Dial Failed 1000 accounts"]);
-      await explains(east, accounts.at(-1)!, "orders.eu", /that region has lost its cluster/);
+      await explains(east, accounts.at(-1)!, "orders.eu", /that region is disconnected from its cluster/);
     } finally {
       await world.close();
     }

@@ -182,7 +182,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
       "--admin",
       pathOf(standby, ".sock"),
     );
-    expect(explained.out).toContain("this name stands for another account");
+    expect(explained.out).toContain("this name refers to a different account");
   });
 
   test("the account crosses when the file is corrected, and no other account notices", async () => {

@@ -23,7 +23,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
     await server.edit(withGateway({ authorization: { user: "gateway", password: "the-next-password" } }));
     await tunnel.restart();
     const { reason } = await untilProblem(tunnel, "restart pending");
-    expect(reason).toBe("the changes of gateway.authorization in nats.conf are not in use yet");
+    expect(reason).toBe("the changes to gateway.authorization in nats.conf are not in use yet");
 
     await tunnel.kill();
     await Bun.write(server.file, "gateway { name: ");

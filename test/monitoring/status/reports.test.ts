@@ -297,7 +297,7 @@ describe("the list of all regions", () => {
   test("has a region that only connects to us, and one entry for all that are not listed", () => {
     const { server, status } = receiving([]);
     server.inbound("C", { gateway_urls: [] });
-    const reason = "C connects to this server, which has no address of it";
+    const reason = "C connects to this server, which has no address for it";
     expect(status().problems).toMatchObject([{ kind: "region down", reason, critical: true }]);
     for (let i = 0; i < 50; i++) server.inbound(`D${i}`);
     expect(status().problems).toMatchObject([{ reason: `${reason}; 51 unlisted regions are down` }]);

@@ -41,7 +41,7 @@ export function faultOfConnection(
  *  late, which makes healthy peers appear slow or silent. */
 function ownOverload({ tunnel }: AdmittedOutbound, millis: Millis, now: Millis): DeliveryFault | null {
   if (now - tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
-  const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
+  const reason = `this tunnel is short of CPU, and delays messages by ${secondsText(millis)}`;
   return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
 }
 
@@ -68,7 +68,7 @@ export function justUnfrozen(
 /** Returns the fault for a freeze that has ended. Like failoverFault(), it sets no `since`, because an
  *  operator would mistake the entry's age for the fault's duration. */
 export function freezeFault({ millis }: { millis: Millis }): DeliveryFault {
-  const reason = `this tunnel did not run for ${secondsText(millis)}, and passed no message meanwhile`;
+  const reason = `this tunnel did not run for ${secondsText(millis)}, and forwarded no messages in that time`;
   return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason };
 }
 
@@ -78,7 +78,7 @@ export function failoverFault(
 ): DeliveryFault {
   const about = printableName(server);
   const pause = `messages to ${region} paused for ${secondsText(endedAt - since)}`;
-  const reason = `${pause}, until their connection had left ${about}: ${why}`;
+  const reason = `${pause}, until their connection failed over from ${about}: ${why}`;
   return { state: "late", hop: suspect, kind: "recent failover", about, reason };
 }
 
@@ -183,7 +183,7 @@ function symptomOf(
   const isHandshakeLost =
     SILENT_HANDSHAKE.test(failover.dialFailure?.why ?? "") && dialed.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
-  if (!isHeardFrom(tunnel, region)) return "the network passes nothing";
+  if (!isHeardFrom(tunnel, region)) return "no packets get through";
   return `connections from ${region} still work, so a firewall may be blocking the gateway port there`;
 }
 
@@ -217,7 +217,7 @@ function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
       ? `${messages} messages for ${region} were dropped${topTalkerText([queue])}`
       : `in account ${printableName(overdue.account)}, ${overdue.flow} wait for ${secondsText(overdue.waitedMillis)}`;
   const isLossy = (connection.dialed.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
-  const reason = `the link to ${region} is slower than messages come: ${effect}`;
+  const reason = `the link to ${region} is too slow for its traffic: ${effect}`;
   const cause = causeOfDelay(connection, effect, isLossy, now) ?? tooSlow(region, "WAN", reason);
   return { ...cause, since: lossSince ?? overdue!.since };
 }
@@ -251,9 +251,7 @@ function remoteOverload(
 ): DeliveryFault {
   const about = serverNameOf(connection.dialed);
   const cause =
-    part === "server"
-      ? `the nats-server ${about} reads slowly`
-      : `the tunnel of ${about} lacks processor time`;
+    part === "server" ? `the nats-server ${about} reads slowly` : `the tunnel of ${about} is short of CPU`;
   return {
     state: "late",
     hop: `remote ${part}`,

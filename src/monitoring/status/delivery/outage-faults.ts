@@ -60,7 +60,7 @@ export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   if (cluster.state === "connected" || (everConnected && outage.attempts < 2)) return null;
   if (connections.values().some(({ ready, direction }) => ready && direction === "outbound")) return null;
   if (host.now() - load.overloadedAt < SILENT_MILLIS) {
-    const reason = "this tunnel lacks processor time, so that its dials time out";
+    const reason = "this tunnel is short of CPU, so its connection attempts time out";
     return { state: "stopped", hop: "local tunnel", kind: "tunnel overloaded", reason };
   }
   // A tunnel on the same host as its nats-server knows nothing about the rest of the cluster.

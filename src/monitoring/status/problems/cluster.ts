@@ -19,7 +19,8 @@ function* importsNotRead({ leafs, gateways, inspector }: Core): Iterable<Found> 
   if (leafs === null || gateways === null || leafs.options.clusterHasNoImports) return;
   const isSidecar = leafs.remotes.all.some(({ options }) => !options.disabled && forwardsAsSpoke(options));
   if (!isSidecar || inspector.remote !== null) return;
-  const reason = "no remote has inspect, so imported events arrive twice, and imported services run twice";
+  const reason =
+    "no remote has inspect: true, so imported events arrive twice, and imported services run twice";
   yield { kind: "imports not read", reason };
 }
 

@@ -4,79 +4,80 @@ import type { Problem } from "../../api/shapes/servers.ts";
 
 export const REMEDIES = {
   "name conflict":
-    "name the sidecars of a cluster region/1 and region/2; if they are beside two clusters, remove the leaf " +
-    "nodes that join those",
-  "third server": "stop it: a region has two sidecars",
+    "name the sidecars of a cluster region/1 and region/2; if they serve two clusters, remove the leaf " +
+    "nodes that join the clusters",
+  "third server": "stop it: a region can have only two sidecars",
   "no active server": "check that a server of this region reaches the cluster",
-  "no standby": "start the other server of this region, or read its problems",
+  "no standby": "start the other server of this region, or check its status",
   "cluster partitioned": "check the routes between the nats-servers",
   "standby hidden":
     "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
   "yields damped":
-    "find out why the active server loses this region or account; isthmus yield changes the roles at once",
-  "region down": "check that its servers run and respond, and the network between the regions",
+    "find out why the active server keeps losing this region or account; isthmus yield switches roles immediately",
+  "region down":
+    "check that its servers are running and responding, and check the network between the regions",
   "region missing":
-    "check that its servers run and reach this region; if it was removed for good, run isthmus dismiss with its name",
-  "server down": "check that it runs and responds, and the network between the servers",
+    "check that its servers are up and can reach this region; if it was removed for good, run isthmus dismiss with its name",
+  "server down": "check that it is up and responds, and check the network path to it",
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
-  "cluster down": "check that the nats-servers in gateway.tunnel.urls run and respond",
-  "local server down": "check that the nats-server of that host runs, and with the tunnel's file",
+  "cluster down": "check that the nats-servers in gateway.tunnel.urls are reachable",
+  "local server down": "check that the nats-server on that host is up and uses the tunnel's file",
   "server not responding":
     "check if that nats-server is frozen or its host is out of memory or disk, and restart it if it does not recover",
-  "server overloaded": "give that nats-server more processor time or less work; its log may name the cause",
+  "server overloaded": "give that nats-server more CPU or less work; its log may name the cause",
   "tunnel not responding":
-    "check if that tunnel, or a proxy before it, is frozen, and restart it if it does not recover",
-  "tunnel overloaded": "give that tunnel more processor time: check its CPU limit and the load of its host",
+    "check if that tunnel, or a proxy in front of it, is frozen, and restart it if it does not recover",
+  "tunnel overloaded": "give that tunnel more CPU: check its CPU limit and the load of its host",
   "tunnel at capacity":
     "check its CPU limit and the load of its host; if it has a whole core, spread the traffic over more servers",
   "tunnel was frozen":
-    "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
-  "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
+    "check if its host was paused, swapping or short of CPU; this entry clears after a minute",
+  "recent failover": "check that server, its tunnel and their host; this entry clears after a minute",
   "no failover":
-    "raise gateway.budget.memory if the reason names it, and restart this tunnel; fewer remote subscriptions may end it too",
+    "raise gateway.budget.memory if it is named above, and restart this tunnel; fewer remote subscriptions may also help",
   "old remote server": "upgrade the nats-servers of that region to 2.9 or later",
   "route stalled":
-    "check that the nats-server there responds, and the network and firewalls inside the cluster",
+    "check that the other nats-server responds, and check the network and firewalls inside the cluster",
   "route too slow":
-    "check the bandwidth and the packet loss inside the cluster, and the load of the nats-server there",
+    "check the bandwidth and the packet loss inside the cluster, and the load of the other nats-server",
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
-  "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
+  "backlog full": "reduce that account's traffic, give the link more bandwidth, or raise max_backlog",
   "server missing":
     "start its nats-server and its tunnel; if it was removed for good, run isthmus dismiss with its name",
   bypass:
-    "isthmus status on that host gives the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
+    "isthmus status on that host shows the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
   "server silent":
     "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its port; if it is gone, run isthmus dismiss",
   "server not asked":
-    "give it a gateway address of its own, list that with its login in gateways, or run isthmus status on its host",
+    "give it its own gateway address and list that address in gateways with credentials, or run isthmus status on its host",
   "accounts differ":
-    "give all nats-servers of the cluster the same accounts, and restart one that has lacked an account",
+    "give all nats-servers of the cluster the same accounts, and restart any that was missing an account",
   "region without entry":
-    "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
+    "add it to gateway.gateways in nats.conf, or, for tunnels on dedicated hosts, in their files with its tunnel_port",
   "system account unknown":
-    "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
+    "set gateway.tunnel.system_account to the nats-servers' system account (its public key in operator mode), and restart",
   "untested nats-server":
-    "upgrade Isthmus, or write gateway.link.fair_queue: true if you accept that messages might be reordered",
+    "upgrade Isthmus, or set gateway.link.fair_queue: true if you accept that messages might be reordered",
   "link congested":
-    "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
+    "other accounts keep their share; reduce this account's traffic, give the link more bandwidth, or change link.weights",
   "queue messages denied":
     "let the queue group subscribe only to subjects that may cross, or give each region a group of its own",
-  "account down": "check that the nats-servers run and respond, and read their log",
+  "account down": "check that the nats-servers are up and respond, and read their logs",
   "account unmatched":
-    "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
+    "spell it as the other regions do, add it there, or keep it local by leaving it out of accounts in gateway.gateways",
   "service not shared":
-    "add this account and the import in the other regions; if they need no responder of this region, " +
+    "add this account and the import in the other regions; if they do not need this region's responders, " +
     "remove this account's remote",
   "account differs":
     "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
-    "write other_operator: true in its entry",
+    "set other_operator: true in its entry",
   "rules differ":
-    "give the region's servers the same rules in gateway.gateways, and reload; this shows until both have reloaded",
+    "give the region's servers the same rules in gateway.gateways, and reload; this entry clears when all have reloaded",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
-  "hubs not joined": "write hub: true in the remotes for the nats-servers of this region",
+  "hubs not joined": "set hub: true in the remotes for the nats-servers of this region",
   "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
   "no progress":
@@ -85,35 +86,35 @@ export const REMEDIES = {
     "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
   "backlog high":
-    "let that account send less, give the link more bandwidth, or raise max_backlog; at the limit, it loses messages or senders are paused",
+    "reduce that account's traffic, give the link more bandwidth, or raise max_backlog; at the limit, messages are dropped or senders are paused",
   "send buffer":
-    "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",
+    "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times the bandwidth-delay product",
   "receive window":
     "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
   "packet loss":
     "allow BBR (modprobe tcp_bbr; docs/guide/networks.md has the sysctls), and restart this server",
   "slow round trip":
-    "look for a full queue on the path, and set link.max_rate below its bandwidth; or one of the two servers is overloaded",
+    "look for a full queue on the path, and set link.max_rate below its bandwidth; also check the load of both servers",
   loop: "remove one of the two paths: the gateways or leaf nodes between the clusters, or the account from the sidecars",
   "gateways beside sidecars":
-    "remove the gateway block from these nats-servers and restart them, or write disabled: true in the sidecars' remotes",
+    "remove the gateway block from these nats-servers and restart them, or set disabled: true in the sidecars' remotes",
   "cluster has gateways":
     "if the sidecars reach the same clusters under other names, messages arrive twice: remove one of the two paths",
   "equal JetStream domains":
     "give the nats-servers of each region a jetstream.domain of their own, and restart them",
   "rule stops traffic":
-    "compare the rule with the subjects in isthmus traffic --period hour; if the rule is intended, this entry ends after 15 minutes",
+    "compare the rule with the subjects in isthmus traffic --period hour; if the rule is intended, this entry clears after 15 minutes",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
   "message too large":
-    "raise max_payload in the receiving cluster and restart it; a get's response is a third larger than the stored message",
+    "raise max_payload in the receiving cluster and restart it; a JetStream get response is a third larger than the stored message",
   "over budget":
-    "if it needs so much for a good reason, raise the named key: in the region's entry, if that has a budget",
+    "if this usage is expected, raise the named limit (in the region's entry, if that has its own budget)",
   "imports not read":
-    "add a remote with inspect: true and a system account user; if no account has imports, write " +
+    "add a remote with inspect: true and a system account user; if no account has imports, set " +
     "leafnodes.cluster_has_no_imports: true",
   "imports unknown":
-    "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
+    "give the inspect remote a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
   "import too wide":
     "import a stream or bucket by name, or a deliver or inbox prefix that nothing else uses, such as from-shop.>",
@@ -125,7 +126,7 @@ export const REMEDIES = {
   "mapping applied twice": "map to subjects that no mapping has as its source, or use gateways with tunnels",
   "equal JetStream names":
     "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
-  "latency not tracked": "measure in the requester, or use gateways with tunnels",
+  "latency not tracked": "measure latency in the requester, or use gateways with tunnels",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",
   "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
@@ -154,8 +155,8 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
-  [/nats-server keeps no connection/, "check that this nats-server runs and responds, and read its log"],
-  [/^Dial Failed.*own gateway port/, "let the firewalls on the way pass the gateway port of that region"],
+  [/nats-server keeps no connection/, "check that this nats-server is up and responds, and read its log"],
+  [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
   [
@@ -176,7 +177,7 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^Dial Failed.*i\/o timeout/,
-    "the address does not answer: check that its machine runs, and the firewalls and routes on the way",
+    "the address does not answer: check that its host is up, and check the firewalls and routes along the path",
   ],
 ];
 

@@ -10,7 +10,7 @@ import type { Found } from "./kinds.ts";
 /** How long a problem is shown after a message was dropped. */
 const RECENT_MILLIS: Millis = 60_000;
 
-const LACKS_INTEREST = "only a new connection brings the refused interest";
+const LACKS_INTEREST = "the refused interest is missing until the next reconnect";
 
 export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudgets];
 
@@ -91,12 +91,12 @@ function* refusedSubscriptions({ leafs, accounts }: AnyCore): Iterable<Found> {
     const refusedCount = refusedInterest?.count ?? 0;
     const account = accounts.text(session.account);
     if (refusedCount > 0) {
-      const reason = `"${remoteName}" has refused ${refusedCount} subscriptions, whose messages stay there`;
+      const reason = `"${remoteName}" has refused ${refusedCount} subscriptions, so their messages are not forwarded`;
       yield { kind, account, about: "by the cluster", reason };
     }
     if (ignoredInterestCount > 0) {
       const fact = `this server had no room for ${ignoredInterestCount} subscriptions of "${remoteName}"`;
-      yield { kind, account, about: "by this server", reason: `${fact}; only a new connection brings them` };
+      yield { kind, account, about: "by this server", reason: `${fact}; they are missing until a reconnect` };
     }
   }
 }

@@ -55,7 +55,7 @@ function* clusterGateways(core: Core): Iterable<Found> {
     const fact = `the cluster has its own gateway connection to "${gateway}", at ${servers.sort().join(", ")}`;
     if (region === undefined) yield { kind: "cluster has gateways", about: gateway, reason: fact };
     else {
-      const reason = `${fact}, so messages arrive twice or circle`;
+      const reason = `${fact}, so messages arrive twice or loop`;
       yield { kind: "gateways beside sidecars", about: region, reason };
     }
   }
@@ -84,7 +84,7 @@ function* ownRegion(core: Core): Iterable<Found> {
   const { name: about, active, presence, standbys, servers } = pair.status;
   if (active === "") yield { kind: "no active server", about, reason: "no server is active" };
   else if (presence === "lost")
-    yield { kind: "cluster partitioned", about, reason: "the cluster seems to be cut in two" };
+    yield { kind: "cluster partitioned", about, reason: "the cluster appears to be partitioned" };
   else if (presence === "hidden") {
     const reason = "the standby does not see the active server at the cluster";
     yield { kind: "standby hidden", about, reason };
@@ -105,7 +105,7 @@ function* thirdServer({ pair }: Core): Iterable<Found> {
   yield {
     kind: "third server",
     about,
-    reason: `"${about}" is a third server of this region, and stays out`,
+    reason: `"${about}" is a third server of this region, and is not used`,
   };
 }
 
@@ -130,7 +130,7 @@ function* gatewaysDown(core: Core): Iterable<Found> {
     const remote = down.find(({ name }) => regionOf(name) === about);
     const oneWay = gateways.some((name) => core.remotes?.all.has(name))
       ? `${about} does not connect to this server, so its messages do not arrive`
-      : `${about} connects to this server, which has no address of it`;
+      : `${about} connects to this server, which has no address for it`;
     const { reason, ...outage } = remote === undefined ? { reason: oneWay } : outageOf(core, remote);
     const more = configured || unlisted.length === 1 ? "" : `; ${unlisted.length} unlisted regions are down`;
     yield { kind: "region down", ...outage, about, reason: reason + more };
@@ -193,7 +193,7 @@ function credentials({ options, world }: Core): Iterable<Found> {
 function* loops(core: Core): Iterable<Found> {
   if (hasGatewaysBeside(core)) return;
   for (const { account, gateway: about } of core.failover.conflicts.unfenced(core.now())) {
-    const reason = `leaf nodes or gateways also join this cluster to that of "${about}", so messages circle`;
+    const reason = `leaf nodes or gateways also join this cluster to that of "${about}", so messages loop`;
     yield { kind: "loop", account, about, reason };
   }
 }

@@ -58,18 +58,18 @@ export function* selfCheckProblems(
   }
   for (const { region: about, direction, account, before, after, since } of stoppedTraffic) {
     const which = `its messages ${direction === "outbound" ? "to" : "from"} ${about}`;
-    const rates = `from ${before.toFixed(1)} to ${after.toFixed(1)} a second`;
-    const reason = `${which} have fallen ${rates} since a reload has narrowed the rules`;
+    const rates = `from ${before.toFixed(1)} to ${after.toFixed(1)} per second`;
+    const reason = `${which} have fallen ${rates} since a reload tightened the rules`;
     yield { kind: "rule stops traffic", account, about, reason, since: timeText(clock, since) };
   }
   if (waitingKeys.length > 0) {
-    const reason = `the changes of ${waitingKeys.join(", ")} in nats.conf are not in use yet`;
+    const reason = `the changes to ${waitingKeys.join(", ")} in nats.conf are not in use yet`;
     yield { kind: "restart pending", reason };
   }
   // After a failed reload, skip the checks of the files on disk: "reload failed" already covers them.
   if (running().reloadFailed) return;
   if (unusableFiles.length > 0)
-    yield { kind: "file unusable", reason: `what is on disk cannot be used: ${unusableFiles.join("; ")}` };
+    yield { kind: "file unusable", reason: `the files on disk cannot be used: ${unusableFiles.join("; ")}` };
   const [first, ...more] = pendingChanges;
   if (first === undefined) return;
   const keys = `${first.key}${more.length === 0 ? "" : ` and ${more.length} more`}`;

@@ -57,7 +57,7 @@ function* stalledLeafNodes(core: AnyCore): Iterable<Found> {
     const { isStalled, stalledSince } = session.progress;
     if (!isStalled || !(session instanceof LeafAccepted) || session.lastActivity <= stalledSince) continue;
     const whose = whoseLeaf(core, session);
-    const reason = `the leaf node ${whose.about} is heard from, but does not acknowledge what it is sent`;
+    const reason = `the leaf node ${whose.about} is sending, but does not acknowledge the data sent to it`;
     yield { kind: "leaf node stalled", ...whose, reason, since: timeText(core.world.clock, stalledSince) };
   }
 }
@@ -105,7 +105,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
     yield {
       kind: "link too slow",
       ...whose,
-      reason: `the link to ${whose.about} is slower than messages come: ${effect}${topTalkerText(queues)}`,
+      reason: `the link to ${whose.about} is too slow for its traffic: ${effect}${topTalkerText(queues)}`,
       code: "Link Too Slow",
       ...(since === NEVER ? {} : { since: timeText(core.world.clock, since) }),
     };

@@ -108,7 +108,7 @@ function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
 
 function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
   if (localRegion.withOtherRules.length === 0) return;
-  const reason = `the rules of this tunnel do not hold at ${namesText(localRegion.withOtherRules)}`;
+  const reason = `the rules of this tunnel are not enforced at ${namesText(localRegion.withOtherRules)}`;
   yield { kind: "rules differ", about: localRegion.name, reason };
 }
 
@@ -117,7 +117,7 @@ function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
 function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
   if (localRegion.withOtherAccounts.length === 0) return;
   const others = namesText(localRegion.withOtherAccounts);
-  const reason = `nats.conf lists other accounts than at ${others}, so some messages from other regions are dropped`;
+  const reason = `nats.conf lists different accounts than on ${others}, so some messages from other regions are dropped`;
   yield { kind: "accounts differ", hop: "local server", about: localRegion.name, reason };
 }
 
@@ -162,12 +162,11 @@ function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
       versions.add(printableName(accepted.version));
   }
   for (const about of versions) {
-    const effect =
-      "so its messages wait in one order on a congested link, without traffic classes or weights";
+    const effect = "so its messages share one queue on a congested link, without traffic classes or weights";
     yield {
       kind: "untested nats-server",
       about,
-      reason: `nats-server ${about} is not tested with this Isthmus, ${effect}`,
+      reason: `nats-server ${about} has not been tested with this version of Isthmus, ${effect}`,
     };
   }
 }
@@ -180,7 +179,7 @@ function* atCapacity({ tunnel }: TunnelCore): Iterable<Found> {
 
 function* congestedLinks({ regions, world }: TunnelCore): Iterable<Found> {
   for (const { gateway: about, account, flow, subject, since } of regions.congestedLinks.all.values()) {
-    const reason = `it sends more than the link to ${about} takes, mostly ${flow}${isolationText(account, subject)}`;
+    const reason = `it sends more than the link to ${about} can carry, mostly ${flow}${isolationText(account, subject)}`;
     yield {
       kind: "link congested",
       hop: "WAN",
@@ -214,7 +213,7 @@ function deniedQueueMessages(core: TunnelCore): Iterable<Found> {
       if (state.queueMessageDeniedAt <= since) continue;
       const account = core.accounts.text(state.account);
       const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
-      const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;
+      const reason = `in the last minute, a rule denied ${which} for a queue group, and no other member received them`;
       found.set(`${account} ${about}`, { kind: "queue messages denied", account, about, reason });
     }
   }
