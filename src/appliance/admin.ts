@@ -59,7 +59,7 @@ export class AdminSocket {
       this.server.start(socket, (request) => this.#logCommand(request, log));
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
-      const remedy = code === "ENOENT" ? "; create its folder, or write admin: auto" : "";
+      const remedy = code === "ENOENT" ? "; create its directory, or set admin: auto" : "";
       throw new Error(`Error opening the admin socket: ${message}${remedy}`);
     } finally {
       process.umask(umask);
@@ -92,8 +92,8 @@ export function socketPathOf(socket: string): string {
   if (socket !== "auto") return socket;
   const found = autoSocketPath();
   if (found !== undefined) return found;
-  const folders = `neither ${dirname(SERVICE_SOCKET)} nor the home folder is writable`;
-  throw new Error(`admin: auto has no folder, because ${folders}; write the path of the socket instead`);
+  const folders = `neither ${dirname(SERVICE_SOCKET)} nor the home directory is writable`;
+  throw new Error(`admin: auto cannot create a socket, because ${folders}; set admin to a path instead`);
 }
 
 /** The path of `admin: auto`; undefined if this user may write to none of the default folders. */

@@ -277,7 +277,7 @@ export class IsthmusServer {
     if (this.#started !== null) {
       const refusal = await this.yieldRole("stop");
       if (refusal !== null && this.core?.pair?.isForwarding === true)
-        this.log.warn(`The stop interrupts messages: ${refusal}`);
+        this.log.warn(`Stopping will interrupt traffic: ${refusal}`);
       await this.#started.losses.stop(() => this.#driver.stop(STOP_GRACE_MILLIS));
     } else this.#driver.stopListening();
     await this.#adminSocket?.stop();

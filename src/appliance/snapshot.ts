@@ -61,7 +61,7 @@ export class Snapshot {
     try {
       replaceFile(path, JSON.stringify({ format: FORMAT, serverId: this.#serverId, settings }, replace));
     } catch (error) {
-      log.warn(`A restart of the tunnel will apply all edits of nats.conf: ${(error as Error).message}`);
+      log.warn(`Settings not saved; a restart will apply all nats.conf edits: ${(error as Error).message}`);
       // An outdated file could bring back a removed `pinned_certs` entry.
       void Bun.file(path)
         .delete()

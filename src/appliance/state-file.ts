@@ -118,7 +118,7 @@ export class StateFile {
       membership: this.superCluster?.membership.saved,
     });
     const written = (): void => {
-      if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);
+      if (this.#isFailing) core.world.log.info(`The state file ${path} is writable again`);
       this.#isFailing = false;
     };
     const failed = ({ message }: Error): void => {

@@ -67,7 +67,9 @@ export function requireOwnFile(path: string, natsConf: string): void {
   const before = readFile(path);
   const isForeign = "text" in before ? !before.text.startsWith(OWN_FILE) : existsSync(path);
   if (isForeign || resolve(path) === resolve(natsConf))
-    throw new Error(`--write ${path}: a tunnel has not written this file; choose a new one`);
+    throw new Error(
+      `--write ${path}: refusing to overwrite a file that Isthmus did not generate; use another path`,
+    );
 }
 
 function requireSameHop(path: string, { name, tunnel }: GatewayConfiguration): void {

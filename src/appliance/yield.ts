@@ -20,7 +20,7 @@ const RETRY_MILLIS: Millis = 100;
 
 const NO_STANDBY = 'there is no standby: gateway.name does not have the form "region/server"';
 const TUNNELS_ARE_ACTIVE =
-  "a tunnel has no standby, because all tunnels are active; stop it, and its connections move to the others";
+  "a tunnel has no standby, because all tunnels are active; stop it, and its connections fail over";
 
 /** Hands the active role to the standby. Resolves to null when the standby has taken over, or else to the
  *  reason why it has not. `planTurn` must schedule a flush of the connections' output. `rules` is the digest
@@ -49,7 +49,7 @@ export async function yieldRole(
 
 function otherRules(standby: string): string {
   const remedy = "give both servers the same rules, and reload them";
-  return `the standby "${standby}" has other rules for regions, so other messages would cross; ${remedy}`;
+  return `the standby "${standby}" has different region rules and would forward other messages; ${remedy}`;
 }
 
 interface ReloadingServer {
@@ -73,8 +73,8 @@ export async function yieldBeforeReload(
     if (refusal === null) return { yielded_to: active };
     if (role !== "active") return {};
     if (performance.now() >= until || !servers.some(({ link }) => link === "up")) {
-      server.log.warn(`The reload interrupts messages: ${refusal}`);
-      return { warning: `the reload interrupts messages: ${refusal}` };
+      server.log.warn(`The reload will interrupt traffic: ${refusal}`);
+      return { warning: `the reload will interrupt traffic: ${refusal}` };
     }
   }
 }

@@ -112,7 +112,7 @@ export class Readiness {
     for (const { serverName, regionServers } of routes.servers) {
       const region = regionServers.map(regionOf).find((name) => down.has(name));
       if (region !== undefined)
-        return `missing what "${serverName}" has: region ${region}${this.#whyDown(region)}`;
+        return `missing connections that "${serverName}" has: region ${region}${this.#whyDown(region)}`;
     }
     return null;
   }
@@ -138,7 +138,7 @@ export class Readiness {
     ];
     if (missing.length === 0) return null;
     const more = missing.length > NAMED_MAX ? `, and ${missing.length - NAMED_MAX} more` : "";
-    return `missing what "${peer.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
+    return `missing connections that "${peer.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
   }
 
   /** Explains why a region is not connected in both directions. */

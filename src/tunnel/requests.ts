@@ -41,7 +41,7 @@ export class SuperClusterRequests {
    *  verified. */
   opened(session: LoggedInSession): void {
     if (!this.#isProven(session)) {
-      const why = "a request needs the login that this cluster has last accepted, or gateway.authorization";
+      const why = "requests must use gateway.authorization or the login that this cluster last accepted";
       return session.refuse("Authentication Failure", why, "Authorization Violation");
     }
     this.#sockets.set(session, { region: session.login.asked.gateway, unanswered: 0 });

@@ -64,7 +64,9 @@ export class Tunnel {
   /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped, each with the name of the
    *  socket on which it arrived. */
   readonly unknown: SeenNames = new SeenNames((part, peer) =>
-    this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
+    this.host.world.log.warn(
+      `${peer} - Not forwarding ${part}, which this version does not know (logged once)`,
+    ),
   );
   readonly budgets: RegionBudgets;
   readonly interestCache: TunnelInterestCache;

@@ -190,7 +190,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
         const text = readFileSync(file, "utf8");
         for (const command of [words, run, [...run, "--on-failure", "stop"]])
           expect((await commandLine([...command, "--write", file])).stderr).toContain(
-            "has not written this file",
+            "a file that Isthmus did not generate",
           );
         expect(readFileSync(file, "utf8")).toBe(text);
       }

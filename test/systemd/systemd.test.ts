@@ -245,6 +245,6 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
     for (const machine of [standby, active]) await upgrade(machine);
     expect([await version(standby), await version(active)]).toEqual(["99", "99"]);
     expect(await byRole()).toEqual([active, standby]);
-    await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it stops/);
+    await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it is shutting down/);
   });
 });

@@ -77,7 +77,7 @@ describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
       world.cause("kill", 100);
       world.publish(1_000, 10);
     }
-    expect(reasonOf(world)).toContain("it has moved 10 times in 30 s");
+    expect(reasonOf(world)).toContain("it has failed over 10 times in 30 s");
   });
 
   test.each([

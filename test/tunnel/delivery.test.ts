@@ -109,7 +109,7 @@ test("a failover after a crash is listed for a minute, with its whole pause", ()
   world.watch(WANTED_MILLIS, EVENT);
   expect(world.problems).toMatchObject([{ kind: "recent failover", hop: "remote tunnel", about: left }]);
   expect(world.delivery.state).toBe("in time");
-  const [, seconds] = /continues at "\w+" after ([\d.]+) s/.exec(world.trace.tail(1, ["continues at"]))!;
+  const [, seconds] = /failed over to "\w+" after ([\d.]+) s/.exec(world.trace.tail(1, ["failed over to"]))!;
   expect(Number(seconds)).toBeWithin(0.1, 1);
   expect(world.problems[0]!.reason).toContain(`paused for ${seconds} s`);
   world.pass(55_000);

@@ -522,7 +522,7 @@ describe("the connection is closed, and its history says why", () => {
     const world = new Failing().connect();
     for (const server of world.others) server.quirks = quirks;
     world.cause("kill", 60_000);
-    expect(reasonOf(world)).toMatch(/cannot continue at "west\d", which is older/);
+    expect(reasonOf(world)).toMatch(/cannot fail over to "west\d", which is older/);
   });
 
   test.each([...BOTH])("if links are not resumed, with tunnels: %s", (tunnels) => {

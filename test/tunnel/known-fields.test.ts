@@ -37,7 +37,7 @@ test.each([
 test("an unknown command is left out and logged", () => {
   const world = new Tunneled();
   expect(passed('{"gateway":"west","gateway_cmd":4}', world)).toEqual({ infos: [], isClosed: false });
-  expect(world.log).toContain("does not know the gateway_cmd 4");
+  expect(world.log).toContain("Not forwarding the gateway_cmd 4");
 });
 
 test("an unknown command as the first INFO closes the connection, so that no later INFO takes its place", () => {
@@ -62,8 +62,8 @@ test("the new fields of a handshake do not pass, and each is logged once", () =>
     expect(lines.map(({ verb }) => verb)).toEqual(["CONNECT", "INFO"]);
     expect(JSON.stringify(lines)).not.toContain("batches");
   }
-  expect(world.log.match(/does not know .* of \w+/g)).toEqual([
-    'does not know the field "batches" of CONNECT',
-    'does not know the field "batches" of INFO',
+  expect(world.log.match(/Not forwarding .* of \w+/g)).toEqual([
+    'Not forwarding the field "batches" of CONNECT',
+    'Not forwarding the field "batches" of INFO',
   ]);
 });

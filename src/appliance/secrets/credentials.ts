@@ -136,7 +136,7 @@ function choose(
   if (typeof content === "string") return { credentials: previous, fault: content };
   const [from, to] = [previous?.clusterAccount, content?.clusterAccount];
   if (from !== undefined && to !== undefined && from !== to && inspect !== true && !mayChange(account, to)) {
-    const how = "restart the server, or in a folder remove the file until the account is disconnected";
+    const how = "restart the server, or remove the file from its directory until the account disconnects";
     return {
       credentials: previous,
       fault: `${file} now belongs to another account, ${to} (if that is intended, ${how})`,

@@ -66,7 +66,7 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
   /** Records that the session's resumable link has no connection. Only the moment of the loss is logged. */
   paused(session: Session, { connection, peer }: LinkWords, why: string, now: Millis): void {
     const { name, fields, log, disconnectedAt } = session;
-    const text = `${connection} is lost: ${why} - messages wait for the next one`;
+    const text = `${connection} is lost: ${why} - buffering messages until it reconnects`;
     if (disconnectedAt === now) log.warn(`${name} - ${text}`, { ...fields, peer, reason: why });
     this.history.pushOver({ at: now, what: "paused", why });
   }
@@ -125,7 +125,7 @@ export abstract class ResumableRemotes<
     const [wanted, reached] = [this.serverOf(earlier), this.serverOf(session)];
     if (isResumable && reached.id === wanted.id) return earlier;
     const hasRestarted = reached.name === wanted.name;
-    const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
+    const what = hasRestarted ? "has restarted" : `does not answer, but "${reached.name}" does`;
     const why = `"${wanted.name}" ${what}`;
     remote.next = null;
     // This dial was only to renew the login. The resumable link still has its connection, and keeps it.

@@ -47,11 +47,11 @@ function nameFault(options: GatewayOptions, gateway: string): string | null {
   const own = options.identity.gateway;
   const isListed = entryOf(options, gateway) !== undefined;
   if (!isListed && gateway !== own && regionOf(gateway) === own)
-    return `is of this region, but the name "${own}" is for a region of one gateway; rename one of them`;
+    return `is in this region, but the name "${own}" implies a region with one gateway; rename one of them`;
   if (!isOwnRegion(own, gateway))
     return isListed || !options.rejectUnknown ? null : "is not in gateways (reject_unknown)";
   if (gateway === own) return "has the name of this server; give each server its own gateway.name";
-  return isListed ? null : "is of this region, which is not in gateways; list it with the URL of each server";
+  return isListed ? null : "is in this region, which is not in gateways; add it with the URL of each server";
 }
 
 /** Returns a key that is the same for all connections that one gateway opens with the same login. Only a
@@ -73,7 +73,7 @@ export function loginRefusal(
     why: `gateway "${asked.gateway}" may not connect: ${fault}`,
   });
   const { verifyAndMap, knownHosts, logins } = options;
-  if (asked.account !== "") return denied("its CONNECT has an account, like that of another kind of server");
+  if (asked.account !== "") return denied("its CONNECT names an account, which gateways never do");
   const hosts = (knownHosts && configuredFor(knownHosts, asked.gateway)) ?? [];
   const named = certificate?.hosts ?? [];
   if (knownHosts !== null && !named.some((name) => hosts.some((host) => covers(name, host)))) {

@@ -144,10 +144,10 @@ export class ResumableLinks {
         ({ transport, login }) => transport.isDisconnected && login !== null,
       );
     for (const { transport } of excessOf(disconnected(), () => 1, DISCONNECTED_COUNT_MAX))
-      transport.giveUp("too many others wait");
+      transport.giveUp("too many links are waiting to resume");
     const largest = Math.max(0, ...disconnected().map(heldBytes));
     for (const { transport } of excessOf(disconnected(), heldBytes, DISCONNECTED_BYTES_MAX + largest))
-      transport.giveUp("too many bytes wait for peers that are disconnected");
+      transport.giveUp("too much data is buffered for disconnected peers");
   }
 
   /** Ends the new connection's own `session`, which served only for the login. The connection now carries the
@@ -196,7 +196,7 @@ export class ResumableLinks {
         reserved?.release?.();
         if (why !== "") {
           const fields = { ...session.fields, reason };
-          driver.core.world.log.warn(`${session.name} - Link given up: ${why}`, fields);
+          driver.core.world.log.warn(`${session.name} - Link abandoned: ${why}`, fields);
           session.lastError = why;
         }
         driver.linkClosed(above, reason);

@@ -91,7 +91,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
 
   /** Drops the line just read, which has an invalid subject, reply or queue group. The connection stays open,
    *  because a nats-server forwards such lines for any of its clients. */
-  dropInvalid(isMessage: boolean, remedy = "correct the client that made it"): void {
+  dropInvalid(isMessage: boolean, remedy = "fix the client that sent it"): void {
     if (isMessage) {
       this.counters[Count.Refused]!++;
       this.counters[Count.Invalid]!++;

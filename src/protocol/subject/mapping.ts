@@ -49,8 +49,8 @@ export class SubjectTransform {
   static compile(source: string, destination: string, isStrict = false): SubjectTransform | BadTransform {
     const from = infoOf(source);
     const to = infoOf(destination);
-    if (from === null) return { problem: `"${source}" is no valid subject` };
-    if (to === null) return { problem: `"${destination}" is no valid subject` };
+    if (from === null) return { problem: `"${source}" is not a valid subject` };
+    if (to === null) return { problem: `"${destination}" is not a valid subject` };
     if (to.stars.length > 0)
       return { problem: `"${destination}" has a *; name the token as {{wildcard(1)}}` };
     if (from.hasTail !== to.hasTail) {

@@ -182,7 +182,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     const isOwn = regionOf(name) === regionOf(options.identity.gateway);
     if (isOwn || options.rejectUnknown || this.all.has(name) || entryOf(options, name) !== undefined) return;
     const why =
-      "only gossip names it, and regions have rules or logins of their own; list it in gateway.gateways";
+      "it is known only from gossip, but per-region rules or logins are set; list it in gateway.gateways";
     this.limits.refuse("gossip", name, why, now);
   }
 

@@ -158,7 +158,7 @@ export class DuplicateLinks {
       session,
       account === duplicate.account
         ? `Account "${own}" has links to "${duplicate.remoteName}" and "${remoteName}" of one cluster, ` +
-            `"${cluster}": its messages arrive twice. Write both URLs into one remote`
+            `"${cluster}": its messages arrive twice. Put both URLs in one remote`
         : `Accounts "${other}" and "${own}" have links to one cluster, "${cluster}", and one imports from the ` +
             "other: imported messages arrive twice if the cluster has this import too. Remove the import or a link",
     );

@@ -69,7 +69,7 @@ export class PoolCheck {
       const account = accounts.text(id);
       if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;
       const text = `Messages of account "${account}" are lost, because its route to "${serverName}" is missing`;
-      const fix = "write the same cluster.accounts and system_account in both";
+      const fix = "set the same cluster.accounts and system_account on both servers";
       world.log.error(`${text}: ${fix}`, { ...fields, peer: serverName, account });
     }
   }

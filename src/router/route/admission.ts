@@ -38,15 +38,15 @@ export function serverRefusal(
   const { cluster, serverId, serverName } = identity;
   const where = url === null ? "a server" : `${url.host}:${url.port}`;
   if (info.gateway !== "" || isClientPort || info.serverId === "") {
-    return silent("Incorrect Port", `${where} is not a route port: write the other server's cluster.port`);
+    return silent("Incorrect Port", `${where} is not a route port: use the other server's cluster.port`);
   }
   if (info.cluster !== "" && info.cluster !== cluster) {
     const text = `${where} is in cluster "${info.cluster}" and this server in "${cluster}"`;
-    return silent("Cluster Name Conflict", `${text}: write the same cluster.name in both`);
+    return silent("Cluster Name Conflict", `${text}: set the same cluster.name on both servers`);
   }
   if (info.serverName !== serverName || info.serverId === serverId) return null;
   const text = `Remote server has a duplicate name: "${serverName}"`;
-  return silent("Duplicate Server Name", `${text}: write another server_name in one of them`);
+  return silent("Duplicate Server Name", `${text}: give each server its own server_name`);
 }
 
 /** Refuses a connection for a pool index or a dedicated account that the two servers do not have in
@@ -59,16 +59,16 @@ export function slotRefusal(info: RouteInfo, { poolSize, dedicated }: RouteOptio
     return answered("Protocol Violation", `Invalid route pool index: ${slot} - pool size is ${size}`);
   }
   if (dedicated.has(slot)) return null;
-  const why = `Server "${serverName}" has a route of its own for account "${slot}", and this server has not`;
-  const fix = "write the same cluster.accounts and system_account in both";
+  const why = `Server "${serverName}" has a dedicated route for account "${slot}", but this server does not`;
+  const fix = "set the same cluster.accounts and system_account on both servers";
   return ["Protocol Violation", `${why}: ${fix}`, `No route for account "${slot}"`];
 }
 
 const ADVICE = [
-  [/route pool size/, ": write the same cluster.pool_size in both"],
+  [/route pool size/, ": set the same cluster.pool_size on both servers"],
   [
     /No route for account|Unable to lookup account/,
-    ": write the same cluster.accounts and system_account in both",
+    ": set the same cluster.accounts and system_account on both servers",
   ],
 ] as const;
 

@@ -73,7 +73,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const isAdmitted = session.host.admits(asked, session);
     if (isAdmitted === "waits") return session.postpone((later) => this.#authorize(asked, later));
     if (!isAdmitted) {
-      const why = `a server presents another login than cluster.authorization: user "${asked.user}"`;
+      const why = `the login does not match cluster.authorization: user "${asked.user}"`;
       return session.refuse("Authentication Failure", why, "Authorization Violation");
     }
     const refusal = clusterRefusal(asked.cluster, session.options.identity.cluster);

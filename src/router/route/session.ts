@@ -263,7 +263,7 @@ export class RouteSession extends CompressibleSession {
   #warnOfLimit(what: string): void {
     if (this.#warned.has(what)) return;
     this.#warned.add(what);
-    const why = "interest in further ones is ignored until it reconnects";
+    const why = "additional ones are ignored until it reconnects";
     this.log.warn(`${this.name} - Too many ${what} from server "${this.serverName}": ${why}`, this.fields);
   }
 

@@ -333,6 +333,6 @@ function differ(one: AccountIdentity | undefined, other: AccountIdentity | undef
 }
 
 function closeForChange(session: GatewayInbound | GatewayOutbound, name: string): void {
-  const why = `Reconnecting "${session.gateway}": account "${name}" has crossed with another identity`;
+  const why = `Reconnecting "${session.gateway}": account "${name}" was in use under a different identity`;
   session.refuse("Account Mismatch", why, null);
 }

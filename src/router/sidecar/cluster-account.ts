@@ -21,7 +21,7 @@ export function wrongAccount(remote: Remote, actual: string, hasGateways: boolea
   if (remoteAccount !== null) return fact;
   const isComparable = account !== GLOBAL_ACCOUNT && isAccountKey(account) === isAccountKey(actual);
   return hasGateways && forwardsAsSpoke(remote) && isComparable
-    ? `${fact}; if that is intended, write remote_account: ${JSON.stringify(actual)} in its remote`
+    ? `${fact}; if that is intended, set remote_account: ${JSON.stringify(actual)} in its remote`
     : null;
 }
 

@@ -169,7 +169,7 @@ export class Destination extends ResumableRemote<never> {
   /** The configuration key that lists the destination's URLs. */
   get key(): string {
     if (this.side === "wan") return `gateway.gateways[${this.name}].urls`;
-    return this.tunnel.serverProbe === null ? "gateway.tunnel.urls" : "the file of --write";
+    return this.tunnel.serverProbe === null ? "gateway.tunnel.urls" : "the --write file";
   }
 
   /** The destination's name in log lines. */
@@ -258,7 +258,7 @@ export class Destination extends ResumableRemote<never> {
   recovered(session: DialedSession, failoverCause: string | null, faultSince: Millis, now: Millis): void {
     if (failoverCause === null) return this.resumed(session, this.#linkWords, now, faultSince);
     const seconds = ((now - faultSince) / 1_000).toFixed(1);
-    const text = `${this.#linkWords.connection} continues at "${session.serverName}" after ${seconds} s`;
+    const text = `${this.#linkWords.connection} failed over to "${session.serverName}" after ${seconds} s`;
     session.log.info(`${session.name} - ${text}: ${failoverCause}`, { ...session.fields, peer: this.name });
     this.history.pushOver({ at: now, what: "moved", why: failoverCause });
   }
@@ -324,7 +324,7 @@ export class Destination extends ResumableRemote<never> {
     const isOnHop = this.side === "cluster" && this.tunnel.serverProbe !== null;
     const isAbsent = isOnHop && reason === "Dial Failed";
     this.lastError = isOnHop
-      ? "the nats-server of this host is down, or does not run with the file of --write"
+      ? "the nats-server on this host is down, or was not started with the --write file"
       : `no URL in ${this.key} works: ${why}`;
     if (isOnHop && !isAbsent) this.lastError += `: ${why}`;
     const fields = { kind: "gateway", peer: this.name } as const;

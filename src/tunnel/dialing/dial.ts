@@ -87,7 +87,7 @@ export class Dial implements SocketDial {
   /** Returns why the peer is not the one that was meant to be dialed, or null if it is. */
   #faultOf({ greeting, peerTunnel }: GreetedSession): string | null {
     const gateway = text(greeting, "gateway");
-    if (gateway === "") return "it is no gateway port";
+    if (gateway === "") return "it is not a gateway port";
     const { name } = this.destination;
     if (gateway !== name) return `it leads to "${gateway}", not to "${name}"`;
     const isForCluster = this.destination.side === "cluster" && this.firstLine === null;

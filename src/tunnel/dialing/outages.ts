@@ -31,9 +31,9 @@ export function outageAt(destination: Destination): RemoteOutage | null {
     ...sockets.map(({ disconnectedAt, progress }) => Math.min(disconnectedAt, progress.stalledSince)),
   );
   if (sockets.some(({ disconnectedAt }) => disconnectedAt === NEVER))
-    return { reason: "Stale Connection", why: "what is sent is not acknowledged", since };
+    return { reason: "Stale Connection", why: "the peer is not acknowledging data", since };
   const cause = history.toArray().findLast(({ what }) => what === "paused")?.why ?? "";
-  const why = `the connection is lost (${cause}), and messages wait for the next one`;
+  const why = `the connection is lost (${cause}); buffering messages until it reconnects`;
   return { reason: reasonOfError(cause) ?? "Read Error", why, since };
 }
 
@@ -45,7 +45,7 @@ export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | 
 
 export const UNUSED = {
   reason: "Not Connected Yet",
-  why: "the tunnel reaches it, but the nats-server keeps no connection; see that server's log",
+  why: "the tunnel reaches it, but the nats-server does not stay connected; see that server's log",
 } as const;
 
 /** Returns an outage if the co-located nats-server has long had no connection to a reachable region. The

@@ -50,7 +50,7 @@ const SURVIVED: ReadonlySet<CloseReason> = new Set([
   "Not Resumed",
 ]);
 
-const CANNOT_FAIL_OVER = "the connection cannot continue elsewhere";
+const CANNOT_FAIL_OVER = "the connection cannot fail over";
 
 const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   leaving: "its server is in lame duck mode",
@@ -161,7 +161,7 @@ export class TunnelFailover implements SocketFailover {
       return "its login is not finished";
     if (this.session.resumableOptions.resumeMillisMax === 0) return "link.resume is false";
     if (failovers.length >= FAILOVERS_MAX && now - failovers[0]! < FLAP_MILLIS)
-      return `it has moved ${FAILOVERS_MAX} times in ${FLAP_MILLIS / 1_000} s`;
+      return `it has failed over ${FAILOVERS_MAX} times in ${FLAP_MILLIS / 1_000} s`;
     return this.relay.interest.gap;
   }
 
@@ -230,7 +230,7 @@ export class TunnelFailover implements SocketFailover {
     }
     if (this.#fits(candidate)) return candidate.giveSocketTo(this.session);
     candidate.reset("Client Closed");
-    this.#close(`the connection cannot continue at "${candidate.serverName}", which is older`);
+    this.#close(`the connection cannot fail over to "${candidate.serverName}", which is older`);
   }
 
   /** Whether this server supports the protocol features that the local nats-server is using. */

@@ -558,7 +558,7 @@ export class FlowQueue {
 
 function redundantCopies(account: string, consumer: string): string {
   return (
-    `In account "${printableName(account)}", ${printableName(consumer)} repeats deliveries that still wait ` +
+    `In account "${printableName(account)}", ${printableName(consumer)} redelivers messages still waiting ` +
     "for the link. The copies are dropped. Raise its ack_wait, or lower its max_ack_pending"
   );
 }

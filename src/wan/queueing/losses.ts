@@ -99,11 +99,11 @@ export class LossPeriod {
       if (this.since !== null) return null;
       this.since = now;
       this.#before = before;
-      return "The link is slower than messages come: some are dropped";
+      return "The link cannot keep up: dropping messages";
     }
     if (this.since === null || now - this.#lastAt < OVER_MILLIS) return null;
     const seconds = Math.round((this.#lastAt - this.since) / 1_000);
-    const text = `The link keeps up again: ${this.messages} messages were dropped in ${seconds} s`;
+    const text = `The link has caught up: ${this.messages} messages were dropped in ${seconds} s`;
     this.since = null;
     return text;
   }

@@ -147,12 +147,12 @@ function trafficClassOf(
 }
 
 function tooManyFlows(account: string): string {
-  const what = `more consumers or subjects than are kept apart (${FLOWS_MAX} flows)`;
-  return `Account "${printableName(account)}" has messages waiting for ${what}; the further ones wait together`;
+  const what = `more than ${FLOWS_MAX} flows (consumers or subjects)`;
+  return `Account "${printableName(account)}" has messages waiting for ${what}; the rest share one queue`;
 }
 
 function unprovenCaller(account: string, caller: string): string {
   const [own, other] = [account, caller].map(printableName);
   const what = `a message whose Nats-Request-Info names "${other}" without proof`;
-  return `Account "${own}" has ${what}; it waits in the share of "${own}"`;
+  return `Account "${own}" has ${what}; it counts toward the share of "${own}"`;
 }

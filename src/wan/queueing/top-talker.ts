@@ -93,5 +93,5 @@ export function topTalkerText(queues: readonly FlowQueue[]): string {
   if (topTalker === null) return "";
   const { account, flow, bytes, linkBytes } = topTalker;
   const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
-  return `; account ${account} has ${share} that wait, mostly ${flow}`;
+  return `; account ${account} has ${share} queued, mostly ${flow}`;
 }

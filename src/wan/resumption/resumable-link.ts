@@ -32,14 +32,14 @@ const NOTHING = new Uint8Array(0);
 export const ENDINGS = {
   closed: "the peer closed the session",
   unknown: "the peer does not have the link anymore",
-  refused: "the peer found a violation of the link's protocol",
+  refused: "the peer reported a link protocol violation",
   frame: "the peer sent an unexpected frame",
   count: "the peer acknowledged bytes that were not sent, or fewer than before",
-  flood: "the peer repeats an acknowledgement without end",
+  flood: "the peer keeps repeating an acknowledgement",
   chunk: "the peer sent a damaged chunk",
   channel: "the peer continued a message that it had not begun, or began two on one channel",
   fragment: "the peer sent an empty fragment of a message, or more bytes than it had declared",
-  unfinished: "the peer began more messages than this server holds",
+  unfinished: "the peer has too many fragmented messages in flight",
 } as const;
 
 export type Ending = keyof typeof ENDINGS;

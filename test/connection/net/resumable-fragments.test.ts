@@ -97,7 +97,7 @@ test.each([
   ["more bytes than declared", [fragment(1, 9), chunk(5), fragment(1), chunk(5)], "more bytes"],
   ["an empty fragment", [fragment(1, 9), chunk(0)], "empty fragment"],
   ["a fragment without a chunk", [fragment(1, 9), fragment(2, 9)], "unexpected frame"],
-  ["messages over the limit", [fragment(1, 200_000), chunk(1), fragment(2, 1)], "more messages"],
+  ["messages over the limit", [fragment(1, 200_000), chunk(1), fragment(2, 1)], "too many fragmented"],
   ["a second announcement of limits", [limits, limits], "unexpected frame"],
 ])("%s ends the link", (_what, frames, why) => {
   const { acceptor, wire } = connected();

@@ -40,7 +40,7 @@ test("links that are disconnected hold 128 MiB beside the largest; the login wit
   const lost = many.filter(({ session }) => session.closing === "Not Resumed");
   expect(lost.map(({ session }) => session.egress.queue!.drops.messages)).toEqual([10, 10, 10, 10]);
   expect(other.session.closing).toBeNull();
-  expect(hub.server.log.join("\n")).toContain("Link given up: too many bytes wait");
+  expect(hub.server.log.join("\n")).toContain("Link abandoned: too much data is buffered");
 });
 
 test("a link that is given up releases its messages, although cached receivers name its session", () => {

@@ -203,11 +203,11 @@ describeInBrowser("the page", () => {
       name: "home",
       active: "home/2",
       since: "2026-01-02T03:04:05Z",
-      reason: "it stops",
+      reason: "it is shutting down",
       servers,
     };
     await changed(page, "gatewayz", (gatewayz: Gatewayz) => void Object.assign(gatewayz, { region }));
-    await page.getByText(/Last change .* ago: it stops/).waitFor();
+    await page.getByText(/Last change .* ago: it is shutting down/).waitFor();
     const rows = page.getByRole("list", { name: "Servers of this region" }).getByRole("listitem");
     expect(await rows.allTextContents()).toEqual(["home/1this serverstandby, missing WEST", "home/2active"]);
   });

@@ -96,7 +96,7 @@ testUnless(installed, "outside a service, the socket is in the home folder until
   await server.stop();
   expect(existsSync(join(dir, ".isthmus.sock"))).toBe(false);
   const homeless = ["env", "HOME=/dev/null/none", ...ISTHMUS_COMMAND, "-c", join(dir, "appliance.yaml")];
-  expect(`${Bun.spawnSync(homeless, { timeout: 20_000 }).stderr}`).toContain("write the path of the socket");
+  expect(`${Bun.spawnSync(homeless, { timeout: 20_000 }).stderr}`).toContain("set admin to a path instead");
 });
 
 const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...withRun(), "true"]).success;

@@ -29,7 +29,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
   ])("with %s: the later one forwards nothing, and says what to write", async (_, name) => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const { standby: later } = pair;
-    const advice = /so this server forwards none: write gateway.name/;
+    const advice = /so this server forwards none: set gateway.name/;
     const act = async (): Promise<void> => {
       const entries = withGateways(() => [
         pair.world.wiring.gatewayEntry("WEST"),

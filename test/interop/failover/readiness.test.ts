@@ -87,11 +87,17 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await upgrade(wrongLogin("APP"), wrongLogin("BILLING"));
     await says(standby, /^not connected to the cluster \(127.0.0.1:\d+: .*Authorization Violation/);
     await upgrade(wrongLogin("BILLING"));
-    await says(standby, /^missing what "east\/1" has: account BILLING \(.*Authorization Violation.*\)$/);
+    await says(
+      standby,
+      /^missing connections that "east\/1" has: account BILLING \(.*Authorization Violation.*\)$/,
+    );
     const waited = await isthmus("healthcheck", "--ready", "--timeout", "4", "--url", standby.monitorUrl);
     expect(waited).toMatchObject({ code: 1, out: expect.stringContaining("account BILLING") });
     await upgrade(behindDeadBalancer);
-    await says(standby, /^missing what "east\/1" has: region WEST \(it has not dialed this server/);
+    await says(
+      standby,
+      /^missing connections that "east\/1" has: region WEST \(it has not dialed this server/,
+    );
   });
 
   test("is ready without a region that does not dial it, once that region's entry is removed", async () => {
@@ -127,7 +133,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await pair.standby.stop();
     await pair.active.reload(withLogin("A19", { user: "A19-user", password: "A19-pass" }));
     await pair.upgrade(...broken);
-    await says(pair.standby, /^missing what "east\/1" has: account A18 .*, account A19/);
+    await says(pair.standby, /^missing connections that "east\/1" has: account A18 .*, account A19/);
   });
 
   test("compares accounts by name, and needs none that its peer lacks or that it has removed", async () => {
@@ -141,7 +147,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await standby.stop();
     await active.reload(wrongLogin("BILLING"));
     await upgrade(wrongLogin("APP"));
-    await says(standby, /^missing what "east\/1" has: account APP/);
+    await says(standby, /^missing connections that "east\/1" has: account APP/);
     await upgrade(wrongLogin("BILLING"));
     await isReady(standby);
   });
@@ -151,7 +157,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     const dead = () => ({ account: "APP", urls: [`nats://127.0.0.1:${freePort()}`] });
     const withDeadRemote = withRemotes((all) => [...all, dead()]);
     await pair.upgrade(withDeadRemote);
-    await says(pair.standby, /^missing what "east\/1" has: account APP/);
+    await says(pair.standby, /^missing connections that "east\/1" has: account APP/);
     await pair.standby.stop();
     await pair.active.stop();
     await pair.active.reconfigured(withDeadRemote);
@@ -195,7 +201,10 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     };
     await isReady(active);
     await corrupt(standby, "creds/PAY.creds");
-    await says(standby, /^missing what "east\/1" has: account PAY \(.*PAY.creds: not a .creds file/);
+    await says(
+      standby,
+      /^missing connections that "east\/1" has: account PAY \(.*PAY.creds: not a .creds file/,
+    );
     rmSync(fileOf("east/1", "creds/PAY.creds"));
     await isReady(standby);
     await corrupt(standby, "creds/MAIN.creds");
@@ -224,7 +233,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
       "west" in ((await monitor<Gatewayz>(world.member("east", 0), "gatewayz")).inbound_gateways ?? {});
     await until("west has dialed the other box", isDialed, 30_000);
     await box.reconfigured(wrongGatewayPassword);
-    await says(box, /^missing what ".*" has: region west \(.*Authorization Violation/);
+    await says(box, /^missing connections that ".*" has: region west \(.*Authorization Violation/);
   });
 
   test("is ready in a first installation without other regions, and stays so without its cluster", async () => {

@@ -28,7 +28,7 @@ describeWith("a reload that reconnects", ["2.15"], () => {
     await pair().standby.kill();
     const { code, out, err } = await reload();
     expect(out).toMatch(
-      /leafnodes\.remotes.*\nwarning: the reload interrupts messages: there is no standby/s,
+      /leafnodes\.remotes.*\nwarning: the reload will interrupt traffic: there is no standby/s,
     );
     expect([code, err]).toEqual([0, ""]);
   });

@@ -182,7 +182,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     for (const change of [forWest({ deny: "i" }), forHub("i")]) await edit(active, change);
     const { code, out } = await isthmus("reload", "--admin", socketOf(active));
     expect([code, (await roles()).active]).toEqual([0, active]);
-    expect(out).toMatch(/the reload interrupts messages: the standby .* has other rules/);
+    expect(out).toMatch(/the reload will interrupt traffic: the standby .* has different region rules/);
     expect((await readiness(standby, "--timeout", "1")).out).toContain("its rules for regions differ");
   });
 
@@ -252,7 +252,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await reloadByCommand(standby);
     expect(await readiness(standby, "--any-rules", "--timeout", "1")).toMatchObject({
       code: 1,
-      out: expect.stringContaining(`missing what "${active}" has: region west`),
+      out: expect.stringContaining(`missing connections that "${active}" has: region west`),
     });
     await reaches(west, east);
     await edit(standby, forWest({ authorization: undefined }));

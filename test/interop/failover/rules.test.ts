@@ -182,14 +182,14 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     await until("only for its rules", async () => (await readiness("?any_rules=1")).includes('"ok"'));
     const { code, err } = await isthmus("yield", "--admin", socketOf(active.name));
     expect([code, (await regionAt(active)).active]).toEqual([1, active.name]);
-    expect(err).toMatch(/has other rules for regions.*give both servers the same rules/);
+    expect(err).toMatch(/has different region rules.*give both servers the same rules/);
     await setRules(standby, { deny: ["new"] });
     await until("it is ready", async () => (await readiness()).includes('"ok"'));
     expect(await isthmus("yield", "--admin", socketOf(active.name))).toMatchObject({ code: 0 });
     // A stop yields whatever the rules are.
     await setRules(standby, { deny: ["newer"] });
     await standby.stop();
-    expect(standby.log).not.toContain("The stop interrupts messages");
+    expect(standby.log).not.toContain("Stopping will interrupt traffic");
   });
 });
 

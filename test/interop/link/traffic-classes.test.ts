@@ -102,8 +102,6 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
         { traffic_class: "logs", account: "TWO", cause: "max_pending", msgs: await dropped() },
       ],
     });
-    expect(regions.member("ISTHMUS").log).toContain(
-      "The link is slower than messages come: some are dropped",
-    );
+    expect(regions.member("ISTHMUS").log).toContain("The link cannot keep up: dropping messages");
   });
 });

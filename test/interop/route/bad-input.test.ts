@@ -61,8 +61,8 @@ describeWith(
     test("another cluster and a second server with its name are refused, with advice", async () => {
       await rightOnesReach();
       for (const advice of [
-        "write the same cluster.name in both",
-        "write another server_name in one of them",
+        "set the same cluster.name on both servers",
+        "give each server its own server_name",
       ])
         await until(advice, () => world.member("M", OWN).log.includes(advice));
       await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
@@ -82,7 +82,7 @@ describeWith(
         const cluster = config["cluster"] as JsonObject;
         return { ...config, cluster: { ...cluster, routes: [...(cluster["routes"] as string[]), url] } };
       });
-      const advice = "is not a route port: write the other server's cluster.port";
+      const advice = "is not a route port: use the other server's cluster.port";
       await until(advice, () => world.member("M", OWN).log.includes(advice));
       const servers = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
       await rejectionOf(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 }));

@@ -88,7 +88,7 @@ for (const kind of KINDS) {
       const [first, real, last] = world.members("M");
       for (const member of [first!, last!]) await member.reload(own);
       await until("the log has advice", () =>
-        first!.log.includes("write the same cluster.accounts and system_account in both"),
+        first!.log.includes("set the same cluster.accounts and system_account on both servers"),
       );
       await real!.reload(own);
       let round = 0;

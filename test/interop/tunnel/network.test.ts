@@ -50,7 +50,7 @@ describeUnless(missing, "tunnels on a packet network", () => {
     stack.defer(() => void repair());
     // This is more than a send buffer holds, so a gateway would close the connection at its write deadline.
     for (let i = 0; i < 50; i++) east.publish("bulk", new Uint8Array(100_000));
-    await cluster.tunnels("east")[0]!.process.logged(/continues at .* does not answer, but/, 60_000);
+    await cluster.tunnels("east")[0]!.process.logged(/failed over to .* does not answer, but/, 60_000);
     await flow.flows(10, 30_000);
     expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
     expect(await connectionIds(cluster.servers("east"))).toEqual(ids);

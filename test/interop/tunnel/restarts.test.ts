@@ -53,7 +53,9 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
       await allConnected();
       await tunnel.start();
     }
-    expect(logs.map((log) => log()).join()).toMatch(/continues at .* does not answer, but "gw-\d.west" does/);
+    expect(logs.map((log) => log()).join()).toMatch(
+      /failed over to .* does not answer, but "gw-\d.west" does/,
+    );
     expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
   });
 

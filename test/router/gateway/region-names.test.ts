@@ -185,7 +185,7 @@ test.each<[string, string, Partial<GatewayOptions>, string | null]>([
   ["east/1", "east", LOGINS, "has the name of this server"],
   ["east/2", "e2", HOSTS, null],
   ["east/2", "w2", HOSTS, "its certificate is for w2"],
-  ["east/2", "no entry", { remotes: [WEST] }, "is of this region, which is not in gateways"],
+  ["east/2", "no entry", { remotes: [WEST] }, "is in this region, which is not in gateways"],
   ["western/1", "no entry", { rejectUnknown: true }, "(reject_unknown)"],
 ])("the login of %s with %s", (gateway, proof, options, refusal) => {
   const server = new TestServer({ gateway: { identity, remotes: [EAST, WEST], ...options } });

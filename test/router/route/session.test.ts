@@ -78,7 +78,7 @@ describe("another server connects", () => {
     const peer = server.rawRoute();
     peer.send(CONNECT, INFO({ server_name: SERVER_NAME }));
     expect(peer.ended).toBe("Duplicate Server Name");
-    expect(server.logged("write another server_name in one of them")).toHaveLength(1);
+    expect(server.logged("give each server its own server_name")).toHaveLength(1);
   });
 });
 
@@ -336,7 +336,7 @@ describe("a pool", () => {
       ["-ERR 'Invalid route pool index: 3 - pool size is 3'"],
       ["-ERR 'No route for account \"ACC\"'"],
     ]);
-    expect(server.logged("write the same cluster.accounts and system_account in both")).toHaveLength(1);
+    expect(server.logged("set the same cluster.accounts and system_account on both servers")).toHaveLength(1);
   });
 
   test("the server that dials opens as many connections as the other one has, while the first one lives", () => {

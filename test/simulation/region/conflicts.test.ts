@@ -30,5 +30,5 @@ test.each([
   expect(sidecars.map(forwardedAccounts)).toEqual([2, 2]);
   world.pass(4_000);
   expect(sidecars.map(forwardedAccounts)).toEqual([2, 0]);
-  expect(sidecars[1]!.core.failover.conflicts.problem).toContain("write gateway.name");
+  expect(sidecars[1]!.core.failover.conflicts.problem).toContain("set gateway.name");
 });

@@ -155,7 +155,7 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
-  [/nats-server keeps no connection/, "check that this nats-server is up and responds, and read its log"],
+  [/nats-server does not stay connected/, "check that this nats-server is up and responds, and read its log"],
   [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],

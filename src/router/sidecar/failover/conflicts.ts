@@ -111,7 +111,7 @@ export class Conflicts {
     const region = namesServer(own) || !namesServer(gateway) ? stemOf(own) : regionOf(gateway);
     const advice = arePeers(own, gateway)
       ? "stop one of the three sidecars of this region"
-      : `write gateway.name "${region}/1" on one and "${region}/2" on the other`;
+      : `set gateway.name to "${region}/1" on one and "${region}/2" on the other`;
     const problem = isIntended ? null : `${fact}, so this server forwards none: ${advice}`;
     const isNew =
       problem !== null && this.hubs.values().every(({ conflict }) => conflict?.problem !== problem);

@@ -223,7 +223,7 @@ export class Election {
     // A stopping server yields even to a worse standby, because that standby would take over anyway.
     if (cause !== "stop") {
       const [region] = regionsBehind(standby, reach);
-      if (region !== undefined) return `the standby "${this.peer!.name}" does not reach "${region}"`;
+      if (region !== undefined) return `the standby "${this.peer!.name}" cannot reach "${region}"`;
       if (compareReach(standby, reach) > 0) return `the standby "${this.peer!.name}" is missing an account`;
     }
     this.#planned = cause;

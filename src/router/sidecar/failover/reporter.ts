@@ -17,17 +17,17 @@ import {
 /** The warning texts. For `third`, `name` is the third server; for the others, it is the active server. */
 const WARNINGS = {
   third: (name: string) =>
-    `"${name}" is a third server of this region, and stays out: a region has at most two. Stop it`,
+    `"${name}" is a third server of this region and is not used. Stop it: a region can have at most two`,
   unlinked: (name: string) =>
     `No gateway connection to "${name}", which is active: it cannot yield to this server. List this ` +
     "region in gateway.gateways, and open the gateway port between its servers",
   hidden: (name: string) =>
-    `The cluster does not show the presence subscriptions of "${name}": only the gateway connection tells ` +
+    `The cluster does not show the presence subscriptions of "${name}": only the gateway connection shows ` +
     "that it is active. Turn isolate_leafnode_interest off, and check that both servers connect to the same " +
     "cluster",
   lost: (name: string) =>
-    `The cluster seems to be cut in two: "${name}" is active, but its presence subscriptions are gone. ` +
-    "Clients of this part reach no other region. Check the routes of the cluster",
+    `The cluster seems to be partitioned: "${name}" is active, but its presence subscriptions are gone. ` +
+    "Clients in this partition cannot reach other regions. Check the cluster's routes",
 } as const;
 
 type Warning = keyof typeof WARNINGS;

@@ -11,7 +11,7 @@ export const CHANGE_REASONS = {
   gone: "its connections have ended",
   silent: "it does not respond",
   yield: "isthmus yield",
-  stop: "it stops",
+  stop: "it is shutting down",
   reload: "it reloads its configuration",
   degraded: "it is missing a region or an account",
   conflict: "both were active",

@@ -136,7 +136,7 @@ test("a server says why it cannot yield", () => {
   expect(scenes.map(({ pair, server }) => pair.yield("yield", server.now))).toEqual([
     'this server is not active but a standby; "A/2" is active',
     "there is no standby that is connected to this server and to the cluster",
-    'the standby "A/2" does not reach "B"',
+    'the standby "A/2" cannot reach "B"',
     'the standby "A/2" is missing an account',
   ]);
 });
