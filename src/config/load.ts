@@ -130,7 +130,7 @@ function removeMarker(marker: string): ConfigurationError | null {
     if (lstatSync(marker, { throwIfNoEntry: false }) !== undefined) rmSync(marker);
     return null;
   } catch (error) {
-    const why = "would permit a bypass in spite of the rules, and cannot be removed";
+    const why = "would let traffic bypass the rules, and cannot be removed";
     return unusable(marker, `${why}: ${causeOf(error as Error)}`);
   }
 }

@@ -46,7 +46,7 @@ test("an invalid file is reported with all diagnostics and the number of errors"
   expect(lines).toEqual([
     "isthmus.yaml:1:1 prot: unknown key; did you mean port?",
     expect.stringContaining("isthmus.yaml:2:1 port: warning:"),
-    'isthmus.yaml:3:14 max_payload: expected a size in bytes such as 64KB or 1MB, got the text "1XB"; write 1MB',
+    'isthmus.yaml:3:14 max_payload: expected a size in bytes such as 64KB or 1MB, got the text "1XB"; use 1MB',
     "isthmus: 2 errors in the configuration",
     "",
   ]);

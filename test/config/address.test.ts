@@ -75,7 +75,10 @@ describe("gateway URLs", () => {
       "a gateway URL ends after the port; percent-encode special characters in a password",
     ],
     ["nats://u:p#x@gw:1", "not a URL (special characters in a user or password are percent-encoded)"],
-    ["nats://u@gw:7222", "a URL with credentials needs both; write nats://user:password@host:7222"],
+    [
+      "nats://u@gw:7222",
+      "a URL with credentials needs both a user and a password; write nats://user:password@host:7222",
+    ],
     ["nats://u:%zz@gw:7222", "user or password is not percent-encoded correctly (a plain % is %25)"],
   ])("%p is refused: %s", (text, problem) => {
     expect(value(parseGatewayUrl(text))).toBe(problem);

@@ -136,11 +136,11 @@ describe("TLS versions and cipher suites", () => {
   test.each<[string, string[]]>([
     [
       "min_version: '1.3', cipher_suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]",
-      ["cipher_suites[0]: warning: without effect: it is a suite of TLS 1.2, and min_version is 1.3"],
+      ["cipher_suites[0]: warning: without effect: it is a TLS 1.2 suite, and min_version is 1.3"],
     ],
     [
       "cipher_suites: [TLS_AES_256_GCM_SHA384, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]",
-      ["cipher_suites[0]: warning: without effect: all suites of TLS 1.3 are always enabled"],
+      ["cipher_suites[0]: warning: without effect: all TLS 1.3 suites are always enabled"],
     ],
     [
       "cipher_suites: [TLS_RSA_WITH_AES_256_CBC_SHA]",
@@ -157,7 +157,7 @@ describe("TLS versions and cipher suites", () => {
     [
       "cipher_suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA265]",
       [
-        'cipher_suites[0]: an unknown cipher suite, got "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA265"; did you mean TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256?',
+        'cipher_suites[0]: unknown cipher suite, got "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA265"; did you mean TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256?',
       ],
     ],
     ["cipher_suites: []", ["cipher_suites: cannot be empty; remove it for the default"]],
@@ -170,10 +170,10 @@ describe("TLS versions and cipher suites", () => {
     ],
     [
       "curve_preferences: [CurveP265]",
-      ['curve_preferences[0]: an unknown curve, got "CurveP265"; did you mean CurveP256?'],
+      ['curve_preferences[0]: unknown curve, got "CurveP265"; did you mean CurveP256?'],
     ],
     ["min_version: 1.1", ['min_version: too low: the minimum version is "1.2", got 1.1']],
-    ["min_version: TLS", ['min_version: expected a version of TLS, got the text "TLS"; write "1.3"']],
+    ["min_version: TLS", ['min_version: expected a TLS version, got the text "TLS"; use "1.3"']],
   ])("%s", (tls, wanted) => {
     expect(everywhere(tls)).toEqual(wanted);
   });

@@ -40,9 +40,7 @@ describe("keys", () => {
     ["accounts: {__proto__: {}}", ["isthmus.yaml:1:12 accounts: a key must be a plain name"]],
     [
       "gateway: {name: a, host: h, link: {weights: {$G: }}}",
-      [
-        "isthmus.yaml:1:46 gateway.link.weights.$G: expected a whole number of shares, got nothing; write 1000",
-      ],
+      ["isthmus.yaml:1:46 gateway.link.weights.$G: expected a whole number of shares, got nothing; use 1000"],
     ],
     ["constructor: {}", ["isthmus.yaml:1:1 constructor: unknown key"]],
   ];
@@ -58,13 +56,13 @@ describe("values", () => {
   const CASES: Case[] = [
     [
       "gateway:\n  name: a\n  host: h\n  gateways:\n    - name: b\n      urls: 5",
-      ["isthmus.yaml:6:13 gateway.gateways[0].urls: expected a URL, got a number; write nats://host:7222"],
+      ["isthmus.yaml:6:13 gateway.gateways[0].urls: expected a URL, got a number; use nats://host:7222"],
     ],
     [
       "max_payload: 1XB",
       [
         "isthmus.yaml:1:14 max_payload: expected a size in bytes such as 64KB or 1MB, got the " +
-          'text "1XB"; write 1MB',
+          'text "1XB"; use 1MB',
       ],
     ],
     ["max_payload: 0", ["isthmus.yaml:1:14 max_payload: too small: the minimum is 1 bytes, got 0"]],
@@ -77,7 +75,7 @@ describe("values", () => {
       "write_deadline: ten",
       [
         "isthmus.yaml:1:17 write_deadline: expected a duration such as 500ms, 2s or 1m30s, got " +
-          'the text "ten"; write 2s',
+          'the text "ten"; use 2s',
       ],
     ],
     [
@@ -87,25 +85,25 @@ describe("values", () => {
     [
       "debug: yes",
       [
-        'isthmus.yaml:1:8 debug: expected true or false, got the text "yes"; write true (YAML has ' +
+        'isthmus.yaml:1:8 debug: expected true or false, got the text "yes"; use true (YAML has ' +
           "no yes, no, on and off)",
       ],
     ],
     [
       "debug: OFF",
       [
-        'isthmus.yaml:1:8 debug: expected true or false, got the text "OFF"; write false (YAML ' +
+        'isthmus.yaml:1:8 debug: expected true or false, got the text "OFF"; use false (YAML ' +
           "has no yes, no, on and off)",
       ],
     ],
-    ["debug: 1", ["isthmus.yaml:1:8 debug: expected true or false, got the number 1; write true"]],
+    ["debug: 1", ["isthmus.yaml:1:8 debug: expected true or false, got the number 1; use true"]],
     [
       "server_name: 0123",
-      ['isthmus.yaml:1:14 server_name: expected a name for this server, got the number 0123; write "0123"'],
+      ['isthmus.yaml:1:14 server_name: expected a name for this server, got the number 0123; use "0123"'],
     ],
     [
       "server_name: true",
-      ['isthmus.yaml:1:14 server_name: expected a name for this server, got the boolean true; write "true"'],
+      ['isthmus.yaml:1:14 server_name: expected a name for this server, got the boolean true; use "true"'],
     ],
     [
       "server_name: a b",
@@ -117,11 +115,11 @@ describe("values", () => {
     ],
     [
       "server_name:",
-      ["isthmus.yaml:1:1 server_name: expected a name for this server, got nothing; write isthmus-1"],
+      ["isthmus.yaml:1:1 server_name: expected a name for this server, got nothing; use isthmus-1"],
     ],
-    ["gateway:", ["isthmus.yaml:1:1 gateway: expected a block of keys, got nothing; write key: value"]],
-    ["gateway: [a]", ["isthmus.yaml:1:10 gateway: expected a block of keys, got a list; write key: value"]],
-    ['port: "5222"\nhost: h', ['isthmus.yaml:1:7 port: expected a port, got the text "5222"; write 5222']],
+    ["gateway:", ["isthmus.yaml:1:1 gateway: expected a block of keys, got nothing; use key: value"]],
+    ["gateway: [a]", ["isthmus.yaml:1:10 gateway: expected a block of keys, got a list; use key: value"]],
+    ['port: "5222"\nhost: h', ['isthmus.yaml:1:7 port: expected a port, got the text "5222"; use 5222']],
     [
       "port: 99999\nhost: h",
       ["isthmus.yaml:1:7 port: a port must be between 1 and 65535, or -1 for a free port, not 99999"],
@@ -138,11 +136,11 @@ describe("values", () => {
     [
       "max_connections: 1.5",
       [
-        "isthmus.yaml:1:18 max_connections: expected a whole number of connections, got the number 1.5; write 1000",
+        "isthmus.yaml:1:18 max_connections: expected a whole number of connections, got the number 1.5; use 1000",
       ],
     ],
-    ["hello", ['isthmus.yaml:1:1: expected a block of keys, got the text "hello"; write key: value']],
-    ["- a", ["isthmus.yaml:1:1: expected a block of keys, got a list; write key: value"]],
+    ["hello", ['isthmus.yaml:1:1: expected a block of keys, got the text "hello"; use key: value']],
+    ["- a", ["isthmus.yaml:1:1: expected a block of keys, got a list; use key: value"]],
   ];
   test.each(CASES)("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 
@@ -153,7 +151,7 @@ describe("values", () => {
     ].join("\n");
     const told = diagnostics(text).join("\n");
     expect(told).toContain(
-      'accounts.A.users[0].password: expected a password in quotes, got a number; write "..."',
+      'accounts.A.users[0].password: expected a password in quotes, got a number; use "..."',
     );
     expect(told).toContain("gateway.gateways[0].url: a URL needs a scheme; write nats://host:7222");
     expect(told).not.toContain("987654");
@@ -203,7 +201,7 @@ describe("the file as a whole", () => {
       'cluster: {name: a, listen: 127.0.0.1:6222}\nleafnodes: {remotes: [{urls: ["nats://h:7422"]}]}',
       [
         "isthmus.yaml:2:13 leafnodes.remotes: cannot be combined with cluster.port: messages would reach the hub " +
-          "by each server of this cluster; connect the hub's servers by routes or a gateway, or remove cluster.port",
+          "once from every server in this cluster; connect the hub's servers by routes or a gateway, or remove cluster.port",
       ],
     ],
     [
@@ -260,7 +258,7 @@ describe("the gateway", () => {
     ["gateway: {host: h, name: _}", ["isthmus.yaml:1:26 gateway.name: the name _ is reserved"]],
     [
       "gateway: {host: h, name: 5}",
-      ['isthmus.yaml:1:26 gateway.name: expected the name of this cluster, got the number 5; write "5"'],
+      ['isthmus.yaml:1:26 gateway.name: expected the name of this cluster, got the number 5; use "5"'],
     ],
     [
       "gateway: {name: a}",
@@ -294,8 +292,8 @@ describe("the gateway", () => {
     [
       inGateway("gateways: [7, {name: b, urls: [nats://x, 5]}]"),
       [
-        "isthmus.yaml:1:40 gateway.gateways[0]: expected a block of keys, got the number 7; write key: value",
-        "isthmus.yaml:1:70 gateway.gateways[1].urls[1]: expected a URL, got a number; write nats://host:7222",
+        "isthmus.yaml:1:40 gateway.gateways[0]: expected a block of keys, got the number 7; use key: value",
+        "isthmus.yaml:1:70 gateway.gateways[1].urls[1]: expected a URL, got a number; use nats://host:7222",
       ],
     ],
     [
@@ -359,7 +357,7 @@ describe("the gateway", () => {
       inGateway(`tls: {${FILES}, pinned_certs: [abc]}`),
       [
         "isthmus.yaml:1:77 gateway.tls.pinned_certs[0]: expected a SHA-256 of 64 hexadecimal " +
-          'digits, got the text "abc"; write "00000000..."',
+          'digits, got the text "abc"; use "00000000..."',
       ],
     ],
     [
@@ -403,8 +401,8 @@ test("a file that cannot be read is reported at the key that names it", () => {
 });
 
 test.each([
-  ["allow: orders>", "orders> is not a wildcard, because a wildcard is a token of its own; write orders.>"],
-  ['deny: ["a.b*.c"]', "b* is not a wildcard, because a wildcard is a token of its own; write b.*"],
+  ["allow: orders>", "orders> is not a wildcard, because a wildcard must be a whole token; write orders.>"],
+  ['deny: ["a.b*.c"]', "b* is not a wildcard, because a wildcard must be a whole token; write b.*"],
 ])("%s has a warning", (rule, message) => {
   const found = diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://h", ${rule}}]}`);
   expect(found.some((each) => each.includes(`warning: ${message}`))).toBe(true);

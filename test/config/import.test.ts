@@ -314,7 +314,7 @@ describe("diagnostics about the resulting YAML", () => {
     (key) => {
       const remote = `{url: "nats://h:7422", ${key}: ["a.{{account-hash()}}.>"]}`;
       const { diagnostics, isUsable } = imported(`host: h\nleafnodes { remotes [ ${remote} ] }`);
-      expect(diagnostics.join()).toContain("not supported yet: the functions account-hash");
+      expect(diagnostics.join()).toContain("not supported yet: the account-hash function");
       expect(isUsable).toBe(false);
     },
   );

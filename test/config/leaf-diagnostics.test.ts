@@ -60,8 +60,8 @@ describe("leaf nodes together with other blocks", () => {
     [
       "leafnodes: {port: high, remotes: 5}",
       [
-        'isthmus.yaml:1:19 leafnodes.port: expected a port, got the text "high"; write 4222',
-        'isthmus.yaml:1:34 leafnodes.remotes: expected a list of hubs, got the number 5; write [{urls: ["nats://host:7422"]}]',
+        'isthmus.yaml:1:19 leafnodes.port: expected a port, got the text "high"; use 4222',
+        'isthmus.yaml:1:34 leafnodes.remotes: expected a list of hubs, got the number 5; use [{urls: ["nats://host:7422"]}]',
       ],
     ],
     [
@@ -129,23 +129,23 @@ describe("values of leaf nodes", () => {
     ],
     [
       "min_version: 2.10",
-      ['14 leafnodes.min_version: expected a version in quotes, got the number 2.10; write "2.10.0"'],
+      ['14 leafnodes.min_version: expected a version in quotes, got the number 2.10; use "2.10.0"'],
     ],
     ['min_version: "2.10"', ['14 leafnodes.min_version: not a version, got "2.10"; write "2.10.0"']],
     [
       "compression: s2_fats",
-      ['14 leafnodes.compression: an unknown mode of compression, got "s2_fats"; did you mean s2_fast?'],
+      ['14 leafnodes.compression: unknown compression mode, got "s2_fats"; did you mean s2_fast?'],
     ],
     [
       "compression: {mode: zstd}",
       [
-        '21 leafnodes.compression.mode: an unknown mode of compression, got "zstd"; write off, accept, s2_auto, s2_fast, ' +
+        '21 leafnodes.compression.mode: unknown compression mode, got "zstd"; write off, accept, s2_auto, s2_fast, ' +
           "s2_better or s2_best",
       ],
     ],
     [
       "compression: 5",
-      ["14 leafnodes.compression: expected a mode of compression, got the number 5; write s2_auto"],
+      ["14 leafnodes.compression: expected a compression mode, got the number 5; use s2_auto"],
     ],
     [
       "compression: {rtt: [9ms, 1ms]}",
@@ -170,7 +170,7 @@ describe("values of leaf nodes", () => {
       "compression: {rtt: [x]}",
       [
         "21 leafnodes.compression.rtt_thresholds[0]: expected a duration such as 500ms, 2s or 1m30s, got the " +
-          'text "x"; write 2s',
+          'text "x"; use 2s',
       ],
     ],
     [
@@ -183,7 +183,7 @@ describe("values of leaf nodes", () => {
       "tls: {cert_file: c, key_file: k, first: maybe}",
       [
         "41 leafnodes.tls.handshake_first: expected true, false, auto or a duration such as 300ms, got the " +
-          'text "maybe"; write auto',
+          'text "maybe"; use auto',
       ],
     ],
   ])("%p", (keys, expected) => expect(advertisedToLeafs(keys)).toEqual(expected));
@@ -294,12 +294,12 @@ describe("remotes", () => {
         `17 leafnodes.remotes[2].urls: ${NO_URL}`,
       ],
     ],
-    ["{urls: [5]}", ["9 leafnodes.remotes[0].urls[0]: expected a URL, got a number; write nats://host:7422"]],
+    ["{urls: [5]}", ["9 leafnodes.remotes[0].urls[0]: expected a URL, got a number; use nats://host:7422"]],
     [
       "{url: nats://h, account: 5}, {url: nats://h}",
-      ['26 leafnodes.remotes[0].account: expected an account name, got the number 5; write "5"'],
+      ['26 leafnodes.remotes[0].account: expected an account name, got the number 5; use "5"'],
     ],
-    ["7", ["1 leafnodes.remotes[0]: expected a block of keys, got the number 7; write key: value"]],
+    ["7", ["1 leafnodes.remotes[0]: expected a block of keys, got the number 7; use key: value"]],
     ["{url: h}", ["7 leafnodes.remotes[0].url: a URL needs a scheme; write nats://host:7422"]],
     [
       "{urls: [nats://h, ws://h2]}",
@@ -518,7 +518,7 @@ test("request_isolation gives a warning to any server with gateways", () => {
     );
   const [single] = isolationOf("gateway: {name: a}\n", "request_isolation: true");
   expect(single).toContain(
-    "request_isolation: warning: a second server beside this cluster, such as a standby,",
+    "request_isolation: warning: a second server for this cluster, such as a standby,",
   );
   expect(isolationOf("", "request_isolation: true")).toEqual([]);
   expect(isolationOf("gateway: {name: a}\n", "request_isolation: true, disabled: true")).toEqual([]);

@@ -68,7 +68,7 @@ describe("proxy URLs", () => {
     ["proxy:3128", "not a URL; write http://host:3128"],
     ["http://", "not a URL; write http://host:3128"],
     ["socks5://proxy", "the URL of a proxy starts with http:// or https://"],
-    ["http://u:p@proxy", "user and password of a proxy are keys of their own; write username: NAME"],
+    ["http://u:p@proxy", "a proxy URL cannot contain a user or password; write username: NAME"],
     ["http://proxy/x", "the URL of a proxy ends after the port; write http://host:3128"],
   ])("%p is refused: %s", (text, problem) => expect(parseProxyUrl(text)).toEqual({ problem }));
 });

@@ -109,12 +109,12 @@ table("oneself", [
   ],
   [
     "gateway: {name: a, listen: '127.0.0.1:7222', gateways: [{name: b, url: nats://localhost:7222}]}",
-    "1:72 gateway.gateways[0].url: warning: localhost:7222 is an address of this cluster, a; write one of b",
+    "1:72 gateway.gateways[0].url: warning: localhost:7222 is an address of this cluster, a; use an address of b",
     "gateway: {name: a, listen: '127.0.0.1:7222', gateways: [{name: b, url: nats://localhost:7223}]}",
   ],
   [
     "gateway: {name: a, listen: '127.0.0.2:7222', gateways: [{name: b, url: nats://127.0.0.2:7222}]}",
-    "1:72 gateway.gateways[0].url: warning: 127.0.0.2:7222 is an address of this cluster, a; write one of b",
+    "1:72 gateway.gateways[0].url: warning: 127.0.0.2:7222 is an address of this cluster, a; use an address of b",
     "gateway: {name: a, listen: '127.0.0.2:7222', gateways: [{name: b, url: nats://127.0.0.3:7222}]}",
   ],
   [

@@ -108,7 +108,7 @@ describe("syntax errors are reported with their position and a correction", () =
     "a {\n b: 1\n": "nats.conf:1:3: the map is not closed; write } at its end",
     "x: 1\na: [b,\n": "nats.conf:2:4: the list is not closed; write ] at its end",
     'a: "\\q"':
-      'nats.conf:1:5: an unknown escape; write \\\\ for a backslash; \\t, \\n, \\r, \\" and \\xFF are known too',
+      'nats.conf:1:5: unknown escape sequence; write \\\\ for a backslash; \\t, \\n, \\r, \\" and \\xFF are also supported',
     "a: [1, 2]": "nats.conf:1:9: nats-server needs a space between a number and ]; write [1, 2 ]",
     "a: 1.5s":
       'nats.conf:1:7: expected a new line, a comma or a comment, not "s"; write a text with spaces or brackets in quotes',
@@ -116,7 +116,7 @@ describe("syntax errors are reported with their position and a correction", () =
       "nats.conf:1:4: not a date such as 2024-05-04T18:53:41Z; write a text in quotes",
     "a: 1\n\n  b": "nats.conf:3:3: the key has no value; write KEY: VALUE",
     "a: 1kbb": "nats.conf:1:4: not a number; suffixes are K, M, G, T, P, E, each alone or with B, i or iB",
-    "a: \0": "nats.conf:1:4: a NUL byte; a configuration is text",
+    "a: \0": "nats.conf:1:4: unexpected NUL byte; the configuration must be a text file",
     "include no.conf": "nats.conf:1:9: the included file no.conf: no such file",
     "a { include [x] }": 'nats.conf:1:13: expected the name of a file in quotes, not "["',
     "a: 1\n}\nb: 2": "nats.conf:2:1: unmatched brace; remove it",
@@ -128,8 +128,8 @@ describe("syntax errors are reported with their position and a correction", () =
 
   test("all unknown variables are reported at once", () => {
     expect(problems("a: $ONE\nb: [$TWO]\nc: 1").map((line) => line.split(";")[0]!)).toEqual([
-      "nats.conf:1:4: no key above and no environment variable is called ONE",
-      "nats.conf:2:5: no key above and no environment variable is called TWO",
+      "nats.conf:1:4: ONE is neither an earlier key nor an environment variable",
+      "nats.conf:2:5: TWO is neither an earlier key nor an environment variable",
     ]);
   });
 
@@ -170,7 +170,7 @@ describe("recursive and expanding input is refused", () => {
     );
     const bomb = ["a0: [x, x, x, x, x, x, x, x, x, x]"];
     for (let at = 1; at < 9; at++) bomb.push(`a${at}: [${`$a${at - 1}, `.repeat(10)}]`);
-    expect(problems(bomb.join("\n"))[0]).toContain("variables make more than 200000 values");
+    expect(problems(bomb.join("\n"))[0]).toContain("variables expand to more than 200000 values");
     const deep = ["a0: [x]"];
     for (let at = 1; at < 60; at++) deep.push(`a${at}: [$a${at - 1}]`);
     expect(problems(deep.join("\n"))[0]).toContain("nested too deeply");

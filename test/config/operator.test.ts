@@ -117,7 +117,7 @@ const WRONG: [string, object, string[]][] = [
   [
     "an unknown type of resolver",
     { operator, resolver: { type: "half", dir: "./jwt" } },
-    ['resolver.type: expected full, cache or memory, got the text "half"; write full'],
+    ['resolver.type: expected full, cache or memory, got the text "half"; use full'],
   ],
   [
     "options of the other resolver type",
@@ -175,7 +175,7 @@ const WRONG: [string, object, string[]][] = [
   [
     "a JWT under another key",
     { ...right, resolver_preload: { ...preload, [OTHER]: redJwt } },
-    [`resolver_preload.${OTHER}: the JWT is that of ${RED}`],
+    [`resolver_preload.${OTHER}: the JWT belongs to ${RED}`],
   ],
   [
     "a preload together with a URL resolver",

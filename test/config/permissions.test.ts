@@ -117,21 +117,21 @@ describe("invalid permissions", () => {
         `86 ${at}.publish.deny: only subscriptions have queue groups, got "orders workers"; write the subject alone`,
       ],
     ],
-    ["{publish: 5}", [`79 ${at}.publish: expected a subject, got the number 5; write "5"`]],
+    ["{publish: 5}", [`79 ${at}.publish: expected a subject, got the number 5; use "5"`]],
     ["{publish: {allwo: a}}", [`80 ${at}.publish.allwo: unknown key; did you mean allow?`]],
     ["{publsh: a}", [`70 ${at}.publsh: unknown key; did you mean publish?`]],
     [
       "{publish: []}",
       [
         `79 ${at}.publish: warning: an empty list allows everything, as in nats-server; write deny: ">" ` +
-          "for nothing",
+          "to allow nothing",
       ],
     ],
     [
       "{subscribe: {allow: []}}",
       [
         `89 ${at}.subscribe.allow: warning: an empty list allows everything, as in nats-server; write ` +
-          'deny: ">" for nothing',
+          'deny: ">" to allow nothing',
       ],
     ],
   ])("%s", (text, told) => {

@@ -37,7 +37,7 @@ test.each([
   ["password_file: /run/lines", "/run/lines must hold the secret in a single line"],
   ["password_file: 7", "expected the name of a file"],
   ["password: a, password_file: /run/password", "duplicate key: line 1 already has it as password"],
-  ['password: "a\\nb"', "cannot contain line ends"],
+  ['password: "a\\nb"', "cannot contain line breaks"],
 ])("%s: %s", (written, message) => {
   const found = diagnostics(`authorization: {user: u, ${written}}`, source);
   expect(found).toHaveLength(1);

@@ -172,7 +172,10 @@ test.each([
 });
 
 test.each([
-  ["jetstream { domain: east }, gateway { name: east }", "gateway: these gateways make one JetStream system"],
+  [
+    "jetstream { domain: east }, gateway { name: east }",
+    "gateway: these gateways join several clusters into one JetStream system",
+  ],
   ["leafnodes { tls { cert_file: c } }", "leafnodes.tls: is unused without a port"],
   ["leafnodes { min_version: 2.100.0 }", "Isthmus connects as version"],
   ["leafnodes { tls { verify_and_map: true } }", "a certificate names one user"],
@@ -188,7 +191,7 @@ test.each([
 
 test("the host of a route cannot become a variable of the sidecars", () => {
   const conf = `cluster { routes: ["nats-route://$\{SECRET}.example.com:6222"] }`;
-  expect(() => plan(conf, { servers: [] })).toThrow("is no host");
+  expect(() => plan(conf, { servers: [] })).toThrow("is not a host name");
 });
 
 test("gateways without TLS and login get a warning that anyone can join", () => {

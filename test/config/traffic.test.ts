@@ -173,7 +173,7 @@ describe("exports", () => {
     ["{stream: s, response_type: stream}", ".response_type: cannot be combined with stream"],
     [
       "{service: s, response_type: constructor}",
-      '.response_type: expected single, stream or chunked, got the text "constructor"; write stream',
+      '.response_type: expected single, stream or chunked, got the text "constructor"; use stream',
     ],
     ["{stream: s, accounts: [Z]}", ".accounts[0]: there is no account Z; write it in accounts"],
     ["{accounts: [A]}", ": an entry without stream or service"],

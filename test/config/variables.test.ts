@@ -72,8 +72,8 @@ describe("diagnostics", () => {
   test("a diagnostic about a variable's value names the variable and does not show the value", () => {
     expect(diagnostics("max_payload: $BAD\nport: $BAD\nhost: h", source)).toEqual([
       "isthmus.yaml:1:14 max_payload: expected a size in bytes such as 64KB or 1MB, got a text " +
-        "(from $BAD); write 1MB",
-      "isthmus.yaml:2:7 port: expected a port, got a text (from $BAD); write 4222",
+        "(from $BAD); use 1MB",
+      "isthmus.yaml:2:7 port: expected a port, got a text (from $BAD); use 4222",
     ]);
   });
 

@@ -76,7 +76,7 @@ const LIMITS = block({
   ),
   max_payload: key(
     size(BOUND),
-    "Maximum size of a message, also to a hub (default or -1: the server's limit).",
+    "Maximum size of a message, including messages sent to a hub (default or -1: the server's limit).",
     {
       aliases: ["max_pay"],
     },
@@ -99,7 +99,7 @@ const ACCOUNT = block(
     ),
     jetstream: key(
       jetStream(),
-      "Allows the account to use JetStream of other servers (default: only $G, if there are no other accounts).",
+      "Allows the account to use JetStream on other servers (default: only $G, if there are no other accounts).",
       CLOSES_NOTHING,
     ),
     limits: key(LIMITS, "Limits of the account and of its connections.", {

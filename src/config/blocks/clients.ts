@@ -52,7 +52,7 @@ export const CLIENTS = {
   ),
   max_subscriptions: key(
     count("subscriptions", { min: -1, max: INT32_MAX }),
-    "Maximum number of subscriptions per client; 0 and -1: no limit.",
+    "Maximum number of subscriptions per client; 0 and -1 mean no limit.",
     { default: 0, aliases: ["max_subs"] },
   ),
   max_sub_tokens: key(

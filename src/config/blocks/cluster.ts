@@ -57,7 +57,7 @@ const AUTHORIZATION = block(
       "User name that other servers of the cluster must send. Also sent to servers whose URL has no user.",
       { aliases: ["username"] },
     ),
-    password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"] }),
+    password: key(secret("a password in quotes"), "Password that belongs to user.", { aliases: ["pass"] }),
     ...OTHER_PASSWORD,
     timeout: key(duration(HANDSHAKE_TIME), "Time limit for another server to log in (default: 2s).", {
       later: true,
@@ -75,10 +75,10 @@ const RESPONSES = { what: "allow_responses on routes (nats-server has none eithe
 
 const PERMISSIONS = block(
   {
-    import: key(rule(subject()), "Subjects that this server takes from the other servers (default: all).", {
+    import: key(rule(subject()), "Subjects that this server accepts from the other servers (default: all).", {
       aliases: ["publish", "pub"],
     }),
-    export: key(rule(subject()), "Subjects that this server gives to the other servers (default: all).", {
+    export: key(rule(subject()), "Subjects that this server sends to the other servers (default: all).", {
       aliases: ["subscribe", "sub"],
     }),
   },
@@ -98,7 +98,7 @@ export const CLUSTER = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster. The same as gateway.name.",
+      "Name of this cluster. It must be the same as gateway.name.",
       { restart: true },
     ),
     ...listenerKeys("routes", {}, 6222),
@@ -119,17 +119,17 @@ export const CLUSTER = block(
     tls: key(ROUTE_TLS, "TLS for routes. Both sides verify each other's certificate.", CHECKS_AGAIN),
     routes: key(
       list(routeUrl(), "a list of URLs", '["nats-route://host:6222"]'),
-      "URLs of other servers of this cluster. One is enough to find the others. Its own URL is ignored.",
+      "URLs of other servers in this cluster. One is enough to discover the rest. The server ignores its own URL.",
       { touches: "dials new servers, and closes routes to removed ones" },
     ),
     connect_retries: key(
       count("attempts", { min: 0, max: COUNT_MAX }),
-      "Number of retries for a server that was learned from another one, before it is removed.",
+      "Number of connection retries before a discovered server is removed.",
       { default: 0 },
     ),
     connect_backoff: key(
       flag(),
-      "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
+      "Doubles the delay between connection attempts from 1s up to 30s. Otherwise the delay is always 1s.",
       { default: false },
     ),
     ...pingKeys("a route", "30s"),
@@ -144,12 +144,12 @@ export const CLUSTER = block(
     ),
     pool_size: key(
       count("connections", { min: -1, max: 100 }),
-      "Connections to each nats-server of the cluster; -1: one. The same on all servers.",
+      "Number of routes to each nats-server in the cluster; -1 disables pooling. Must be the same on all servers.",
       { default: POOL_SIZE, ...RECONNECTS },
     ),
     accounts: key(
       list(name("an account name", "ORDERS"), "a list of accounts", "[ORDERS]"),
-      "Accounts with a dedicated route to each nats-server. The same on all servers.",
+      "Accounts with a dedicated route to each nats-server. Must be the same on all servers.",
       { default: [], ...RECONNECTS },
     ),
   },
@@ -193,7 +193,7 @@ export function checkCluster(settings: Settings, locations: Locations): void {
   }
   if ((leafnodes?.remotes ?? []).every(({ disabled }) => disabled)) return;
   const message =
-    "cannot be combined with cluster.port: messages would reach the hub by each server of this cluster; " +
+    "cannot be combined with cluster.port: messages would reach the hub once from every server in this cluster; " +
     "connect the hub's servers by routes or a gateway, or remove cluster.port";
   locations.onKey(["leafnodes", "remotes"], message);
 }

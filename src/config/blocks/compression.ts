@@ -31,14 +31,14 @@ const ON = ["on", "enabled", "true"];
 
 function compressionMode(on: CompressionMode) {
   const values = [...new Set(Object.values(MODES))].filter((mode) => mode !== "not supported");
-  const note = { wants: "a mode of compression", example: on, values };
+  const note = { wants: "a compression mode", example: on, values };
   return scalar(["boolean", "string"], note, (value): Parsed<CompressionMode> => {
     const written = String(value).toLowerCase();
     if (ON.includes(written)) return { value: on };
     if (Object.hasOwn(MODES, written)) return { value: MODES[written]! };
     const near = nearest(written, [...Object.keys(MODES), ...ON]);
     const known = "write off, accept, s2_auto, s2_fast, s2_better or s2_best";
-    return { problem: `an unknown mode of compression; ${near === null ? known : `did you mean ${near}?`}` };
+    return { problem: `unknown compression mode; ${near === null ? known : `did you mean ${near}?`}` };
   });
 }
 
@@ -57,12 +57,12 @@ function compression(on: CompressionMode) {
         ),
         rtt_thresholds: key(
           list(duration(ROUND_TRIP), "a list of durations", "[10ms, 50ms, 100ms]"),
-          "Round-trip times up to which s2_auto uses s2_uncompressed, s2_fast and s2_better; above: s2_best.",
+          "Round-trip times up to which s2_auto uses s2_uncompressed, s2_fast and s2_better. Above them it uses s2_best.",
           { default: ["10ms", "50ms", "100ms"], aliases: ["thresholds", "rtts", "rtt"] },
         ),
       }),
     ],
-    { wants: "a mode of compression, or mode and rtt_thresholds", example: on },
+    { wants: "a compression mode, or mode and rtt_thresholds", example: on },
   );
 }
 

@@ -25,7 +25,7 @@ import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./websocket.ts";
 const IDENTITY = {
   server_name: key(
     name("a name for this server", "isthmus-1"),
-    "Name of this server, unique in the super-cluster (default: a gateway.name with a slash, or an id).",
+    "Name of this server, unique in the super-cluster (default: gateway.name if it has a slash, otherwise an ID).",
     { restart: true },
   ),
   ...LABELS,
@@ -40,7 +40,7 @@ const IDENTITIES = {
   ),
   accounts: key(
     ACCOUNTS,
-    "Accounts, whose messages are not visible in others (default: those of leafnodes.remotes).",
+    "Accounts, which isolate messages from each other (default: the accounts named in leafnodes.remotes).",
     {
       ...CHECKS_AGAIN,
       entries: { added: "", removed: "closes the connections of the account" },
@@ -54,7 +54,7 @@ const IDENTITIES = {
   ),
   system_account: key(
     name("an account name", "SYS"),
-    "System account, in operator mode its public key. Must be the same on all servers.",
+    "Name of the system account, or its public key in operator mode. Must be the same on all servers.",
     { default: "$SYS", restart: true, aliases: ["system"] },
   ),
 };

@@ -13,11 +13,11 @@ const BACKLOGS = 16;
 export const BUDGET = block({
   memory: key(
     size({ min: 16 * MIB, max: TIB }),
-    "Memory for its connections and messages (default: 1GB, or 16 × max_pending; under an allow list 128MB).",
+    "Memory for the region's connections and messages (default: 1GB or 16 × max_pending; 128MB with an allow list).",
   ),
   interest: key(
     size({ min: MIB, max: TIB }),
-    "Interest, as memory in a nats-server: about 2KB a subject (default: 8GB; under an allow list 512MB).",
+    "Memory that its interest may use in a nats-server, about 2KB per subject (default: 8GB; with allow, 512MB).",
   ),
 });
 

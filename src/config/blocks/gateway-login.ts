@@ -41,7 +41,7 @@ export const AUTHORIZATION = block(
       "User name that remote gateways must send. Also sent to remotes whose URL has no user.",
       { aliases: ["username"] },
     ),
-    password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"] }),
+    password: key(secret("a password in quotes"), "Password that belongs to user.", { aliases: ["pass"] }),
     ...OTHER_PASSWORD,
     timeout: key(
       duration(HANDSHAKE_TIME),

@@ -33,18 +33,18 @@ export const NEXT_DIAL = { touches: "is used for the next connection" };
 export const REMOTE = block({
   name: key(
     name("the name of a remote gateway", "region-b"),
-    "Name of the region: west means the gateway west and all servers such as west/1.",
+    "Name of the region. The name west matches the gateway west and sidecars such as west/1.",
     { required: "a remote gateway needs a name; write name: region-b" },
   ),
   url: key(gatewayUrl(), "URL of a server in the remote cluster. Can be combined with urls.", NEXT_DIAL),
   urls: key(
     listOrOne(gatewayUrl(), "a list of URLs", '["nats://host:7222"]'),
-    "URLs of the region's servers. For a cluster, one that answers is enough; list each region/server.",
+    "URLs of the region's servers. For a cluster, one reachable URL is enough. For sidecars, list every one.",
     NEXT_DIAL,
   ),
   tunnel_port: key(
     port(),
-    "For a tunnel: the port on which the nats-servers of this cluster dial that region, on the host of listen.",
+    "Tunnels only: the port on the listen host that local nats-servers connect to in order to reach this region.",
     { touches: "keeps existing connections open" },
   ),
   tls: key(
@@ -57,11 +57,11 @@ export const REMOTE = block({
     "Login for connections from this cluster, so that no other cluster can use its name.",
     CHECKS_AGAIN,
   ),
-  link: key(GATEWAY_LINK, "Keys that differ from gateway.link for this remote cluster."),
-  budget: key(BUDGET, "Keys that differ from gateway.budget for this remote cluster."),
+  link: key(GATEWAY_LINK, "Overrides keys of gateway.link for this remote cluster."),
+  budget: key(BUDGET, "Overrides keys of gateway.budget for this remote cluster."),
   other_operator: key(
     flag(),
-    "The region has another operator, so accounts cross by name and their public keys are not compared.",
+    "Declares that the region has a different operator, so accounts are matched by name, not by public key.",
     { touches: "reconnects the region" },
   ),
   ...RULES,

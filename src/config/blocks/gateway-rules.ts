@@ -7,7 +7,10 @@ import { block, key, table, type ValueOf } from "../schema/schema.ts";
 import { listOf } from "./permissions.ts";
 
 const LISTS = {
-  allow: key(subjects(), "Subjects that may cross, besides responses (default: all)."),
+  allow: key(
+    subjects(),
+    "Subjects that may cross in this direction, in addition to responses (default: all).",
+  ),
   deny: key(subjects(), "Subjects that may not cross. deny wins over allow."),
 };
 
@@ -16,9 +19,9 @@ const DIRECTION = block(LISTS);
 const DIRECTIONS = {
   allow: key(
     subjects(),
-    "A boundary: only these subjects and their responses cross, in both directions (default: all).",
+    "Security boundary: only these subjects and their responses cross, in either direction (default: all).",
   ),
-  deny: key(subjects(), "A filter: these subjects cross in neither direction. deny wins over allow."),
+  deny: key(subjects(), "Filter: these subjects do not cross in either direction. deny wins over allow."),
   export: key(DIRECTION, "Rules for messages sent to the remote cluster."),
   import: key(DIRECTION, "Rules for messages received from the remote cluster."),
 };

@@ -26,11 +26,14 @@ export const TUNNEL = block({
   urls: key(
     listOrOne(gatewayUrl(), "a list of URLs", '["nats://nats-1.east:7223"]'),
     "Gateway URLs of all nats-servers of this cluster. Required.",
-    { ...NEXT_DIAL, required: 'a tunnel needs its cluster; write urls: ["nats://nats-1.east:7223"]' },
+    {
+      ...NEXT_DIAL,
+      required: 'a tunnel needs the gateway URLs of its cluster; write urls: ["nats://nats-1.east:7223"]',
+    },
   ),
   system_account: key(
     name("an account name", "SYS"),
-    "System account of the super-cluster, in operator mode its public key. No traffic class or rule applies to it.",
+    "The super-cluster's system account, or its public key in operator mode. Exempt from traffic classes and rules.",
     { default: "$SYS", restart: true },
   ),
   hosts: key(
@@ -95,7 +98,7 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
 function checkCaFile(path: Path, locations: Locations): void {
   if (!locations.isGiven(path) || !locations.isMissing([...path, "ca_file"])) return;
   const remedy =
-    "to trust the CAs of the system, name its bundle, such as /etc/ssl/certs/ca-certificates.crt";
+    "to trust the system's CAs, set it to their bundle, such as /etc/ssl/certs/ca-certificates.crt";
   locations.onKey(path, `a tunnel needs ca_file; ${remedy}`);
 }
 
@@ -168,7 +171,7 @@ function checkClusterLogin(
   const regions = gateways.filter((entry) => entry.name !== name && entry.name !== ALL_OTHERS);
   if (regions.every((entry) => entry.authorization?.user !== undefined)) return;
   const why =
-    "would log in peers whose password nobody checks; remove the login, or write gateway.authorization";
+    "contains a login that would let peers in without a password check; remove the login, or write gateway.authorization";
   locations.onValue([...HERE, "tunnel", "urls"], why);
 }
 
@@ -177,7 +180,7 @@ function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, 
   const port = [...path, "tunnel_port"];
   const isRegion = name !== gateway.name && name !== ALL_OTHERS;
   if (namesServer(name))
-    locations.onValue([...path, "name"], "a tunnel connects clusters, whose names have no slash");
+    locations.onValue([...path, "name"], "a tunnel connects clusters, so the name cannot contain a slash");
   if (isRegion && locations.isMissing(port) && !isBesideServer(gateway))
     locations.onKey(path, `needs the port on which this cluster dials ${name}; write tunnel_port: 7301`);
   if (entry.tunnel_port === 0) locations.onValue(port, "must be a fixed port, the same on all tunnels");
@@ -187,7 +190,7 @@ function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, 
   const accounts = Object.keys(entry.accounts ?? {}).map((account) => [...path, "accounts", account]);
   for (const rules of [path, ...accounts].flatMap((at) => [at, [...at, "export"], [...at, "import"]])) {
     const why =
-      "a tunnel is no boundary, since the system account controls the whole super-cluster; write deny or " +
+      "a tunnel is not a security boundary, because the system account controls the whole super-cluster; write deny or " +
       "accounts to filter, or use sidecars for a region that is not trusted";
     if (locations.isGiven([...rules, "allow"])) locations.onKey([...rules, "allow"], why);
   }

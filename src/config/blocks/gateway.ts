@@ -41,17 +41,17 @@ export const GATEWAY = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster; for a sidecar east/1, or east/* for the number of its URL in gateways. Required.",
+      "Name of this cluster. Required. Sidecars use east/1, or east/* to be numbered by their URL in gateways.",
       { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
     ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
     advertise: key(
       advertise(),
-      "host or host:port for other clusters (default: listen address; for 0.0.0.0 one of the machine).",
+      "host or host:port announced to other clusters (default: the listen address, or a local address for 0.0.0.0).",
     ),
     authorization: key(
       AUTHORIZATION,
-      "Login for gateways of other clusters, unless their entry in gateways has its own.",
+      "Login for gateways of other clusters. An entry in gateways can override it.",
       CHECKS_AGAIN,
     ),
     tls: key(
@@ -66,12 +66,12 @@ export const GATEWAY = block(
     }),
     connect_retries: key(
       count("attempts", { min: 0, max: COUNT_MAX }),
-      "Number of retries for a cluster that was learned by gossip, before it is removed.",
+      "Number of connection retries before a cluster that was discovered by gossip is removed.",
       { default: 0, later: true },
     ),
     connect_backoff: key(
       flag(),
-      "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
+      "Doubles the delay between connection attempts from 1s up to 30s. Otherwise the delay is always 1s.",
       { default: false, later: true },
     ),
     ...pingKeys("a gateway connection", "15s"),
@@ -81,19 +81,19 @@ export const GATEWAY = block(
     ),
     max_pending: key(
       size(PENDING_RANGE),
-      "Backlog at which senders are paused, except in a tunnel; at most budget.memory / 4 (default: max_pending).",
+      "Backlog at which senders are paused, at most budget.memory / 4. Tunnels do not pause (default: max_pending).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),
-      "For nats-server before 2.9: subjects without interest before interest-only mode; 0: immediately.",
+      "Number of unwanted subjects after which a nats-server before 2.9 is switched to interest-only mode; 0: at once.",
       { default: 0, later: true },
     ),
     link: key(GATEWAY_LINK, "Priorities, drops, compression and resumption on links to other clusters."),
     budget: key(
       BUDGET,
-      "What each region may use of this server. Regions that are not listed pool their budgets.",
+      "Limits the resources that each region may use on this server. Unlisted regions share their budgets.",
     ),
-    tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: it is none).", {
+    tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: no tunnel).", {
       restart: true,
     }),
     gateways: key(
@@ -103,7 +103,7 @@ export const GATEWAY = block(
         '[{name: region-b, urls: ["nats://host:7222"]}]',
         ({ name = "" }) => name,
       ),
-      "Regions to connect to. A server east/1 finds the other servers of its region in the entry east.",
+      "Regions to connect to. A sidecar named east/1 finds the other sidecar of its region in the entry east.",
       { entries: { added: "connects to the region", removed: "closes the connections to the region" } },
     ),
   },

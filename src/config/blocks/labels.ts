@@ -10,7 +10,7 @@ const LABEL = scalar(["string"], { wants: "a text", example: '"az:1"' }, (value)
 export const LABELS = {
   server_tags: key(
     listOrOne(LABEL, "a list of tags", '["az:1"]'),
-    "Tags in /varz and in the system account, whose requests can select servers by them.",
+    "Tags that are shown in /varz and in the system account. System requests can filter servers by tag.",
   ),
   server_metadata: key(
     table(LABEL, { wants: "a block with a text for each name", example: "{team: platform}" }),

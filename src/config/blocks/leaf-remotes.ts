@@ -12,12 +12,14 @@ import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
+  CA_FILE_HELP,
   FILE,
   HANDSHAKE_FIRST_ALIASES,
   HANDSHAKE_KEYS,
   HANDSHAKE_TIME,
   handshakeFirst,
   httpsClientTls,
+  INSECURE_HELP,
   KNOWN_URLS,
   TIMEOUT_KEYS,
   UNSUPPORTED_CERTIFICATES,
@@ -49,11 +51,8 @@ const LEAF_REMOTE_TLS = block(
     key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file.", {
       needs: "cert_file",
     }),
-    ca_file: key(
-      text(FILE, "ca.pem"),
-      "PEM file with the CA certificates that verify the hub (default: the system's CA certificates).",
-    ),
-    insecure: key(flag(), "Does not verify the hub's certificate. For tests only.", { default: false }),
+    ca_file: key(text(FILE, "ca.pem"), CA_FILE_HELP),
+    insecure: key(flag(), INSECURE_HELP, { default: false }),
     ...HANDSHAKE_KEYS,
     handshake_first: key(
       handshakeFirst(),
@@ -106,7 +105,7 @@ type ProxySettings = ValueOf<typeof PROXY>;
 const HUB = {
   url: key(
     listOrOne(leafUrl(), "a list of URLs", '["nats://host:7422"]'),
-    "URL of a hub: nats-leaf://, nats://, tls://, ws:// or wss://. A user without a password is a token.",
+    "URL of a hub: nats-leaf://, nats://, tls://, ws:// or wss://. A user without a password is sent as a token.",
   ),
   urls: key(
     listOrOne(leafUrl(), "a list of URLs", '["nats://host:7422"]'),
@@ -125,7 +124,10 @@ const HUB = {
     aliases: ["username"],
     needs: "password",
   }),
-  password: key(secret("a password in quotes"), "Password of user.", { aliases: ["pass"], needs: "user" }),
+  password: key(secret("a password in quotes"), "Password that belongs to user.", {
+    aliases: ["pass"],
+    needs: "user",
+  }),
   token: key(secret("a token in quotes"), "Token for the login at the hub, instead of user and password."),
   credentials: key(
     text("a file name", "leaf.creds"),
@@ -145,22 +147,26 @@ const HUB = {
 const INTEREST = {
   inspect: key(
     flag(),
-    "Reads the cluster's imports over this connection, which logs in to its system account and forwards nothing.",
+    "Uses this remote only to read the cluster's imports. It logs in to the system account and forwards nothing.",
     { default: false },
   ),
   deny_imports: key(subjects(), "Subjects that are not accepted from the hub.", { aliases: ["deny_import"] }),
   deny_exports: key(subjects(), "Subjects that are not sent to the hub.", { aliases: ["deny_export"] }),
   hub: key(
     flag(),
-    "Takes the hub role, although this server dials. Each server of a cluster then needs its own remote.",
+    "Acts as the hub, although this server solicits. Each server of the other cluster then needs its own remote.",
     {
       default: false,
     },
   ),
-  isolate_leafnode_interest: key(flag(), "Sends no interest or messages of other leaf nodes on this link.", {
-    default: false,
-    aliases: ["isolate"],
-  }),
+  isolate_leafnode_interest: key(
+    flag(),
+    "Does not send interest or messages from other leaf nodes to this hub.",
+    {
+      default: false,
+      aliases: ["isolate"],
+    },
+  ),
   request_isolation: key(
     flag(),
     "Asks the hub not to advertise the interest of its other leaf nodes. Not for a server with a standby.",
@@ -264,8 +270,8 @@ function checkInspect(remotes: readonly LeafRemoteSettings[], locations: Locatio
  */
 export function checkIsolation(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const message =
-    "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
-    "between the two without end; remove it before you start one";
+    "a second server for this cluster, such as a standby, would not be detected, and messages would loop " +
+    "between the two forever; remove it before you start one";
   for (const [at, { request_isolation, disabled }] of remotes.entries()) {
     if (!request_isolation || disabled) continue;
     const path = ["leafnodes", "remotes", at, "request_isolation"];
@@ -326,8 +332,8 @@ function checkFolder(
   const refuse = (key: string, remedy: string): void =>
     locations.onKey([...path, key], `cannot be combined with a folder of credentials; ${remedy}`);
   if (account !== undefined) refuse("account", "remove it: each file in the folder names its account");
-  if (remote_account !== undefined) refuse("remote_account", "write a remote of its own for that account");
-  if (inspect) refuse("inspect", "write a remote of its own, with a file outside the folder");
+  if (remote_account !== undefined) refuse("remote_account", "add a separate remote for that account");
+  if (inspect) refuse("inspect", "add a separate remote, with a file outside the folder");
 }
 
 function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locations): void {

@@ -77,7 +77,7 @@ const LEAF_TLS = block(
     ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
-      "Starts TLS before INFO. auto or a duration: waits that long (auto: 50ms) for the leaf node's TLS.",
+      "Starts TLS before INFO. With a duration or auto (50ms), sends INFO if the peer has not started TLS by then.",
       { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
@@ -158,7 +158,7 @@ const LISTENER = {
   ),
   isolate_leafnode_interest: key(
     flag(),
-    "Sends accepted leaf nodes no interest or messages of other leaf nodes.",
+    "Does not send interest or messages from other leaf nodes to accepted leaf nodes.",
     { default: false, aliases: ["isolate"], later: true },
   ),
 };
@@ -196,7 +196,7 @@ export const LEAFNODES = block(
     ),
     cluster_has_no_imports: key(
       flag(),
-      "States that no account of a sidecar's cluster imports from another, so no remote needs inspect.",
+      "Declares that no account in a sidecar's cluster has imports, so no remote with inspect is needed.",
       { default: false },
     ),
   },

@@ -43,17 +43,17 @@ function trafficClass<const K extends object>(more: K) {
     ...more,
     priority: key(
       count("steps", PRIORITY),
-      "Traffic classes with a higher priority are sent first. All other messages have the priority 0.",
+      "Traffic classes with a higher priority are sent first. Messages in no class have priority 0.",
     ),
     max_age: key(
       duration(AGE),
-      "Time after which a waiting message is dropped, also a request, also on a disconnected link (default: never).",
+      "Time after which a queued message or request is dropped, even while the link is down (default: never).",
     ),
     max_pending: key(
       size(PENDING),
-      "Size above which any message of this traffic class is dropped, also a request (default: no limit of its own).",
+      "Size above which a message or request in this traffic class is dropped (default: no additional limit).",
     ),
-    drop: key(drops(), "The messages that are dropped over max_pending: oldest or newest.", {
+    drop: key(drops(), "Which messages are dropped when max_pending is exceeded: oldest or newest.", {
       default: "oldest",
     }),
   });
@@ -76,7 +76,7 @@ const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
   size(RATE),
-  "Wire bytes per second of a connection, or of a region's tunnels together. Linux only (default: no limit).",
+  "Maximum bytes per second sent on a connection, or by all of a region's tunnels. Linux only (default: no limit).",
 );
 
 const PRICE_MAX = 1_000_000;
@@ -99,7 +99,7 @@ const RESUME_BYTES_MIN = 256 * 1_024;
 const LEVEL_MAX = 19;
 
 function compression() {
-  const wants = "auto, off, or a level of zstd from 1 to 19";
+  const wants = "auto, off, or a zstd level from 1 to 19";
   const note = { wants, example: "auto", values: ["auto", "off"] };
   return scalar(["string", "number", "boolean"], note, (value): Parsed<LinkCompression> => {
     if (value === "auto" || value === true) return { value: "auto" };
@@ -113,11 +113,11 @@ function compression() {
 const RESUME = block({
   max_time: key(
     duration({ min: 100, max: HOUR_MILLIS }),
-    "Time for which messages wait for the next connection (default: 30s).",
+    "How long messages are retained while the link reconnects (default: 30s).",
   ),
   max_bytes: key(
     size({ min: RESUME_BYTES_MIN, max: GIB }),
-    "Maximum bytes that are sent and not yet acknowledged by the other side (default: 64MB).",
+    "Maximum number of bytes that have been sent but not yet acknowledged (default: 64MB).",
   ),
 });
 
@@ -125,7 +125,7 @@ const RESUME = block({
 const RESUMABLE_KEYS = {
   compression: key(
     compression(),
-    "Compression between two Isthmus servers. auto: if the round trip is above 5 ms, or the region has a price.",
+    "Compression between Isthmus servers. auto enables it if the round trip exceeds 5 ms or price_per_gb is set.",
   ),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
@@ -153,16 +153,16 @@ export const GATEWAY_LINK = block({
   ),
   weights: key(
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
-    "Shares of accounts in a link that is congested. An account without an entry has the weight 1.",
+    "Each account's relative share of a congested link. An account that is not listed has weight 1.",
   ),
   fair_queue: key(
     flag(),
-    "False keeps one order, without traffic classes or weights (default: false only beside an untested nats-server).",
+    "If false, sends in order and ignores classes and weights (default: true, except with an untested nats-server).",
   ),
   ...RESUMABLE_KEYS,
   price_per_gb: key(
     price(),
-    "Price of 1,000,000,000 bytes sent, in the currency of your bill. /gatewayz then has the cost (default: none).",
+    "Price per GB (10^9 bytes) sent, in any currency. If set, /gatewayz reports the cost (default: none).",
   ),
 });
 
@@ -214,7 +214,7 @@ function checkTrafficClass(
     locations.onValue(path, `the traffic class ${name} is already listed`);
   const all = before.find((other) => other.subjects === undefined && other.accounts === undefined);
   if (all !== undefined)
-    locations.onKey(here, `without effect: the class ${all.name} before it takes all messages`, "warning");
+    locations.onKey(here, `without effect: the class ${all.name} before it matches all messages`, "warning");
 }
 
 export function linkOf(written: LinkSettings | undefined): LinkOptions {

@@ -8,11 +8,18 @@ import { checkSame, type HostAndPort, LOOPBACK, writtenHost } from "./listener.t
 
 export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
-  http_port: key(port(), "Port for monitoring over HTTP, on the address for clients. Instead of http.", {
-    aliases: ["monitor_port"],
-  }),
+  http_port: key(
+    port(),
+    "Port for monitoring over HTTP, on the same host as clients. An alternative to http.",
+    {
+      aliases: ["monitor_port"],
+    },
+  ),
   https: key(listen(), "host:port for monitoring over HTTPS, with the certificate of tls (default: none)."),
-  https_port: key(port(), "Port for monitoring over HTTPS, on the address for clients. Instead of https."),
+  https_port: key(
+    port(),
+    "Port for monitoring over HTTPS, on the same host as clients. An alternative to https.",
+  ),
   http_base_path: key(text("a path", "/nats"), "Base path of the monitoring endpoints.", { default: "/" }),
 };
 

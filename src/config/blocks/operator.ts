@@ -61,7 +61,7 @@ const PRELOAD = table(text("the JWT of an account", '"eyJ..."'), {
 });
 
 export const OPERATOR_KEYS = {
-  operator: key(OPERATOR, "Operator JWT, or a file with it. A list for several operators.", {
+  operator: key(OPERATOR, "Operator JWT, or a file that contains it. Use a list for several operators.", {
     restart: true,
     aliases: ["operators", "root", "roots", "root_operator", "root_operators"],
   }),
@@ -300,7 +300,7 @@ function readPreload(settings: Settings, trust: Trust, locations: Locations): Ma
     }
     const claims = trust.signedAccount(jwt);
     if (isRefusal(claims)) locations.onValue(path, `not the JWT of an account: ${claims.text}`);
-    else if (claims.subject !== key) locations.onValue(path, `the JWT is that of ${claims.subject}`);
+    else if (claims.subject !== key) locations.onValue(path, `the JWT belongs to ${claims.subject}`);
     else jwts.set(key, jwt);
   }
   return jwts;

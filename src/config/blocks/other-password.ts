@@ -8,7 +8,7 @@ import { key } from "../schema/schema.ts";
 export const OTHER_PASSWORD = {
   other_password: key(
     secret("a password in quotes"),
-    "Another password or hash with which logins are accepted, to rotate the password without an outage.",
+    "A second password or hash that is also accepted, so that you can rotate the password without an outage.",
     { needs: "password" },
   ),
 };

@@ -28,7 +28,7 @@ const RESPONSES = choice(
     block({
       max: key(
         count("answers", { min: -1, max: 2 ** 31 - 1 }),
-        "Maximum number of replies to one request; -1: no limit.",
+        "Maximum number of replies to one request; -1 means no limit.",
         { default: 1, aliases: ["max_msgs", "max_messages", "max_responses"] },
       ),
       expires: key(
@@ -49,7 +49,7 @@ export const PERMISSIONS = block({
   ),
   subscribe: key(
     rule(subjectOrGroup()),
-    'Subjects the user may subscribe to ("orders.> workers": in that queue group). Leaf node: may receive.',
+    'Subjects the user may subscribe to, or a leaf node may receive. "orders.> workers" names a queue group.',
     { aliases: ["sub", "export"] },
   ),
   allow_responses: key(RESPONSES, "Allows replies to received requests. Other messages need publish.allow.", {

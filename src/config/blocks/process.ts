@@ -30,7 +30,7 @@ export const PROCESS = {
   ),
   fast_path: key(
     flag(),
-    "Forwards ordinary messages in WebAssembly. Turn it off only to rule out a fault in it.",
+    "Forwards ordinary messages on a fast path in WebAssembly. Disable it only for troubleshooting.",
     {
       default: true,
       restart: true,
@@ -38,17 +38,17 @@ export const PROCESS = {
   ),
   count_traffic: key(
     flag(),
-    "Counts the traffic between regions by subject, for isthmus traffic and plan. Payloads are never kept.",
+    "Counts the traffic between regions by subject, for isthmus traffic and plan. Payloads are never stored.",
     { default: true, restart: true },
   ),
   max_backlog: key(
     size({ min: 1024 ** 2, max: 64 * 1024 ** 3 }),
-    "Memory for messages that wait for slow links. At 4/5 for one link, senders are paused or lose messages.",
+    "Memory for messages queued on slow links. When one link uses 80% of it, senders are paused or lose messages.",
     { default: `${BACKLOG_BYTES_MAX / 1024 ** 2}MB` },
   ),
   max_match_cost: key(
     count("units", { min: 1024, max: 2 ** 30 }),
-    "Limits the wildcard shapes and queue groups that are tested for one message. A region may use half.",
+    "Limits the wildcard patterns and queue groups tested per message. One region may use half of the limit.",
     { default: "32Ki" },
   ),
   pid_file: key(text("a file name", "isthmus.pid"), "File for the process id.", { aliases: ["pidfile"] }),
@@ -58,7 +58,7 @@ export const PROCESS = {
   ),
   state_dir: key(
     text("a folder", "/var/lib/isthmus"),
-    "Where losses and sent bytes outlast a restart (default: $STATE_DIRECTORY, else beside a tunnel's --write).",
+    "Directory that stores loss and traffic totals (default: $STATE_DIRECTORY, or that of a tunnel's --write file).",
     { restart: true },
   ),
   lame_duck_duration: key(
@@ -68,7 +68,7 @@ export const PROCESS = {
   ),
   lame_duck_grace_period: key(
     duration({ min: 0, max: 24 * HOUR_MILLIS }),
-    "Lame duck mode: wait before the first client is closed. Part of lame_duck_duration.",
+    "Lame duck mode: delay before the first client is closed. Part of lame_duck_duration.",
     { default: "10s" },
   ),
 };

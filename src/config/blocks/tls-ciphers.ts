@@ -9,7 +9,7 @@ import { key, list, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.t
 
 /** TLS 1.2 or 1.3; nats-server does not support older versions either. */
 function tlsVersion() {
-  const note = { wants: "a version of TLS", example: '"1.3"', values: ["1.2", "1.3"] };
+  const note = { wants: "a TLS version", example: '"1.3"', values: ["1.2", "1.3"] };
   return scalar(["string", "number"], note, (value): Parsed<"1.2" | "1.3"> => {
     const written = String(value);
     if (written === "1.2" || written === "1.3") return { value: written };
@@ -44,7 +44,7 @@ function named(
     if (absent.has(value)) return { problem: `not supported: Bun does not have the ${what} ${value}` };
     const near = nearest(value, [...known]);
     return {
-      problem: `an unknown ${what}; ${near === null ? `write ${note.example}` : `did you mean ${near}?`}`,
+      problem: `unknown ${what}; ${near === null ? `write ${note.example}` : `did you mean ${near}?`}`,
     };
   });
 }
@@ -132,9 +132,9 @@ export function checkCiphers(tls: CipherSettings, path: Path, locations: Locatio
     if (suite?.insecure && !tls.allow_insecure_cipher_suites) {
       locations.onValue(here, `${name} is insecure; write allow_insecure_cipher_suites: true to allow it`);
     } else if (suite?.openssl === null) {
-      locations.onValue(here, "without effect: all suites of TLS 1.3 are always enabled", "warning");
+      locations.onValue(here, "without effect: all TLS 1.3 suites are always enabled", "warning");
     } else if (suite !== undefined && tls.min_version === "1.3") {
-      locations.onValue(here, "without effect: it is a suite of TLS 1.2, and min_version is 1.3", "warning");
+      locations.onValue(here, "without effect: it is a TLS 1.2 suite, and min_version is 1.3", "warning");
     }
   }
 }

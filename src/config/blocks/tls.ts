@@ -107,37 +107,37 @@ export const HANDSHAKE_TIME = { min: 1, max: 10 * 60_000 };
 
 export const FILE = "a file name";
 
+export const CA_FILE_HELP =
+  "PEM file with the CA certificates that verify the peer (default: the system's CA certificates).";
+export const INSECURE_HELP =
+  "Does not verify the peer's certificate on outgoing connections. For tests only.";
+
 /** Returns the TLS keys for gateways or routes. Both ends present a certificate, so inbound and outbound
  *  connections use the same files. */
-const peerTlsKeys = (name: string, peers: string) => ({
+const peerTlsKeys = (name: string) => ({
   cert_file: key(
     text(FILE, `${name}-cert.pem`),
-    "PEM file with the certificate chain, used for incoming and outgoing connections.",
-    { needs: "key_file" },
+    "PEM file with the server's certificate chain. Required for a listener.",
+    {
+      needs: "key_file",
+    },
   ),
   key_file: key(text(FILE, `${name}-key.pem`), "PEM file with the private key of cert_file.", {
     needs: "cert_file",
   }),
-  ca_file: key(
-    text(FILE, "ca.pem"),
-    `PEM file with the CA certificates that verify ${peers} (default: the system's CA certificates).`,
-  ),
-  insecure: key(
-    flag(),
-    "Does not verify the certificate of a remote that this server connects to. For tests only.",
-    { default: false },
-  ),
-  timeout: key(duration(HANDSHAKE_TIME), "Time limit for the TLS handshake, in both directions.", {
+  ca_file: key(text(FILE, "ca.pem"), CA_FILE_HELP),
+  insecure: key(flag(), INSECURE_HELP, { default: false }),
+  timeout: key(duration(HANDSHAKE_TIME), "Time limit for the TLS handshake.", {
     default: "2s",
   }),
   pinned_certs: key(
     list(certificatePin(), "a list of SHA-256 values", '["..."]'),
-    "Accepted certificates, as hexadecimal SHA-256 of the DER-encoded public key info.",
+    "Accepts only these certificates, each given as the hexadecimal SHA-256 of its DER-encoded public key info.",
   ),
   ...CIPHER_KEYS,
 });
 
-const GATEWAY_TLS_KEYS = peerTlsKeys("gateway", "remote gateways");
+const GATEWAY_TLS_KEYS = peerTlsKeys("gateway");
 
 export const GATEWAY_TLS = block(
   {
@@ -149,7 +149,7 @@ export const GATEWAY_TLS = block(
     ),
     verify_and_map: key(
       flag(),
-      "Takes the user name from the remote's certificate. It must be authorization.user.",
+      "Takes the user name from the remote's certificate. The name must match authorization.user.",
       { default: false },
     ),
     verify_cert_and_check_known_urls: key(
@@ -171,7 +171,7 @@ export const REMOTE_TLS = block(GATEWAY_TLS_KEYS, {
   },
 });
 
-export const ROUTE_TLS = block(peerTlsKeys("route", "other servers"), {
+export const ROUTE_TLS = block(peerTlsKeys("route"), {
   ...unsupportedPeerTls("routes"),
   verify: { what: "verify of routes (servers always verify each other)", off: [true, "optional"] },
   verify_and_map: { what: "verify_and_map of routes", off: OFF },
@@ -185,23 +185,24 @@ export const TIMEOUT_KEYS = {
 export const PIN_KEYS = {
   pinned_certs: key(
     list(certificatePin(), "a list of SHA-256 values", '["..."]'),
-    "Accepted certificates, as hexadecimal SHA-256 of the DER-encoded public key info.",
+    "Accepts only these certificates, each given as the hexadecimal SHA-256 of its DER-encoded public key info.",
   ),
 };
 
 export const HANDSHAKE_KEYS = { ...TIMEOUT_KEYS, ...PIN_KEYS, ...CIPHER_KEYS };
 
 export const CERTIFICATE_KEYS = {
-  cert_file: key(text(FILE, "leaf-cert.pem"), "PEM file with the server's certificate chain. Required.", {
-    needs: "key_file",
-  }),
+  cert_file: key(
+    text(FILE, "leaf-cert.pem"),
+    "PEM file with the server's certificate chain. Required for a listener.",
+    {
+      needs: "key_file",
+    },
+  ),
   key_file: key(text(FILE, "leaf-key.pem"), "PEM file with the private key of cert_file.", {
     needs: "cert_file",
   }),
-  ca_file: key(
-    text(FILE, "ca.pem"),
-    "PEM file with the CA certificates that verify peers (default: the system's CA certificates).",
-  ),
+  ca_file: key(text(FILE, "ca.pem"), CA_FILE_HELP),
   verify: key(verifies(), "Requires a client certificate that was signed by a CA in ca_file.", {
     default: false,
   }),
@@ -229,7 +230,7 @@ export const CLIENT_TLS = block(
     ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
-      "Starts TLS before INFO. auto or a duration: waits that long (auto: 50ms) for the client's TLS.",
+      "Starts TLS before INFO. With a duration or auto (50ms), sends INFO if the client has not started TLS by then.",
       { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
@@ -249,12 +250,8 @@ export function httpsClientTls(peer: "proxy" | "resolver") {
       ...options,
       needs: "cert_file",
     }),
-    ca_file: key(
-      text(FILE, `${peer}-ca.pem`),
-      `PEM file with the CA certificates that verify the ${peer} (default: the system's CA certificates).`,
-      options,
-    ),
-    insecure: key(flag(), `Does not verify the certificate of the ${peer}. For tests only.`, {
+    ca_file: key(text(FILE, `${peer}-ca.pem`), CA_FILE_HELP, options),
+    insecure: key(flag(), INSECURE_HELP, {
       default: false,
       ...options,
     }),

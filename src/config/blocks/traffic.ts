@@ -56,7 +56,7 @@ function weight() {
 const EXPORT = block(
   {
     stream: key(subject(), "Subjects whose messages other accounts may import. Either stream or service."),
-    service: key(subject(), "Subjects on which this account answers requests of other accounts."),
+    service: key(subject(), "Subjects on which this account answers requests from other accounts."),
     accounts: key(
       list(name("an account name", "SALES"), "a list of account names", "[SALES]"),
       "Accounts that may import it (default: all).",
@@ -80,7 +80,7 @@ const EXPORT = block(
 export const EXPORTS = list(EXPORT, "a list of exports", '[{stream: "prices.>"}]');
 
 const SOURCE = block({
-  account: key(name("an account name", "ORDERS"), "Account with the export."),
+  account: key(name("an account name", "ORDERS"), "Account that exports the subject."),
   subject: key(subject(), "Subject in that account. It must match the exported subject."),
 });
 
@@ -105,7 +105,7 @@ const CHOICE = block({
   weight: key(weight(), "Share of the messages, in percent."),
   cluster: key(
     name("the name of a cluster", "region-a"),
-    "Cluster in which this destination applies, instead of those without a cluster (default: any).",
+    "Cluster in which this destination applies. It overrides destinations without a cluster (default: any).",
   ),
 });
 

@@ -15,7 +15,7 @@ function connectionType() {
   return scalar(["string"], note, (value): Parsed<ConnectionType> => {
     const written = CONNECTION_TYPES.find((type) => type === value.toUpperCase());
     if (written !== undefined) return { value: written };
-    return { problem: `not a connection type; there are ${CONNECTION_TYPES.join(", ")}` };
+    return { problem: `not a connection type; use one of ${CONNECTION_TYPES.join(", ")}` };
   });
 }
 
@@ -275,7 +275,7 @@ export function checkPermissions(settings: UserSettings, locations: Locations): 
 /** Reports an empty allow list: it seems to allow nothing, but it allows everything. */
 function checkEmpty(allow: string | readonly string[] | undefined, path: Path, locations: Locations): void {
   if (allow === undefined || allow.length > 0 || !locations.isMissing([...path, 0])) return;
-  const message = 'an empty list allows everything, as in nats-server; write deny: ">" for nothing';
+  const message = 'an empty list allows everything, as in nats-server; write deny: ">" to allow nothing';
   locations.onValue(path, message, "warning");
 }
 

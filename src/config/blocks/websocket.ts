@@ -38,7 +38,7 @@ const WEBSOCKET_TLS = block(
     timeout: key(
       duration(HANDSHAKE_TIME),
       "Accepted for compatibility, without effect: use websocket.handshake_timeout.",
-      { default: "2s", withoutEffect: "over WebSocket handshake_timeout of the block around it counts" },
+      { default: "2s", withoutEffect: "the TLS handshake is limited by websocket.handshake_timeout" },
     ),
     ...PIN_KEYS,
     ...CIPHER_KEYS,

@@ -17,7 +17,7 @@ export function lintUnreachable({ listeners, locations }: LintInput): void {
     const { host } = advertise.address;
     const problem = problemOf(host, isPublic(listener));
     if (problem === null) continue;
-    const message = `${host} ${problem}; write the host by which they reach this server`;
+    const message = `${host} ${problem}; use the host name at which peers reach this server`;
     locations.danger("unreachable", advertise.path, message);
   }
 }
@@ -64,7 +64,7 @@ export function lintUnprovenNames(input: LintInput): void {
   if (unproven === undefined) return;
   const remedy = isShared(unproven)
     ? "write authorization: {user: NAME, password: ...} here, and the same login in its URL for this cluster"
-    : "write a login into each of its URLs, so that it does not get the one of gateway.authorization";
+    : "write a login into each of its URLs, so that it never receives the login from gateway.authorization";
   const message = `${unproven.name} can bypass its rules with the name of another cluster; ${remedy}`;
   input.locations.danger(
     "unproven-name",
@@ -194,7 +194,7 @@ function lintOwnGateway(
     const url = urlsOf(entry).find(({ host, port }) => own.has(addressKey({ host, port })));
     if (url === undefined) continue;
     const where = formatAddress(url);
-    const message = `${where} is an address of this cluster, ${name}; write one of ${entry.name}`;
+    const message = `${where} is an address of this cluster, ${name}; use an address of ${entry.name}`;
     locations.danger("oneself", [...path, entry.urls === undefined ? "url" : "urls"], message);
   }
 }

@@ -18,7 +18,7 @@ interface Edit {
   readonly text: string;
 }
 
-const NOT_EDITABLE = "Isthmus needs an entry here, but this is a variable; write its value in its place";
+const NOT_EDITABLE = "Isthmus needs an entry here, but this is a variable; replace it with its value";
 
 export class ClusterFile {
   readonly root: ConfKey;

@@ -86,7 +86,7 @@ class ConfParser {
   read(): OpenMap {
     const { cursor } = this;
     const nul = cursor.text.indexOf("\0");
-    if (nul >= 0) throw cursor.fault("a NUL byte; a configuration is text", nul);
+    if (nul >= 0) throw cursor.fault("unexpected NUL byte; the configuration must be a text file", nul);
     const block = this.#open();
     this.#readTop(block, false);
     return block;
@@ -235,7 +235,7 @@ class ConfParser {
       const { values, height } = found.sized;
       session.values += values;
       if (session.values > VALUES_MAX)
-        throw cursor.fault(`variables make more than ${VALUES_MAX} values`, start);
+        throw cursor.fault(`variables expand to more than ${VALUES_MAX} values`, start);
       if (this.#depth + height > DEPTH_MAX) throw cursor.fault("nested too deeply", start);
       return { ...found.sized, value: { ...found.sized.value, location } };
     }
@@ -245,7 +245,7 @@ class ConfParser {
     if (session.source.keepsUnset)
       return { value: { is: "text", value: "", location, variable: name }, values: 1, height: 0 };
     const hint = `set it, or put a text that begins with $ in quotes: "$${name}"`;
-    const message = `no key above and no environment variable is called ${name}; ${hint}`;
+    const message = `${name} is neither an earlier key nor an environment variable; ${hint}`;
     const isLast = this.variable !== null || session.diagnostics.length >= MISSING_MAX;
     if (isLast) throw cursor.fault(message, start);
     session.diagnostics.push({ ...location, path: "", message, severity: "error" });

@@ -33,9 +33,10 @@ export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly s
   if (servers.length > 0) return servers;
   const routes = root.get("cluster").get("routes");
   const hosts = routes.items.flatMap(({ text }) => URL.parse(text)?.hostname || []);
-  if (hosts.length === 0) routes.refuse("no route names the nats-servers; write --servers HOST,HOST");
+  if (hosts.length === 0)
+    routes.refuse("the nats-servers' hosts cannot be found in the routes; write --servers HOST,HOST");
   for (const host of hosts.filter((each) => "problem" in parseAdvertise(each)))
-    routes.refuse(`${JSON.stringify(host)} is no host; write --servers HOST,HOST`);
+    routes.refuse(`${JSON.stringify(host)} is not a host name; write --servers HOST,HOST`);
   return [...new Set(hosts)];
 }
 

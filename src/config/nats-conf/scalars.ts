@@ -269,8 +269,8 @@ class StringBuilder {
       cursor.at += 4;
     } else {
       if (letter === "" || !Object.hasOwn(ESCAPES, letter)) {
-        const known = 'write \\\\ for a backslash; \\t, \\n, \\r, \\" and \\xFF are known too';
-        throw cursor.fault(`an unknown escape; ${known}`);
+        const known = 'write \\\\ for a backslash; \\t, \\n, \\r, \\" and \\xFF are also supported';
+        throw cursor.fault(`unknown escape sequence; ${known}`);
       }
       this.#add(ESCAPES[letter]!);
       cursor.at += 2;

@@ -24,10 +24,10 @@ export function checkCluster(root: ConfKey): void {
     root.get("no_system_account", "no_system", "no_sys_acc"),
     "the sidecars cannot read the imports, so what one account imports from another arrives twice; remove it",
   );
-  warnIfOn(root.get("no_header_support"), "messages of other regions lose their headers here");
+  warnIfOn(root.get("no_header_support"), "messages from other regions lose their headers here");
   for (const login of [root.get("authorization"), root.get("leafnodes", "leaf").get("authorization")]) {
     const proxy = login.get("proxy_required");
-    if (proxy.isOn) proxy.refuse("the sidecars connect without a proxy; write it at the other users instead");
+    if (proxy.isOn) proxy.refuse("the sidecars connect without a proxy; set it on the other users instead");
   }
 }
 
@@ -38,8 +38,8 @@ function checkJetStream(root: ConfKey): void {
     root
       .get("gateway")
       .refuse(
-        "these gateways make one JetStream system of several clusters. Without them it falls apart, and " +
-          "beside them a sidecar duplicates every message; keep them and add tunnels with " +
+        "these gateways join several clusters into one JetStream system. Removing them splits it, and " +
+          "alongside them a sidecar duplicates every message; keep them and add tunnels with " +
           "`isthmus tunnel enable`, see docs/guide/tunnel.md",
       );
   } else if (!jetStream.get("domain").exists) {
@@ -51,7 +51,7 @@ function checkListener(leaf: ConfKey): void {
   const tls = leaf.get("tls");
   const version = leaf.get("min_version", "minimum_version");
   if (version.text.replace(/^v/, "").localeCompare(NATS_VERSION, "en", { numeric: true }) > 0)
-    version.refuse(`Isthmus connects as version ${NATS_VERSION}; write that, or a lower one`);
+    version.refuse(`Isthmus connects as version ${NATS_VERSION}; use that version or a lower one`);
   const map = tls.get("verify_and_map");
   if (map.isOn)
     map.refuse("a certificate names one user, but a sidecar needs one for each account; use verify");
@@ -59,16 +59,16 @@ function checkListener(leaf: ConfKey): void {
   warnIfOn(
     isolate,
     "leaf nodes of this cluster cannot reach other regions, and two sidecars cannot see each other here: if " +
-      "the link between them fails, both may forward. Write request_isolation at the other leaf nodes instead",
+      "the link between them fails, both may forward. Set request_isolation on the other leaf nodes instead",
   );
   warnIfOn(
     tls.get("verify"),
-    "the sidecars show their certificates; add their region.crt to ca_file, and not ca.crt, which admits all regions",
+    "the sidecars present their certificates; add their region.crt to ca_file, and not ca.crt, which admits all regions",
   );
   warnIfOn(tls.get("pinned_certs"), "add the certificates of the sidecars");
   warnIfOn(
     leaf.get("remotes"),
-    "if the cluster of another region is a leaf node of the same hub, messages circle without end; an " +
+    "if the cluster of another region is a leaf node of the same hub, messages loop forever; an " +
       "account may use the hub or the sidecars to reach a region, not both",
   );
 }
@@ -77,10 +77,10 @@ function checkAccount(account: ConfKey, system: string): void {
   const limits = account.get("limits");
   warnOfLimit(limits.get("max_subscriptions", "max_subs"), SUBSCRIPTIONS);
   warnOfLimit(limits.get("max_leafnodes", "max_leafs"), "each sidecar counts as one; leave room for them");
-  warnOfLimit(limits.get("max_payload", "max_pay"), "larger messages of other regions do not arrive");
+  warnOfLimit(limits.get("max_payload", "max_pay"), "larger messages from other regions are not delivered");
   checkMappings(account.get("mappings", "maps"));
   for (const entry of account.get("exports").items)
-    warnIfOn(entry.get("latency"), "requests that another region answers give no samples");
+    warnIfOn(entry.get("latency"), "requests that another region answers produce no latency samples");
   const hasJetStream = account.get("jetstream").isOn;
   for (const entry of account.get("imports").items) checkImport(entry, system, hasJetStream);
 }

@@ -140,7 +140,9 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
     const login = `user: ${JSON.stringify(user)}, password: "${hash}"`;
     const list = isInAccounts ? usersOf(root, account) : leafUsers;
     if (list.items.some((other) => other.get("user", "username").secret === user))
-      list.refuse(`has the user ${user} already; use the file as it was before it got the sidecars' users`);
+      list.refuse(
+        `has the user ${user} already; use the file as it was before the sidecars' users were added`,
+      );
     if (isInAccounts) addToAccount(root, account, login, account === system);
     else entries.push(`{ ${login}, account: ${JSON.stringify(account)} }`);
     const keys = account === system ? { inspect: true } : accountKeys(root, account);
@@ -151,7 +153,9 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
     if (exempt.exists) exempt.add(`${remotes.map(({ user }) => JSON.stringify(user)).join(", ")},`);
   } else if (leafUsers.exists) {
     for (const entry of entries) leafUsers.add(entry);
-    leafUsers.warn("gets the sidecars' users. Here they have no permissions, and a new one needs a restart");
+    leafUsers.warn(
+      "the sidecars' users are added here, where they cannot have permissions and adding one needs a restart",
+    );
   } else if (leafLogin.exists) leafLogin.add(`users: [ ${entries.join(", ")} ]`);
   else return { remotes, leafKeys: [`authorization { users: [ ${entries.join(", ")} ] }`] };
   return { remotes, leafKeys: [] };
@@ -177,7 +181,9 @@ export function denyConnectionLists(root: ConfKey): void {
     ];
     written
       .find((each) => each.exists && mayListConnections(each))
-      ?.warn(`lets a client disturb the sidecars of its account; deny it to publish to ${CONNECTION_LISTS}`);
+      ?.warn(
+        `lets a client disturb the sidecars of its account; do not allow it to publish to ${CONNECTION_LISTS}`,
+      );
     const mayBeLeaf = users.items.find(
       (user) => !user.get("allowed_connection_types", "connection_types", "clients").exists,
     );

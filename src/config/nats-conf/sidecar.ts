@@ -144,8 +144,9 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
   const hasTls = !old.exists || old.get("tls").exists;
   const login = old.get("authorization");
   const [user, password] = [login.get("user", "username"), login.get("password", "pass")];
-  if (old.exists) old.get("gateways").warn("the sidecars accept only listed hosts, none that gossip finds");
-  if (old.exists && hasTls) old.get("tls").warn("the sidecars need certificates of the same authority");
+  if (old.exists)
+    old.get("gateways").warn("the sidecars accept only listed hosts, not hosts discovered by gossip");
+  if (old.exists && hasTls) old.get("tls").warn("the sidecars need certificates from the same CA");
   if (!hasTls) old.warn("has no tls, so the sidecars get none: messages between regions are not encrypted");
   if (!hasTls && !user.exists)
     old.warn(
@@ -187,13 +188,13 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
       "Create the sidecars' users with nsc: `sh users.sh ACCOUNT...`. The limits, imports and " +
         "mappings of an operator's accounts were not checked; `isthmus status` on a sidecar lists problems.",
     hasOperator(root) &&
-      `Deny the other users to publish to ${CONNECTION_LISTS}, which shows how to disturb the sidecars; see SECURITY.md.`,
+      `Do not let other users publish to ${CONNECTION_LISTS}: the response lets them disrupt the sidecars; see SECURITY.md.`,
     yaml.includes(CLUSTER_CA) &&
-      `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_CA}.`,
+      `Copy the CA certificate of the nats-servers' leaf node listeners next to appliance.yaml, as ${CLUSTER_CA}.`,
     yaml.includes(REGION_CA.atSidecar) &&
-      `The sidecars and nats-servers need certificates of \`certificates.sh --region ${request.region}\`.`,
+      `The sidecars and nats-servers need certificates from \`certificates.sh --region ${request.region}\`.`,
     changed.length > 0 &&
-      `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, ` +
+      `Apply the changes in the .new files on each of ${serversOf(root, request).join(", ")}, ` +
         "and restart them one after the other.",
     deniesLists &&
       `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
@@ -206,7 +207,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
     `Install and start Isthmus on ${sidecars.join(", ")}; see docs/guide/sidecar.md.`,
     root.get("gateway").exists &&
-      "The remotes are disabled, because beside gateways every message would arrive twice. Continue with " +
+      "The remotes are disabled, because alongside gateways every message would arrive twice. Continue with " +
         "docs/guide/migration.md#replace-gateways-by-a-sidecar.",
   ];
   return steps.filter((step) => step !== false);

@@ -238,12 +238,12 @@ function check(root: ConfKey): void {
       entry.refuse('has no URL; write urls: ["nats://host:7222"]');
   // The other OCSP modes affect only Must-Staple certificates, which are refused when they are loaded.
   if (root.get("ocsp").get("mode").text.toLowerCase() === "always")
-    root.get("ocsp").refuse("a tunnel staples no OCSP response, and checks none");
+    root.get("ocsp").refuse("a tunnel does not staple or check OCSP responses");
   const limits = { max_control_line: SERVER_LINE_BYTES, max_payload: SERVER_PAYLOAD_BYTES };
   for (const [name, bytesMax] of Object.entries(limits)) {
     const key = root.get(name);
     if (key.value?.is === "integer" && key.value.value > bytesMax)
-      key.refuse(`a tunnel drops what is larger than ${bytesMax} bytes; lower this limit`);
+      key.refuse(`a tunnel drops anything larger than ${bytesMax} bytes; lower this limit`);
   }
 }
 
@@ -336,7 +336,7 @@ function wireSystemAccount({ root, source }: ClusterFile): string {
   const read = written.startsWith(JWT_PREFIX) ? { text: written } : source.readFile(written);
   const operator = "text" in read ? operatorOf(read.text) : null;
   if (operator !== null && !isRefusal(operator)) return operator.systemAccount || systemAccountOf(root);
-  const why = "problem" in read ? `${written}: ${read.problem}` : "this is no JWT of an operator";
+  const why = "problem" in read ? `${written}: ${read.problem}` : "this is not an operator JWT";
   key.refuse(`${why}; the tunnel reads the system account from it, in the directory of the nats-server`);
   return "";
 }

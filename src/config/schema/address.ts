@@ -167,7 +167,10 @@ function withCredentials(
     return { value: { scheme, host, port, user: null, password: null } };
   }
   if (url.username === "" || url.password === "") {
-    return { problem: "a URL with credentials needs both; write nats://user:password@host:7222" };
+    return {
+      problem:
+        "a URL with credentials needs both a user and a password; write nats://user:password@host:7222",
+    };
   }
   try {
     const user = decodeURIComponent(url.username);
@@ -237,7 +240,7 @@ export function parseProxyUrl(text: string): Parsed<string> {
     return { problem: "the URL of a proxy starts with http:// or https://" };
   }
   if (url.username !== "" || url.password !== "") {
-    return { problem: "user and password of a proxy are keys of their own; write username: NAME" };
+    return { problem: "a proxy URL cannot contain a user or password; write username: NAME" };
   }
   if (url.pathname !== "/" || url.search !== "" || url.hash !== "") {
     return { problem: "the URL of a proxy ends after the port; write http://host:3128" };

@@ -31,7 +31,7 @@ export function text(wants: string, example: string) {
 export function secret(wants: string) {
   const note = { wants, example: '"..."', secret: true };
   return scalar(["string"], note, (value): Parsed<string> => {
-    if (/[\r\n]/.test(value)) return { problem: "cannot contain line ends" };
+    if (/[\r\n]/.test(value)) return { problem: "cannot contain line breaks" };
     return value === "" ? { problem: "cannot be empty" } : { value };
   });
 }
@@ -124,7 +124,7 @@ function wildcardCaution(value: unknown): string | null {
     .find((token) => token.length > 1 && /[*>]/.test(token));
   if (wrong === undefined) return null;
   const meant = wrong.replace(/^(.+)([*>])$/, "$1.$2");
-  return `${wrong} is not a wildcard, because a wildcard is a token of its own; write ${meant}`;
+  return `${wrong} is not a wildcard, because a wildcard must be a whole token; write ${meant}`;
 }
 
 /** A subject, possibly with wildcards. */
@@ -158,8 +158,7 @@ const SUBJECT_PROBLEM = 'not a subject: tokens are separated by dots and have no
  */
 const ACCOUNT_HASH = /\{\{\s*account-hash/i;
 
-const HASH_PROBLEM =
-  "not supported yet: the functions account-hash; write the hash itself, or * in its place";
+const HASH_PROBLEM = "not supported yet: the account-hash function; write the hash itself, or * in its place";
 
 const GROUP_PROBLEM = "only subscriptions have queue groups; write the subject alone";
 

@@ -312,12 +312,12 @@ const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]
 function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
   if (opened.is !== "scalar") {
     const got = opened.is === "list" ? "a list" : "a block of keys";
-    return `expected ${kind.wants}, got ${got}; write ${kind.example}`;
+    return `expected ${kind.wants}, got ${got}; use ${kind.example}`;
   }
   const from = opened.origin === null ? "" : ` (from ${opened.origin})`;
   const got = quoted(kind, opened);
   if (problem === OTHER_KIND) {
-    return `expected ${kind.wants}, got ${described(opened, got)}${from}; write ${instead(kind, opened)}`;
+    return `expected ${kind.wants}, got ${described(opened, got)}${from}; use ${instead(kind, opened)}`;
   }
   const [what, ...advice] = problem.split("; ");
   const isSaid = got === null || [`not ${got}`, `"${got}"`].some((text) => problem.includes(text));

@@ -144,7 +144,7 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
     [
       "allow",
       () => withEntry("west", { allow: ["public.>"] }),
-      /allow.*a tunnel is no boundary.*use sidecars/,
+      /allow.*a tunnel is not a security boundary.*use sidecars/,
     ],
     [
       "two regions with one port",

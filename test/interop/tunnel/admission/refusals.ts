@@ -83,7 +83,10 @@ export const REFUSALS: Readonly<Record<string, readonly Row[]>> = {
   ],
   "A region whose name": [
     ["gateway.name: a name with a slash", keys({ name: "east/1" })],
-    ["gateways[0].name: a tunnel connects clusters, whose names have no slash", entry({ name: "west/1" })],
+    [
+      "gateways[0].name: a tunnel connects clusters, so the name cannot contain a slash",
+      entry({ name: "west/1" }),
+    ],
     ["gateways[0].name: a name cannot contain spaces", entry({ name: "far west" })],
     ['gateways[0]: the entry "*" holds rules only', entry({ name: "*" })],
   ],
@@ -99,8 +102,11 @@ export const REFUSALS: Readonly<Record<string, readonly Row[]>> = {
   "A user without a password": [
     ["authorization.password: a user without a password", keys({ authorization: { user: "gateway" } })],
     ["authorization.user: a password without a user", keys({ authorization: { password: "secret" } })],
-    ["gateways[0].url: a URL with credentials needs both", entry({ url: "nats://gateway@w1:7222" })],
-    ["password: cannot contain line ends", keys({ authorization: { user: "gateway", password: "a\nb" } })],
+    [
+      "gateways[0].url: a URL with credentials needs both a user and a password",
+      entry({ url: "nats://gateway@w1:7222" }),
+    ],
+    ["password: cannot contain line breaks", keys({ authorization: { user: "gateway", password: "a\nb" } })],
   ],
   "A `timeout`": [
     ["gateway.authorization.timeout: too small", keys({ authorization: { timeout: "0s" } })],
@@ -108,13 +114,13 @@ export const REFUSALS: Readonly<Record<string, readonly Row[]>> = {
     ["gateway.write_deadline: too large", keys({ write_deadline: "2h" })],
   ],
   "A `max_payload`": [
-    ["max_payload: a tunnel drops what is larger", text("max_payload: 100MB\nmax_pending: 100MB")],
-    ["max_control_line: a tunnel drops what is larger", text("max_control_line: 100KB")],
+    ["max_payload: a tunnel drops anything larger", text("max_payload: 100MB\nmax_pending: 100MB")],
+    ["max_control_line: a tunnel drops anything larger", text("max_control_line: 100KB")],
   ],
   "An `operator`": [["operator: /no.jwt: no such", () => ({ more: 'operator: "/no.jwt"', isInvalid: true })]],
   "An `allow` rule": [
     [
-      "allow: a tunnel is no boundary",
+      "allow: a tunnel is not a security boundary",
       () => ({ ...entry({})(), yaml: "gateway: { gateways: [{ name: west, allow: [a] }] }" }),
     ],
   ],
@@ -128,7 +134,7 @@ export const REFUSALS: Readonly<Record<string, readonly Row[]>> = {
     ["check_known_urls: requires gateways", tls({ verify_cert_and_check_known_urls: true })],
   ],
   OCSP: [
-    ["ocsp: a tunnel staples no OCSP response", text("ocsp { mode: always }")],
+    ["ocsp: a tunnel does not staple or check OCSP responses", text("ocsp { mode: always }")],
     ["gateway.tls.ocsp_peer: not supported", tls({ ocsp_peer: true })],
     ["east.pem, because it has the extension Must-Staple", tls({}, MUST_STAPLE)],
     ["TLS of gateway west: Isthmus cannot use", entryTls({}, MUST_STAPLE)],
