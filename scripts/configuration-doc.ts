@@ -2,6 +2,7 @@
 // writes it; a test checks that the file is up to date.
 
 import { CHAPTERS, SETTINGS } from "../src/config/blocks/config.ts";
+import { CERTIFICATE_KEYS, REMOTE_TLS, UNSUPPORTED_CERTIFICATES } from "../src/config/blocks/tls.ts";
 import {
   alternative,
   type Key,
@@ -19,32 +20,55 @@ const HEAD = `# Configuration
 
 <!-- Written by \`bun run generate\` from src/config. -->
 
-All keys of the file that \`isthmus -c FILE\` reads. [\`appliance.yaml\`](../../appliance.yaml) is a short
-file to begin with. Editors can use the [JSON schema](appliance.schema.json). \`isthmus check -c
-FILE\` reports errors and risky settings.
+This page lists every configuration key. Start Isthmus with \`isthmus -c FILE\`, and use
+\`isthmus check -c FILE\` to find errors and risky settings beforehand.
+[\`appliance.yaml\`](../../appliance.yaml) is a short file to start from, and the
+[JSON schema](appliance.schema.json) gives your editor completion and validation.
 
-- **Format**: YAML or JSON. A file with the extension \`.conf\` is read in nats-server's format. Keys are
-  those of nats-server and are not case-sensitive. Unknown keys are errors.
-- **Durations**: \`500ms\`, \`2s\`, \`1m30s\`. A number without a unit is in seconds.
-- **Sizes**: \`64KB\`, \`64KiB\` and \`64Ki\` are 65,536 bytes, \`64K\` is 64,000. A number without a unit
-  is in bytes. Counts accept the same units.
-- **Environment variables**: an unquoted \`$NAME\` as a value is replaced by the variable \`NAME\`. An
-  undefined variable is an error. Write \`"$SYS"\` in quotes for the text itself.
-  Within a URL write \`\${NAME}\`; the value may have any characters.
-- **Secrets in files**: each password and token can be in a file with one line, whose name is the value of
-  \`password_file\`, \`token_file\` and so on. When such a file changes, the server renews that secret alone.
-- **Quotes** are required around a text that begins with \`$\` or \`*\`, is only \`>\`, or consists of
-  digits.
-- **Flags** override the file: \`-a -p -n -P -m -ms -l -T -D -V --admin --ports_file_dir --log_size_limit\`
-  (\`isthmus --help\`).
+The file is written in YAML or JSON, or in nats-server's format if its name ends in \`.conf\`. Settings that
+nats-server also has use the same keys. Keys are not case-sensitive, and an unknown key is an error.
+
+- **Durations** look like \`500ms\`, \`2s\` or \`1m30s\`. A number without a unit means seconds.
+- **Sizes** follow nats-server: \`64KB\`, \`64KiB\` and \`64Ki\` are 65,536 bytes, while \`64K\` is 64,000. A
+  number without a unit means bytes. Counts accept the same suffixes.
+- **Environment variables** replace any unquoted value of the form \`$NAME\`. Inside a URL, use
+  \`\${NAME}\`; the variable may contain any characters. An undefined variable is an error.
+- **Quotes** are required around a string that begins with \`$\` or \`*\`, is just \`>\`, or consists only of
+  digits. For example, \`"$SYS"\` is the name of an account, but \`$SYS\` is a variable.
+- **Secrets** can be kept in separate files: use \`password_file\` instead of \`password\`, \`token_file\`
+  instead of \`token\`, and so on. The file must contain a single line. When it changes, Isthmus reloads only
+  that secret.
 - **File paths** are relative to the working directory of the process.
-- **Reload** *yes* means that a reload applies the change (\`kill -HUP\`, \`POST /-/reload\` or
-  \`$SYS.REQ.SERVER.<id>.RELOAD\`). *restart* means that the server must be restarted; a reload with such
-  a change is rejected as a whole. [Reload](../operate/reload.md) says what happens to existing connections.
+- **Command-line flags** such as \`-p\` and \`-m\` override the file. \`isthmus --help\` lists them.
 
-In the names of the sections, \`[]\` stands for an entry of a list and \`<name>\` for a name that you
-choose.
+In the tables, *yes* in the reload column means that you can change the key while Isthmus is running, with
+\`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`. *restart* means that the change
+requires a restart; Isthmus rejects a reload that contains such a change, and applies none of it.
+[Reload](../operate/reload.md) describes what happens to existing connections. In section titles, \`[]\`
+stands for a list entry and \`<name>\` for a name that you choose.
 `;
+
+const TLS_TITLE = "TLS keys";
+
+const TLS_INTRODUCTION = `Every \`tls\` block takes these keys, unless its own section says otherwise.
+Gateways and routes use the same certificate for incoming and outgoing connections.`;
+
+/** The keys that most tls blocks share. This block exists only on the page. */
+const TLS: Block = {
+  path: slug(TLS_TITLE),
+  keys: { ...REMOTE_TLS.keys, ...CERTIFICATE_KEYS },
+  unsupported: UNSUPPORTED_CERTIFICATES,
+};
+
+/** Maps a block to a similar one earlier on the page. Its section lists only the differences. */
+const SIMILAR_BLOCKS: Readonly<Record<string, string>> = {
+  "cluster.permissions.export": "cluster.permissions.import",
+  "gateway.gateways[].accounts.<name>": "gateway.gateways[]",
+  "leafnodes.compression": "cluster.compression",
+  "leafnodes.link": "gateway.link",
+  "leafnodes.link.traffic_classes[]": "gateway.link.traffic_classes[]",
+  "authorization.default_permissions.subscribe": "authorization.default_permissions.publish",
+};
 
 /** Longer lists of values are printed once, at the end. */
 const VALUES_IN_PLACE = 9;
@@ -59,6 +83,7 @@ interface Block {
  *  keys share appears only once. */
 class Page {
   readonly #told = new Map<Block["keys"], string>();
+  readonly #printed = new Map<string, Block>();
   readonly #values = new Map<string, readonly string[]>();
 
   text(): string {
@@ -67,14 +92,17 @@ class Page {
       const rest = title === "The process" ? unsupported : {};
       return `\n## ${title}\n\n${this.#table({ path: "", keys, unsupported: rest })}${this.#below("", keys)}`;
     });
+    const tls = `\n## ${TLS_TITLE}\n\n${TLS_INTRODUCTION}\n\n${this.#table(TLS)}`;
     const values = [...this.#values].map(
       ([title, all]) => `\n### ${title}\n\n${all.map((value) => `\`${value}\``).join(", ")}\n`,
     );
-    return `${HEAD}\n${this.#contents()}${chapters.join("")}\n## Values\n${values.join("")}`;
+    return `${HEAD}\n${this.#contents()}${chapters.join("")}${tls}\n## Values\n${values.join("")}`;
   }
 
   #contents(): string {
-    const links = [...Object.keys(CHAPTERS), "Values"].map((title) => `[${title}](#${slug(title)})`);
+    const links = [...Object.keys(CHAPTERS), TLS_TITLE, "Values"].map(
+      (title) => `[${title}](#${slug(title)})`,
+    );
     return `${links.join(" · ")}\n`;
   }
 
@@ -90,7 +118,32 @@ class Page {
 
   #section(block: Block): string {
     const example = EXAMPLES[block.path]?.replace(/.*/s, "```yaml$&```\n\n") ?? "";
-    return `\n### \`${block.path}\`\n\n${example}${this.#table(block)}${this.#below(block.path, block.keys)}`;
+    const base = block.path.endsWith("tls") ? TLS : this.#printed.get(SIMILAR_BLOCKS[block.path] ?? "");
+    const body = base === undefined ? this.#table(block) : this.#differences(block, base);
+    this.#printed.set(block.path, block);
+    return `\n### \`${block.path}\`\n\n${example}${body}${this.#below(block.path, block.keys)}`;
+  }
+
+  /** Renders a link to `base`, followed by the keys that `block` adds or defines differently. */
+  #differences(block: Block, base: Block): string {
+    const needsRestart = Object.values(block.keys).every(({ restart }) => restart);
+    const isShared = ([name, key]: [string, Key]): boolean => {
+      const other = base.keys[name];
+      if (other === undefined) return false;
+      const expected = this.#cells(join(base.path, name), needsRestart ? { ...other, restart: true } : other);
+      return Bun.deepEquals(this.#cells(join(block.path, name), key), expected);
+    };
+    const own = Object.entries(block.keys).filter((entry) => !isShared(entry));
+    const unsupported = Object.entries(block.unsupported).filter(
+      ([name, entry]) => !Bun.deepEquals(entry, base.unsupported[name]),
+    );
+    const sentences = [
+      reference(block, base),
+      ...(needsRestart ? ["Changing any of them requires a restart."] : []),
+      ...(own.length > 0 ? ["The following keys are additional or differ:\n"] : []),
+    ];
+    const rest = { ...block, keys: Object.fromEntries(own), unsupported: Object.fromEntries(unsupported) };
+    return `${sentences.join(" ")}\n${this.#table(rest)}`;
   }
 
   #table({ path, keys, unsupported }: Block): string {
@@ -101,23 +154,22 @@ class Page {
       isIgnored ? "ignored" : "refused",
     );
     const notes = otherKeys("Not supported", refused) + otherKeys("Ignored with a warning", ignored);
-    return `${head}${rows.join("\n")}\n${notes}`;
+    return rows.length === 0 ? notes : `${head}${rows.join("\n")}\n${notes}`;
   }
 
   #row(path: string, name: string, key: Key): string {
+    const cells = [`<a id="${anchor(path)}"></a>\`${name}\``, ...this.#cells(path, key)];
+    return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+  }
+
+  /** Returns a key's value, default, reload and description columns. */
+  #cells(path: string, key: Key): string[] {
     const { aliases = [], default: absent } = key;
     const told = / \(default(?: or -1)?: ([^)]*)\)/.exec(key.help);
     const byDefault = absent === undefined ? (told?.[1] ?? "") : `\`${plain(absent)}\``;
     const help = absent === undefined && told !== null ? key.help.replace(told[0], "") : key.help;
     const others = aliases.length === 0 ? "" : ` Also: ${aliases.map((one) => `\`${one}\``).join(", ")}.`;
-    const cells = [
-      `<a id="${anchor(path)}"></a>\`${name}\``,
-      this.#value(path, key.kind),
-      byDefault,
-      key.restart ? "restart" : "yes",
-      help + others,
-    ];
-    return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+    return [this.#value(path, key.kind), byDefault, key.restart ? "restart" : "yes", help + others];
   }
 
   #value(path: string, kind: ValueKind): string {
@@ -136,6 +188,18 @@ class Page {
     this.#values.set(title, values);
     return `[${wants}](#${slug(title)})`;
   }
+}
+
+/** Says which keys of `base` a block takes, by naming those it has or those it lacks, whichever are fewer. */
+function reference(block: Block, base: Block): string {
+  const link = `[${base === TLS ? TLS_TITLE : `keys of \`${base.path}\``}](#${slug(base.path)})`;
+  const { present = [], missing = [] } = Object.groupBy(Object.keys(base.keys), (name) =>
+    Object.hasOwn(block.keys, name) ? "present" : "missing",
+  );
+  const listed = (names: string[]): string => names.map((name) => `\`${name}\``).join(", ");
+  if (missing.length === 0) return `This block takes the ${link}.`;
+  if (missing.length < present.length) return `This block takes the ${link}, except ${listed(missing)}.`;
+  return `This block takes only these ${link}: ${listed(present)}.`;
 }
 
 /** Returns the block that a key contains, directly or in a list or table; null if there is none. */

@@ -46,6 +46,13 @@ test("every example is in its section", () => {
     expect(PAGE).toContain(`\`${path}\`\n\n\`\`\`yaml${text}`);
 });
 
+test("the TLS keys are described once, and all nine tls blocks link to them", () => {
+  expect(ROWS.filter((row) => row.includes("</a>`min_version` | `1.2`"))).toHaveLength(1);
+  const sections = PAGE.split(/^### /m).filter((section) => /^`\S*tls`\n/.test(section));
+  expect(sections).toHaveLength(9);
+  for (const section of sections) expect(section).toContain("(#tls-keys)");
+});
+
 test("anchors are unique, and every link within the page has a target", () => {
   const slugs = [...PAGE.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
     title!
@@ -62,11 +69,11 @@ test("anchors are unique, and every link within the page has a target", () => {
 });
 
 test.each([
-  ["key-gateway.tls.min_version", "`1.2`, `1.3` | `1.2` | yes"],
+  ["key-tls-keys.min_version", "`1.2`, `1.3` | `1.2` | yes"],
   ["key-max_payload", "a size, 1 to 2,147,483,647 | `1MB` | yes | Maximum size of a message"],
   ["key-system_account", "| `$SYS` | restart | "],
   ["key-leafnodes.remotes.credentials", "Also: `creds`."],
-  ["key-gateway.gateways.accounts.name.allow", "a subject or a list of subjects | all | yes"],
+  ["key-gateway.gateways.allow", "a subject or a list of subjects | all | yes"],
 ])("the row of %s contains %p", (id, words) => {
   const row = ROWS.find((line) => line.startsWith(`| <a id="${id}">`));
   expect(row).toContain(words);
