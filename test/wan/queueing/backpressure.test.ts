@@ -312,7 +312,7 @@ describe("status", () => {
     expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
       {
         reason:
-          "the link to us is too slow for its traffic: they wait for 11 s; account ACC has 100 % of the 2.0 MB queued, mostly its clients' messages",
+          "the link to us is too slow for its traffic: messages wait for 11 s; account ACC has 100 % of the 2.0 MB queued, mostly its clients' messages",
       },
     ]);
   });

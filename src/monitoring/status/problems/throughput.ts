@@ -101,7 +101,9 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
     }
     if (since === NEVER && waitedMillis < LONG_WAIT_MILLIS) continue;
     const effect =
-      since === NEVER ? `they wait for ${Math.round(waitedMillis / 1_000)} s` : `${messages} were dropped`;
+      since === NEVER
+        ? `messages wait for ${Math.round(waitedMillis / 1_000)} s`
+        : `${messages} were dropped`;
     yield {
       kind: "link too slow",
       ...whose,
