@@ -6,8 +6,8 @@
 #   isthmus status               shows what is not connected yet, and what to do about it
 #
 # For a real cluster, `isthmus import --sidecar` generates this file with your accounts, TLS and a
-# standby; see docs/guide/sidecar.md. If your clusters already have gateways, use a tunnel, which needs
-# no file; see docs/guide/tunnel.md. All keys are described in docs/reference/configuration.md.
+# standby; see docs/tutorials/sidecar.md. If your clusters already have gateways, use a tunnel, which needs
+# no file; see docs/tutorials/tunnel.md. All keys are described in docs/reference/configuration.md.
 
 server_name: east-sidecar
 http: 127.0.0.1:8221      # monitoring and the dashboard (/ui/); leaves port 8222 free for nats-server

@@ -15,7 +15,7 @@ bun run bench --from URL --to URL [options of isthmus bench]
 
 Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it takes
 three minutes, prints one screen and writes bench/out/report.html. With SUITE it prints all figures, and
-writes bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/guide/load-test.md.
+writes bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/how-to/load-test.md.
 
 suites
 ${Object.entries(SUITES)

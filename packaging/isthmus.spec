@@ -16,7 +16,7 @@ Provides: user(isthmus), group(isthmus)
 
 %description
 Isthmus runs beside a cluster of nats-servers, and connects it to the clusters
-of other regions. Begin with /usr/share/doc/isthmus/docs/guide/install.md.
+of other regions. Begin with /usr/share/doc/isthmus/docs/how-to/install.md.
 
 %install
 cp -a '%{tree}/.' '%{buildroot}'

@@ -18,7 +18,9 @@ export type Architecture = keyof typeof ARCHITECTURES;
 /** Maps each path in the package to its source in the repository. */
 type Files = Readonly<Record<string, string>>;
 
-const DOCUMENTS = ["README.md", "guide", "images", "operate", "reference"].map((name) => `docs/${name}`);
+const DOCUMENTS = ["README.md", "explanation", "how-to", "images", "reference", "tutorials"].map(
+  (name) => `docs/${name}`,
+);
 const SHARED = ["certificates.sh", "compose/alerts.yaml", "grafana"];
 const UNITS = ["isthmus", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
 

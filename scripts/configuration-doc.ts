@@ -44,7 +44,7 @@ nats-server also has use the same keys. Keys are not case-sensitive, and an unkn
 In the tables, *yes* in the reload column means that you can change the key while Isthmus is running, with
 \`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`. *restart* means that the change
 requires a restart; Isthmus rejects a reload that contains such a change, and applies none of it.
-[Reload](../operate/reload.md) describes what happens to existing connections. In section titles, \`[]\`
+[Reload](reload.md) describes what happens to existing connections. In section titles, \`[]\`
 stands for a list entry and \`<name>\` for a name that you choose.
 `;
 

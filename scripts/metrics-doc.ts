@@ -25,12 +25,12 @@ metrics of existing dashboards, point prometheus-nats-exporter at that port, as 
 - A configured remote has its metrics even while it is down.
 - Counters start at 0 when the process starts, and continue after a reconnection.
 - \`region\` is the part of a gateway name before the slash, or the whole name. Of the metrics of regions, a
-  server whose own name has no slash has the first two. [Alerts](../operate/alerts.md) use them.
+  server whose own name has no slash has the first two. [Alerts](../how-to/monitoring.md#alerts) use them.
 - \`direction\` of a gateway is \`outbound\` (messages that this server sends) or \`inbound\` (messages
   that it receives); elsewhere \`in\` or \`out\`.
 - Each tunnel exports its own share as \`isthmus_link_*\`, \`from\` one region \`to\` another. The sum over
   all tunnels has each flow once: a receiver counts only the bytes of servers without a tunnel.
-- \`reason\` is the [reason](../operate/troubleshooting.md#reasons).
+- \`reason\` is the [reason](../how-to/troubleshooting.md#reasons).
 - At most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes have metrics.
   \`isthmus_metrics_left_out\` has the number of the others.
 

@@ -1,4 +1,4 @@
-// Starts two regions as docs/guide/sidecar.md deploys them: in each a cluster of three nats-servers and a
+// Starts two regions as docs/tutorials/sidecar.md deploys them: in each a cluster of three nats-servers and a
 // pair of sidecars, with TLS and the files of `isthmus import --sidecar`. For the comparison, the same
 // clusters are joined by gateways or by leaf nodes.
 

@@ -1,6 +1,6 @@
-// Starts the path of docs/guide/sidecar.md: in each of two regions one nats-server as the cluster, and beside
-// it a sidecar. The files are those that `isthmus import --sidecar` writes, with the rule that the guide
-// shows. For the comparison, a nats-server takes the sidecar's place.
+// Starts the path of docs/tutorials/sidecar.md: in each of two regions one nats-server as the cluster, and
+// beside it a sidecar. The files are those that `isthmus import --sidecar` writes, with the rule that the
+// guide shows. For the comparison, a nats-server takes the sidecar's place.
 
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -139,11 +139,11 @@ function sidecarConfig(
 
 /** The entry "*" of the guide's section "Accounts". */
 function guideRule(): Config {
-  const guide = readFileSync(join(REPO_ROOT, "docs/guide/sidecar.md"), "utf8");
+  const guide = readFileSync(join(REPO_ROOT, "docs/tutorials/sidecar.md"), "utf8");
   const blocks = [...guide.matchAll(/^```yaml.*\n([^`]*)```/gm)].map(([, text]) => parse(text!) as Config);
   const rule = blocks.flatMap((block) => block["gateway"]?.gateways ?? []).find((one) => one.accounts?.SHOP);
   if (rule === undefined)
-    throw new Error("docs/guide/sidecar.md no longer shows a rule for the account SHOP");
+    throw new Error("docs/tutorials/sidecar.md no longer shows a rule for the account SHOP");
   return rule;
 }
 

@@ -1,4 +1,4 @@
-# Alerts by region; docs/operate/alerts.md explains them.
+# Alerts by region; docs/how-to/monitoring.md explains them.
 # critical: messages do not cross; page the person on call. warning: they cross; look at it by day.
 # The rules expect the job "isthmus", and no label "region" on its targets.
 groups:

@@ -1,4 +1,4 @@
-# Values for NATS's own Helm chart that add a tunnel to each of its pods. See docs/operate/kubernetes.md.
+# Values for NATS's own Helm chart that add a tunnel to each of its pods. See docs/how-to/kubernetes.md.
 #
 #   helm upgrade nats nats/nats --version YOURS --reuse-values -f THIS-FILE --set isthmus.image.registry=registry.example.com
 #

@@ -1,5 +1,5 @@
 // Commands that change a running server through its admin socket: `isthmus reload`, `drain`, `kick`,
-// `log-level`, `yield` and `dismiss`. Their requests are described in docs/operate/admin.md.
+// `log-level`, `yield` and `dismiss`. Their requests are described in docs/reference/endpoints.md.
 
 import { type AppliedPlan, planLine, yieldLine } from "../config/plan.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";

@@ -58,7 +58,7 @@ function importRegion(invocation: Invocation, out: Out): number {
   if (taken.length > 0) throw new Error(`${taken.join(", ")}: already exists`);
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
-  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/guide/sidecar.md):\n`);
+  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/tutorials/sidecar.md):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }

@@ -16,7 +16,7 @@ export interface LogFields {
   readonly kind?: "client" | "gateway" | "leaf" | "route";
   readonly id?: number;
   readonly account?: string;
-  /** One of the reasons in docs/operate/troubleshooting.md. */
+  /** One of the reasons in docs/how-to/troubleshooting.md. */
   readonly reason?: string;
 }
 

@@ -270,7 +270,7 @@ describe("the gateway", () => {
     [
       `cluster: {name: b, host: h, port: 6222}\n${inGateway("")}`,
       [
-        "isthmus.yaml:1:17 cluster.name: differs from gateway.name, which is a; write the same name. If the nats-servers of this cluster have no gateways, remove the cluster block and use sidecars: docs/guide/sidecar.md",
+        "isthmus.yaml:1:17 cluster.name: differs from gateway.name, which is a; write the same name. If the nats-servers of this cluster have no gateways, remove the cluster block and use sidecars: docs/tutorials/sidecar.md",
       ],
     ],
     [`cluster: {name: a}\n${inGateway("")}`, []],

@@ -1,5 +1,5 @@
 // Every key of the schema can be changed, with the effect described in the schema and in
-// docs/operate/reload.md.
+// docs/reference/reload.md.
 
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -20,6 +20,6 @@ test("only keys that the schema marks so need a restart of the server", () => {
   }
 });
 
-test("docs/operate/reload.md lists the keys that do not apply at once", () => {
+test("docs/reference/reload.md lists the keys that do not apply at once", () => {
   expect(readFileSync(RELOAD_PAGE, "utf8")).toBe(reloadPage(seen));
 });

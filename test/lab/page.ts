@@ -41,6 +41,17 @@ export interface Block {
 
 export const readPage = (path: string): string => readFileSync(join(REPO_ROOT, path), "utf8");
 
+/** The section of a page with this heading, at any level, including the heading and its subsections. Throws
+ *  unless the page has exactly one such heading outside its code blocks. */
+export function sectionOf(page: string, title: string): string {
+  const headings = [...page.matchAll(/^```[\s\S]*?^```$|^(#+) (.*)$/gm)].filter(([, level]) => level);
+  const [start, ...others] = headings.filter(([, , text]) => text === title);
+  if (start === undefined || others.length > 0)
+    throw new Error(`the page has ${start === undefined ? "no" : "more than one"} section "${title}"`);
+  const end = headings.find((next) => next.index > start.index && next[1]!.length <= start[1]!.length);
+  return page.slice(start.index, end?.index);
+}
+
 export function blocksOf(page: string): Block[] {
   const blocks = page.matchAll(/^```(.*)\n([\s\S]*?)^```$(?:\n\n(It prints [\s\S]*?\.)\s)?/gm);
   return [...blocks].map(([, marks, text, promise = ""]) => ({
@@ -52,7 +63,7 @@ export function blocksOf(page: string): Block[] {
 
 /** The commands below a heading of a page for sidecars, for another folder than `east` and other hosts. */
 export function commandsFor(path: string, title: string, folder: string, hosts: string): string {
-  const { text } = blocksOf(readPage(path).split(`# ${title}\n`)[1]!)[0]!;
+  const { text } = blocksOf(sectionOf(readPage(path), title))[0]!;
   return text.replace(/^for host in .*;/, `for host in ${hosts};`).replaceAll(" east/", ` ${folder}/`);
 }
 

@@ -1,10 +1,10 @@
-// docs/operate/troubleshooting.md has every reason of a connection that was closed or is down.
+// docs/how-to/troubleshooting.md has every reason of a connection that was closed or is down.
 
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 
 const read = (path: string): string => readFileSync(`${import.meta.dir}/../../${path}`, "utf8");
-const PAGE = read("docs/operate/troubleshooting.md");
+const PAGE = read("docs/how-to/troubleshooting.md");
 
 const SOURCE = read("src/connection/session/close.ts");
 

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
-import { readPage } from "../lab/page.ts";
+import { readPage, sectionOf } from "../lab/page.ts";
 import { describeUnless, whyNo } from "../lab/skip.ts";
 import { firedAlerts, PROMTOOL, type Scrapes } from "../lab/tools/promtool.ts";
 
@@ -125,13 +125,14 @@ describeUnless(whyNo("promtool", PROMTOOL), "a tunnel that no longer answers", (
   });
 });
 
-test("alerts.md has each alert under its severity", () => {
+test("docs/how-to/monitoring.md has each alert under its severity", () => {
   const rules = [
     ...readPage("packaging/compose/alerts.yaml").matchAll(/alert: (\w+)[\s\S]*?severity: (\w+)/g),
   ];
-  const [, night, day] = readPage("docs/operate/alerts.md").split(/^## (?:At night|By day)$/m);
-  const listed = (text = "") =>
-    [...text.matchAll(/^(?:### |\| `)(Isthmus\w+)/gm)].map(([, name]) => name).sort();
+  const page = sectionOf(readPage("docs/how-to/monitoring.md"), "Alerts");
+  const [night, day] = [sectionOf(page, "At night"), sectionOf(page, "By day")];
+  const listed = (text: string) =>
+    [...text.matchAll(/^(?:#+ |\| `)(Isthmus\w+)/gm)].map(([, name]) => name).sort();
   const having = (...severities: string[]) =>
     rules
       .filter((rule) => severities.includes(rule[2]!))

@@ -54,7 +54,7 @@ const dir = mkdtempSync(join(tmpdir(), "isthmus-chart-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 /** The values in the guide. The first are a whole example. */
-const PAGE = readFileSync(join(ROOT, "docs/operate/kubernetes.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/how-to/kubernetes.md"), "utf8");
 const BLOCKS = [...PAGE.matchAll(/^```yaml part values\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
 const EXAMPLE = join(dir, "example.yaml");
 writeFileSync(EXAMPLE, BLOCKS[0]!);

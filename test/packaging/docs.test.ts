@@ -12,10 +12,10 @@ import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
-import { blocksOf, readPage as read } from "../lab/page.ts";
+import { blocksOf, readPage as read, sectionOf } from "../lab/page.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
-const USER_PAGES = PAGES.filter((page) => /^docs\/(?:guide|operate)\//.test(page));
+const USER_PAGES = PAGES.filter((page) => /^docs\/(?:tutorials|how-to|explanation|reference)\//.test(page));
 const SECRETS = {
   APP_PASSWORD: "app-for-the-test",
   GATEWAY_PASSWORD: "gateway-for-the-test",
@@ -78,7 +78,7 @@ test("every command and flag of Isthmus on a page exists", () => {
 });
 
 test("troubleshooting.md has only existing fields and metrics", () => {
-  const page = read("docs/operate/troubleshooting.md");
+  const page = read("docs/how-to/troubleshooting.md");
   const source = filesOf("src").map(read).join("\n");
   const metrics = [...page.matchAll(/\bisthmus_\w+/g)].map(([name]) => name);
   expect(metrics.length).toBeGreaterThan(0);
@@ -89,7 +89,7 @@ test("troubleshooting.md has only existing fields and metrics", () => {
 });
 
 test("endpoints.md has every endpoint", () => {
-  const page = read("docs/reference/endpoints.md");
+  const page = sectionOf(read("docs/reference/endpoints.md"), "Monitoring endpoints");
   for (const path of ["/subscriptionsz", ...REQUESTS.flatMap(({ path }) => path ?? [])])
     expect([path, page.includes(`\`${path}\``)]).toEqual([path, true]);
 });
@@ -121,10 +121,14 @@ test("every script that is named with `bun run` exists", () => {
 test("every document that the program names exists", () => {
   const texts = ["bench", "examples", "packaging", "scripts", "src", "test"].flatMap(filesOf);
   const named = [...texts, "appliance.yaml"].flatMap((path) =>
-    [...read(path).matchAll(/\bdocs\/[\w/-]+\.(?:md|json)/g)].map(([document]) => ({ path, document })),
+    [...read(path).matchAll(/\bdocs\/[\w/-]+\.(?:md|json)(?:#[\w-]+)?/g)].map(([name]) => ({ path, name })),
   );
   expect(named.length).toBeGreaterThan(20);
-  expect(named.filter(({ document }) => !existsSync(join(ROOT, document)))).toEqual([]);
+  const missing = named.filter(({ name }) => {
+    const [document, anchor] = name.split("#") as [string, string?];
+    return !existsSync(join(ROOT, document)) || (anchor !== undefined && !anchorsOf(document).has(anchor));
+  });
+  expect(missing).toEqual([]);
 });
 
 test("all links between the pages are valid", () => {
@@ -145,7 +149,9 @@ function anchorsOf(page: string): Set<string> {
 }
 
 test("an index lists every page", () => {
-  const pages = PAGES.filter((page) => /^docs\/\w+\/[\w-]+\.md$/.test(page) && !page.endsWith("README.md"));
+  const pages = PAGES.filter(
+    (page) => /^docs\/[\w-]+\/[\w-]+\.md$/.test(page) && !page.endsWith("README.md"),
+  );
   expect(pages.length).toBeGreaterThan(12);
   for (const page of pages) {
     const index = page.startsWith("docs/develop/") ? "docs/develop/README.md" : "docs/README.md";

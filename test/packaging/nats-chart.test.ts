@@ -121,7 +121,7 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
   });
 
   test("write files and arguments that a tunnel accepts, with the guide's additions", async () => {
-    const shown = blocksOf(readPage("docs/operate/kubernetes.md")).find(({ marks }) => marks[2] === "nats")!;
+    const shown = blocksOf(readPage("docs/how-to/kubernetes.md")).find(({ marks }) => marks[2] === "nats")!;
     const values = parse(shown.text);
     const { pod, files } = render(TUNNEL, values, { config: { merge: { server_name: "nats-0" } } });
     const tunnel = named(pod, "isthmus");

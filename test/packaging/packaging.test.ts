@@ -11,6 +11,7 @@ import { parseArguments } from "../../src/cli/flags.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
+import { blocksOf, sectionOf } from "../lab/page.ts";
 import { testUnless, whyNo } from "../lab/skip.ts";
 import { panelsOf } from "../lab/tools/grafana.ts";
 
@@ -66,7 +67,8 @@ test("alerts and the dashboards of Grafana ask for metrics and labels that there
   );
   const targets = [...panelsOf("isthmus"), ...panelsOf("sidecars")].flatMap((panel) => panel.targets);
   const alerts = read("packaging/compose/alerts.yaml");
-  const capacity = /^```yaml alerts\n([\s\S]*?)^```$/m.exec(read("docs/operate/capacity.md"))![1]!;
+  const planning = sectionOf(read("docs/how-to/sidecars.md"), "Capacity planning");
+  const capacity = blocksOf(planning).find(({ marks }) => marks.includes("alerts"))!.text;
   for (const text of [alerts, capacity, ...targets.map(({ expr }) => expr)]) {
     const asked = [...text.matchAll(ASKED)];
     expect(asked.length).toBeGreaterThan(0);

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
-import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
+import { blocksOf, readPage, Stage, sectionOf, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
@@ -60,11 +60,6 @@ function partsOf(guide: string): string[] {
   return guide.split(/^## (?:For production|2\. Write the files|Check both directions|Accounts)$/m).slice(1);
 }
 
-/** The section of a page, with its subsections. */
-function sectionOf(page: string, title: string): string {
-  return page.split(/^## /m).find((section) => section.startsWith(`${title}\n`))!;
-}
-
 /** What makes two nats-servers of gateway-box.md a cluster with JetStream. */
 const JETSTREAM_OF_WEST = `server_name: $HOSTNAME
 system_account: SYS
@@ -84,7 +79,7 @@ describeUnless(why, "every command does what the page says:", () => {
   afterEach(() => stage.close());
 
   test("a gateway box with clients and an edge server, and a second box", async () => {
-    const page = readPage("docs/guide/gateway-box.md");
+    const page = readPage("docs/tutorials/gateway-box.md");
     await stage.follow(page);
     const file = readFileSync(join(stage.folderOf("gw-1.east"), "appliance.yaml"), "utf8");
     const second = file.replace("advertise: gw-1", "advertise: gw-2");
@@ -98,7 +93,7 @@ describeUnless(why, "every command does what the page says:", () => {
   });
 
   test("a gateway box and the JetStream of a region of nats-servers", async () => {
-    const page = readPage("docs/guide/gateway-box.md");
+    const page = readPage("docs/tutorials/gateway-box.md");
     await stage.follow(sectionOf(page, "1. Start the box"));
     const west = blocksOf(sectionOf(page, "2. Connect the other region"))[0]!.text;
     for (const host of ["nats-1", "nats-2"]) {
@@ -124,7 +119,7 @@ describeUnless(why, "every command does what the page says:", () => {
   ])("a quick trial of sidecars beside clusters with %s", async (_, login) => {
     await stage.close();
     stage = new Stage({ SHOP_PASSWORD: "shop-secret" });
-    const guide = readPage("docs/guide/sidecar.md");
+    const guide = readPage("docs/tutorials/sidecar.md");
     const file = `\`\`\`conf file=nats.conf at=nats-1.east\nlisten: 0.0.0.0:4222\n${login}`;
     const steps = sectionOf(guide, "A quick trial").replace("```conf part", file);
     const trial = login === "" ? steps.replace(", user: shop, password: shop-secret", "") : steps;
@@ -133,13 +128,15 @@ describeUnless(why, "every command does what the page says:", () => {
   });
 
   test("replace nats-server's gateways", async () => {
-    const said = await stage.follow(readPage("docs/guide/migration.md"));
+    const said = await stage.follow(
+      sectionOf(readPage("docs/how-to/sidecars.md"), "Replace nats-server's gateways"),
+    );
     expect(said.match(/ is valid /g)?.length).toBe(2);
     expect(said).toContain("nats.conf was converted completely");
   });
 
   test("two regions with two sidecars each, a load test, their certificates, and their streams", async () => {
-    const [once, steps, check, accounts] = partsOf(readPage("docs/guide/sidecar.md"));
+    const [once, steps, check, accounts] = partsOf(readPage("docs/tutorials/sidecar.md"));
     await stage.follow(once!);
     const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
     expect(said.match(/ is valid /g)?.length).toBe(4);
@@ -151,7 +148,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
-    await stage.follow(readPage("docs/guide/load-test.md"));
+    await stage.follow(readPage("docs/how-to/load-test.md"));
     // The standby applies the same rules.
     await stage.follow(block("sh start", "nats -s nats-1.west.example.com:4222 reply internal.west ''"));
     await stage.stop("gw-1.east");
@@ -159,8 +156,8 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh run", `${ask} check.west ''`));
     await stage.follow(block("sh run refused", `${ask} internal.west ''`));
     await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
-    await stage.follow(readPage("docs/operate/certificates-and-passwords.md"));
-    await stage.follow(readPage("docs/guide/jetstream.md"));
+    await stage.follow(readPage("docs/how-to/certificates.md"));
+    await stage.follow(readPage("docs/how-to/jetstream.md"));
     const atWest = "nats -s nats-1.east.example.com:4222 --js-domain west";
     await stage.follow(block("sh run refused", `${atWest} stream add ALL --subjects 'secret.>' --defaults`));
     // A consumer of another region gets a message once.
@@ -175,7 +172,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh start at=gw-1.west,gw-2.west", "systemctl start isthmus"));
     for (const stream of ["ORDERS_WEST", "ORDERS_ALL"])
       await stage.follow(block("sh run", `nats -s nats-1.east.example.com:4222 stream get ${stream} 2`));
-    const regions = readPage("docs/operate/regions.md");
+    const regions = sectionOf(readPage("docs/how-to/regions.md"), "Regions and their rules");
     await stage.follow(regions.replace("```yaml part", "$& into=appliance.yaml at=gw-1.east,gw-2.east"));
     await stage.follow(RELOAD + told);
   });
@@ -184,7 +181,7 @@ describeUnless(why, "every command does what the page says:", () => {
     // `nats` would prefer a login in the environment to credentials.
     await stage.close();
     stage = new Stage({});
-    const guide = readPage("docs/guide/sidecar.md")
+    const guide = readPage("docs/tutorials/sidecar.md")
       .replace(" with=operator", "")
       .replace(/^jetstream \{[^`]*/m, "include operator.conf\n")
       .replaceAll("--user shop --password $SHOP_PASSWORD", "--creds SHOP.creds");
@@ -219,7 +216,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await run(
       `for host in gw-1 gw-2; do ssh root@$host.east.example.com ${explain}; done | grep 'imports the stream'`,
     );
-    const passwords = readPage("docs/operate/certificates-and-passwords.md");
+    const passwords = readPage("docs/how-to/certificates.md");
     await stage.follow(sectionOf(passwords, "Credentials files").replace(" with=operator", ""));
     await stage.follow(check!);
   });
@@ -227,7 +224,7 @@ describeUnless(why, "every command does what the page says:", () => {
   testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {
     await stage.close();
     stage = new Stage({});
-    const page = readPage("docs/guide/different-operators.md");
+    const page = sectionOf(readPage("docs/how-to/regions.md"), "Regions with different operators");
     const [steps, check] = [sectionOf(page, "An example"), sectionOf(page, "Check it")];
     // "One side is enough."
     await stage.follow(steps + exchanged(steps).replace(/^ *other_operator.*\n/m, ""));
@@ -237,7 +234,8 @@ describeUnless(why, "every command does what the page says:", () => {
   test("troubleshooting, and the commands for a running server", async () => {
     await stage.follow(block("yaml file=appliance.yaml", SERVER));
     await stage.follow(block("sh start", "isthmus -c appliance.yaml"));
-    for (const page of ["troubleshooting", "alerts", "admin"])
-      await stage.follow(readPage(`docs/operate/${page}.md`));
+    await stage.follow(readPage("docs/how-to/troubleshooting.md"));
+    await stage.follow(sectionOf(readPage("docs/how-to/monitoring.md"), "Alerts"));
+    await stage.follow(sectionOf(readPage("docs/reference/endpoints.md"), "Admin socket"));
   });
 });

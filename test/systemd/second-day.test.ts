@@ -1,8 +1,8 @@
-// The changes of docs/operate/changes.md, made on Debian machines with a real systemd, under traffic:
+// The changes of docs/how-to/regions.md, made on Debian machines with a real systemd, under traffic:
 // `bun run test systemd`. The tests of a group build on each other.
 
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { blocksOf, commandsFor, readPage } from "../lab/page.ts";
+import { blocksOf, commandsFor, readPage, sectionOf } from "../lab/page.ts";
 import { describeUnless } from "../lab/skip.ts";
 import {
   answers,
@@ -24,11 +24,11 @@ import { rejectionOf, until } from "../lab/wait.ts";
 setDefaultTimeout(900_000);
 useFleet();
 
-const GUIDE = "docs/guide/sidecar.md";
+const GUIDE = "docs/tutorials/sidecar.md";
 
 /** Copies the edited files of a region to these sidecars and reloads them, in this order. */
 function apply(region: string, hosts: string): Promise<string> {
-  const loop = commandsFor("docs/operate/changes.md", "Change the configuration", `${region}-files`, hosts);
+  const loop = commandsFor("docs/how-to/regions.md", "Change the configuration", `${region}-files`, hosts);
   return run(loop.replace("|| break", "|| exit"));
 }
 
@@ -114,7 +114,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
   });
 
   test("a new account crosses", async () => {
-    const [conf, yaml] = blocksOf(readPage("docs/operate/changes.md").split("## A new account")[1]!);
+    const [conf, yaml] = blocksOf(sectionOf(readPage("docs/how-to/regions.md"), "A new account"));
     const account = conf!.text.replace("password: SECRET", "password: orders");
     const login = [...yaml!.text.matchAll(/^ *(?:- )?((?:user|password|account): \S+)/gm)];
     const copy = `    - ${login.map(([, key]) => key).join("\n      ")}\n$1`;
@@ -144,7 +144,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
   });
 
   test("a new CA takes three rounds, and each server can restart after each of them", async () => {
-    const renew = commandsFor("docs/operate/certificates-and-passwords.md", "Replace the CA", "", "");
+    const renew = commandsFor("docs/how-to/certificates.md", "Replace the CA", "", "");
     await run(`cp -R certificates old\n${renew}\n${CERTIFICATES}`);
     await run("certificates.sh --region north certificates north");
     expect(read("certificates/ca.crt")).not.toBe(read("old/ca.crt"));

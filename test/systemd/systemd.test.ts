@@ -189,7 +189,7 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
   /** Installs the next version, and runs the commands of the guide. */
   const upgrade = (machine: Machine, seconds = 60) =>
     machine.run(`dpkg --force-confold --install isthmus_99_*.deb &&
-      ${commandsFor("docs/guide/service.md", "Upgrade", "", "").replace("--timeout 60", `--timeout ${seconds}`)}`);
+      ${commandsFor("docs/how-to/install.md", "Upgrade", "", "").replace("--timeout 60", `--timeout ${seconds}`)}`);
   const version = (machine: Machine) => machine.run("dpkg-query --show isthmus | cut -f 2 | tr -d '\\n'");
 
   /** The standby, then the active server. */
@@ -228,7 +228,7 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
       ["3. Add the leaf node listener", "gw-1"],
       ["4. Start the sidecars", "gw-1 gw-2"],
     ] as const)
-      await machines.run("sh", "-ec", commandsFor("docs/guide/sidecar.md", title, "east", hosts));
+      await machines.run("sh", "-ec", commandsFor("docs/tutorials/sidecar.md", title, "east", hosts));
     await byRole();
   });
 

@@ -1,4 +1,4 @@
-# Values of the chart. docs/operate/kubernetes.md has an example. As in the chart of NATS, everything in a `merge` is merged
+# Values of the chart. docs/how-to/kubernetes.md has an example. As in the chart of NATS, everything in a `merge` is merged
 # into what the chart writes.
 
 # For all charts of a release.

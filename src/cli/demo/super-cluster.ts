@@ -1,5 +1,5 @@
 // Starts one side of the demo: a server in east and two in west, with plain gateways or with tunnels. The
-// tunnels have their own addresses (docs/guide/tunnel-hosts.md), which needs neither Linux nor privileges.
+// tunnels have their own addresses (docs/how-to/tunnels.md), which needs neither Linux nor privileges.
 // Messages take this path:
 //
 //   east-1 ── tunnel-east ═══ WAN ═══ tunnel-west ── west-1, west-2

@@ -10,7 +10,7 @@ import { linkName, money, savingOf } from "./tables.ts";
 
 /** The resource use of one tunnel on a 2.0 GHz Xeon. At low rates, each message wakes the process and costs
  *  `singleCoreSeconds`. Once the load reaches `wakeUpCores`, one wake-up handles several messages. Source:
- *  docs/operate/tunnel-production.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
+ *  docs/how-to/tunnels.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
   restCores: 0.005,
@@ -140,7 +140,8 @@ function subjectOf(links: readonly SurveyLink[]): string {
   return `${listOf(links.map(linkName))} ${links.length === 1 ? "is" : "are"}`;
 }
 
-/** This text must promise no more than "When a link is congested" in docs/reference/tunnel-differences.md. */
+/** This text must promise no more than "When a link is congested" in
+ *  docs/explanation/tunnel-differences.md. */
 function queueingText({ regions }: Findings): string {
   if (!regions.every(({ servers }) => servers.every(({ version }) => isTestedNats(version))))
     return "But fair queuing stays off, because this release was not tested with your nats-server version.";

@@ -202,7 +202,7 @@ function checkSameName({ gateway }: Settings, { name }: ClusterSettings, locatio
   if (name === undefined || gateway?.name === undefined || name === gateway.name) return;
   const message =
     `differs from gateway.name, which is ${gateway.name}; write the same name. If the nats-servers of ` +
-    "this cluster have no gateways, remove the cluster block and use sidecars: docs/guide/sidecar.md";
+    "this cluster have no gateways, remove the cluster block and use sidecars: docs/tutorials/sidecar.md";
   locations.onValue([...HERE, "name"], message);
 }
 

@@ -27,7 +27,7 @@ interface Risk extends Partial<Record<Direction, string>> {
  * entry that names one consumer, for example, gets no warning.
  */
 const api = (...requests: string[]): string[] => requests.map((request) => `$JS.*.API.${request}`);
-const SINGLE_CONSUMERS = "list single consumers that you create, as in docs/guide/jetstream.md";
+const SINGLE_CONSUMERS = "list single consumers that you create, as in docs/how-to/jetstream.md";
 
 /**
  * The risks, most dangerous first, because each entry gets a warning only for the first risk that matches.

@@ -8,7 +8,7 @@ import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import { systemAccountOf } from "./sidecar-logins.ts";
 
-const IMPORTS = "docs/guide/comparison.md#imports";
+const IMPORTS = "docs/explanation/concepts.md#imports";
 
 const SUBSCRIPTIONS =
   "also limits the subjects that all other regions together can subscribe to in an account";
@@ -40,10 +40,10 @@ function checkJetStream(root: ConfKey): void {
       .refuse(
         "these gateways join several clusters into one JetStream system. Removing them splits it, and " +
           "alongside them a sidecar duplicates every message; keep them and add tunnels with " +
-          "`isthmus tunnel enable`, see docs/guide/tunnel.md",
+          "`isthmus tunnel enable`, see docs/tutorials/tunnel.md#a-tunnel-for-a-super-cluster",
       );
   } else if (!jetStream.get("domain").exists) {
-    jetStream.warn("has no domain, so other regions cannot reach its streams; see docs/guide/jetstream.md");
+    jetStream.warn("has no domain, so other regions cannot reach its streams; see docs/how-to/jetstream.md");
   }
 }
 

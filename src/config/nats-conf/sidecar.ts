@@ -1,5 +1,5 @@
 // Plans the sidecars of an existing nats-server cluster: their configuration, the changes to the cluster's
-// configuration, and the order of the steps. Source: docs/guide/sidecar.md.
+// configuration, and the order of the steps. Source: docs/tutorials/sidecar.md.
 
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
@@ -201,14 +201,14 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
         "clients. Give a user that needs it permissions of its own; see SECURITY.md.",
     root.get("jetstream").isOn &&
       "A stream will store the messages of all regions on its subjects. If regions have streams with the same " +
-        "subjects, keep those apart before the next step; see docs/guide/jetstream.md.",
+        "subjects, keep those apart before the next step; see docs/how-to/jetstream.md.",
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Install and start Isthmus on ${sidecars.join(", ")}; see docs/guide/sidecar.md.`,
+    `Install and start Isthmus on ${sidecars.join(", ")}; see docs/tutorials/sidecar.md.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because alongside gateways every message would arrive twice. Continue with " +
-        "docs/guide/migration.md#replace-gateways-by-a-sidecar.",
+        "docs/how-to/sidecars.md#replace-gateways-by-a-sidecar.",
   ];
   return steps.filter((step) => step !== false);
 }

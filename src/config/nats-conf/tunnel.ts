@@ -217,7 +217,7 @@ function withoutCertificateList(entry: ConfEntry): readonly ConfEntry[] {
 function check(root: ConfKey): void {
   const gateway = root.get("gateway");
   if (!gateway.isMap) {
-    const remedy = "to connect clusters without gateways, see docs/guide/sidecar.md";
+    const remedy = "to connect clusters without gateways, see docs/tutorials/sidecar.md";
     return gateway.refuse(`is missing: a tunnel carries the gateways of a super-cluster; ${remedy}`);
   }
   // If two keys differ only in case, nats-server applies both in a random order. It does so even if one of

@@ -1,5 +1,5 @@
 // The texts about lost and unconfirmed messages that the command line and the dashboard share.
-// docs/operate/losses.md defines the terms.
+// docs/reference/problems.md defines the terms.
 
 import { duration, timeOf } from "./format.ts";
 import type { RegionLoss } from "./shapes/statusz.ts";

@@ -70,7 +70,7 @@ const PROCESS = {
   ),
   isthmus_connections_closed_total: counter(
     "kind reason",
-    "Closed connections by reason, see docs/operate/troubleshooting.md.",
+    "Closed connections by reason, see docs/how-to/troubleshooting.md.",
   ),
   isthmus_slow_consumers_total: counter("kind", "Connections closed because they read too slowly."),
   isthmus_stale_connections_total: counter("kind", "Connections closed because PINGs were not answered."),
@@ -128,7 +128,7 @@ const GATEWAYS = {
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
   isthmus_gateway_closed_total: counter(
     "gateway region direction reason",
-    "Connections closed after their handshake, by reason, see docs/operate/troubleshooting.md.",
+    "Connections closed after their handshake, by reason, see docs/how-to/troubleshooting.md.",
   ),
   isthmus_gateway_rtt_seconds: gauge(LINK, "Last measured round-trip time; 0 before the first measurement."),
   isthmus_gateway_pending_bytes: gauge(LINK, "Bytes in the send buffer."),
@@ -305,7 +305,7 @@ const LEAFS = {
   isthmus_leaf_refused_messages_total: counter(LEAF, "Received messages that permissions denied."),
   isthmus_leaf_closed_total: counter(
     `${LEAF} reason`,
-    "Links closed after their handshake, by reason, see docs/operate/troubleshooting.md.",
+    "Links closed after their handshake, by reason, see docs/how-to/troubleshooting.md.",
   ),
   isthmus_leaf_remote_up: gauge(
     LEAF_REMOTE,

@@ -27,7 +27,7 @@ export interface ProbeTarget {
 
 export interface RefusedLogin {
   readonly peer: string;
-  /** `code` is one of the reasons in docs/operate/troubleshooting.md, and `why` is a description. */
+  /** `code` is one of the reasons in docs/how-to/troubleshooting.md, and `why` is a description. */
   readonly code: string;
   readonly why: string;
   readonly since: Millis;

@@ -1,4 +1,4 @@
-// A hostile region attacks the lists of docs/guide/jetstream.md. It is a raw gateway; the region east has a
+// A hostile region attacks the lists of docs/how-to/jetstream.md. It is a raw gateway; the region east has a
 // real nats-server and a sidecar. The same attacks succeed under the list for trusted regions.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";

@@ -1,5 +1,5 @@
 // Planned changes to a region of two servers, under numbered traffic to and from a region of nats-servers:
-// reloads, a third region that comes and goes, and the rolling changes of docs/operate/changes.md.
+// reloads, a third region that comes and goes, and the rolling changes of docs/how-to/regions.md.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";

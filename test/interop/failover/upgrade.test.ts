@@ -1,4 +1,4 @@
-// The upgrades in docs/guide/high-availability.md and docs/operate/tunnel-production.md: a pair of sidecars,
+// The upgrades in docs/how-to/sidecars.md and docs/how-to/tunnels.md: a pair of sidecars,
 // and the tunnels of a super-cluster, are replaced one by one under traffic.
 
 import { expect, setDefaultTimeout, test } from "bun:test";

@@ -1,4 +1,4 @@
-// A region that only dials out, with the configuration of docs/guide/networks.md.
+// A region that only dials out, with the configuration of docs/how-to/regions.md.
 //
 //   EAST ◄── east/1, east/2 ◄══ firewall ══ west ──► WEST1, WEST2
 
@@ -9,7 +9,7 @@ import { kill } from "../../lab/faults/faults.ts";
 import { dialOutOnly, renumber } from "../../lab/faults/packet-faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
-import { blocksOf, readPage } from "../../lab/page.ts";
+import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import type { ClusterSpec, Description } from "../../lab/topology/description.ts";
@@ -33,7 +33,9 @@ let documented: JsonObject;
 
 /** A block of the page, with the laboratory's passwords and certificates. */
 function blockAt(mark: string, tls: JsonObject): string {
-  const { text } = blocksOf(readPage("docs/guide/networks.md")).find(({ marks }) => marks.includes(mark))!;
+  const { text } = blocksOf(sectionOf(readPage("docs/how-to/regions.md"), "Networks and firewalls")).find(
+    ({ marks }) => marks.includes(mark),
+  )!;
   return text
     .replaceAll("$WEST_PASSWORD", "west-pass")
     .replaceAll("user: isthmus-APP, password: $APP_PASSWORD", "user: APP-user, password: APP-pass")

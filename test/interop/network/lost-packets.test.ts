@@ -16,7 +16,7 @@ const missing = whyNoWanWorld();
 /** Several packets, also after compression. */
 const body = (number: number): string => `${number} ${seededBytes(6_000).toBase64()}`;
 
-/** The remedy of docs/guide/networks.md. */
+/** The remedy of docs/how-to/regions.md. */
 function lowerMtu({ west }: WanWorld): void {
   west.run("ip", "link", "set", "wan", "mtu", "1400");
 }

@@ -1,4 +1,4 @@
-// The steps of docs/operate/certificates-and-passwords.md: the password between two regions, of a leaf node
+// The steps of docs/how-to/certificates.md: the password between two regions, of a leaf node
 // and of clients is changed in its files. No connection is closed, and at each step a server can restart.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -21,9 +21,9 @@ guardProcesses();
 
 /** The content of the two files in each step, from the table of the page. */
 type Passwords = readonly [password: string, other: string];
-const STEPS = [
-  ...readPage("docs/operate/certificates-and-passwords.md").matchAll(/^\| \d \| `(\w+)` \| `(\w+)` \|/gm),
-].map(([, password, other]): Passwords => [password!, other!]);
+const STEPS = [...readPage("docs/how-to/certificates.md").matchAll(/^\| \d \| `(\w+)` \| `(\w+)` \|/gm)].map(
+  ([, password, other]): Passwords => [password!, other!],
+);
 
 const REGIONS = ["EAST", "WEST"] as const;
 type Region = (typeof REGIONS)[number];

@@ -1,5 +1,5 @@
 // Failures between real servers: each is shown everywhere with the same reason code, and
-// docs/operate/troubleshooting.md has the log lines.
+// docs/how-to/troubleshooting.md has the log lines.
 
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ guardProcesses();
 
 const why =
   whyNoCertificates() ?? whyAbsent(PEERS) ?? whyAbsent("isthmus") ?? whyNo("Chromium", findChromium());
-const PAGE = readFileSync(`${import.meta.dir}/../../../docs/operate/troubleshooting.md`, "utf8");
+const PAGE = readFileSync(`${import.meta.dir}/../../../docs/how-to/troubleshooting.md`, "utf8");
 
 describeUnless(why, "the failure tour", () => {
   let tour: Tour;

@@ -8,7 +8,7 @@ import { runCommandLine } from "../../../src/cli/run.ts";
 import type { Survey } from "../../../src/cli/survey/shape.ts";
 import { during, freeze } from "../../lab/faults/faults.ts";
 import { Operator } from "../../lab/operator.ts";
-import { blocksOf, readPage } from "../../lab/page.ts";
+import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
 import { freePort } from "../../lab/ports.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { listen, Steady, urlOf } from "../../lab/survey.ts";
@@ -69,7 +69,10 @@ describe.concurrent("isthmus survey", () => {
         stdout: "ignore",
       }).exited;
     }
-    const guide = blocksOf(readPage("docs/guide/survey.md"))[0]!.text.trim().split(" ").slice(2);
+    const guide = blocksOf(sectionOf(readPage("docs/tutorials/tunnel.md"), "Would Isthmus help?"))[0]!
+      .text.trim()
+      .split(" ")
+      .slice(2);
     const [guided, selected, named, elsewhere] = await Promise.all([
       run(guide.with(-1, join(cluster.world.dir, guide.at(-1)!)), environment),
       run([], environment),

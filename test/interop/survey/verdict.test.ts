@@ -1,4 +1,4 @@
-// The verdict for traffic that the laboratory cannot produce. docs/operate/tunnel-production.md gives the
+// The verdict for traffic that the laboratory cannot produce. docs/how-to/tunnels.md gives the
 // ceiling of one tunnel.
 
 import { expect, test } from "bun:test";

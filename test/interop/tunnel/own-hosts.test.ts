@@ -1,9 +1,9 @@
-// The configurations of docs/guide/tunnel-hosts.md, with real servers. West has the mirror image of east's.
+// The configurations of docs/how-to/tunnels.md, with real servers. West has the mirror image of east's.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { Authority } from "../../lab/certificates.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
-import { blocksOf, readPage } from "../../lab/page.ts";
+import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
 import { freePort, freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
@@ -21,7 +21,7 @@ const addressOf = (host: string): string => `127.0.0.${HOSTS.indexOf(host) + 1}`
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "the page on tunnels with hosts of their own", () => {
   test("connects two regions through their tunnels", async () => {
     await using world = new World();
-    const blocks = blocksOf(readPage("docs/guide/tunnel-hosts.md"));
+    const blocks = blocksOf(sectionOf(readPage("docs/how-to/tunnels.md"), "Tunnels on hosts of their own"));
     const ports = new Map(["7222", "7301"].map((port) => [port, freePort()]));
     const names = HOSTS.map((host) => `IP:${addressOf(host)}`).join();
     const tls = new Authority(world.dir, "gateways").tls("all", { names });

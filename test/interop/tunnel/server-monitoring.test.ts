@@ -16,7 +16,7 @@ import { gatewayOf, whyNoTunnels } from "./checks.ts";
 setDefaultTimeout(120_000);
 guardProcesses();
 
-const DIFFERENCES = join(import.meta.dir, "../../../docs/reference/tunnel-differences.md");
+const DIFFERENCES = join(import.meta.dir, "../../../docs/explanation/tunnel-differences.md");
 
 /** Returns the names in one column of the table, as `isthmus_…` or `/varz a.b`. A field belongs to the last
  *  endpoint before it in its cell. */

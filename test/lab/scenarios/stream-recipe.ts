@@ -1,10 +1,10 @@
-// The lists, consumers and streams of docs/guide/jetstream.md, as the page has them, and the region east
+// The lists, consumers and streams of docs/how-to/jetstream.md, as the page has them, and the region east
 // that uses them.
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import type { JsonObject } from "../member.ts";
-import { blocksOf, readPage } from "../page.ts";
+import { blocksOf, readPage, sectionOf } from "../page.ts";
 import { loopback as at, freePort } from "../ports.ts";
 import { loginOf } from "../topology/description.ts";
 import type { World } from "../topology/world.ts";
@@ -12,14 +12,14 @@ import { until } from "../wait.ts";
 
 export const ACCOUNT = "SHOP";
 
-const PAGE = readPage("docs/guide/jetstream.md");
+const PAGE = readPage("docs/how-to/jetstream.md");
 
 type Lists = { allow: string[]; deny?: string[] };
 type Directions = Record<"import" | "export", Lists>;
 
 /** The account's rules in the first YAML block behind this heading. */
 function rulesBehind<Rules>(heading: string): Rules {
-  const { text } = blocksOf(PAGE.split(`# ${heading}\n`)[1]!).find(({ marks }) => marks[0] === "yaml")!;
+  const { text } = blocksOf(sectionOf(PAGE, heading)).find(({ marks }) => marks[0] === "yaml")!;
   return parse(text).gateway.gateways[0].accounts[ACCOUNT];
 }
 

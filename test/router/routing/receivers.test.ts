@@ -1,8 +1,8 @@
 // The table of who gets what from which sender: the guide shows it, and a server does what it says.
 
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { COLUMNS, RECEIVERS, type Receivers } from "../../../src/router/inter-server/receivers.ts";
+import { readPage, sectionOf } from "../../lab/page.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const SENDERS: Record<keyof typeof RECEIVERS, string> = {
@@ -41,7 +41,7 @@ test("the guide has the table of the code", () => {
   const printed = [head, head.map(() => "---"), ...rows]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");
-  const guide = readFileSync(`${import.meta.dir}/../../../docs/guide/concepts.md`, "utf8");
+  const guide = sectionOf(readPage("docs/explanation/concepts.md"), "Concepts");
   expect(guide.split("\n\n").find((paragraph) => paragraph.startsWith(`| ${head[0]}`))).toBe(printed);
 });
 

@@ -86,7 +86,7 @@ test("a sidecar that stands down before it has forwarded anything does not repor
   expect(log.all).toEqual([]);
 });
 
-// A known limit, see "Limits" in docs/guide/high-availability.md.
+// A known limit, see "Limits" in docs/how-to/sidecars.md.
 test("faults of the standby and a pause of the active server can add up to a failover, without duplicates", () => {
   const trial = readTrial(
     "seed 50652, 1 in west, hasNorth: region cut for all (active) 0+4967; no network (standby) 168+941; " +

@@ -107,8 +107,8 @@ function disorderOf(late: Entry, newer: Entry): string {
   return late.outbound === newer.outbound ? "reordered" : "reordered by a new dial";
 }
 
-/** The one exception, of docs/guide/slow-links.md: a call without a reply looks like a forged one, so it
- *  cannot always hold up what its caller sends in other accounts. */
+/** The one exception, of docs/explanation/congested-links.md: a call without a reply looks like a forged one,
+ *  so it cannot always hold up what its caller sends in other accounts. */
 function mayPass(newer: Entry, older: Entry): boolean {
   const accountOf = ({ words }: Entry) => words.split(" ")[0];
   return (

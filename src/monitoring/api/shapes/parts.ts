@@ -88,7 +88,7 @@ export interface RemoteFields {
   readonly state: "waiting" | "dialing" | "connected" | "standby" | "disabled";
   readonly reconnects: number;
   readonly urls: readonly string[];
-  /** One of the reasons in docs/operate/troubleshooting.md; absent while connected. */
+  /** One of the reasons in docs/how-to/troubleshooting.md; absent while connected. */
   readonly reason?: string;
   /** Start of the outage; absent while the remote is connected, and before the first dial. */
   readonly down_since?: string;

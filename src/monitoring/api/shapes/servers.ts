@@ -48,7 +48,7 @@ export interface Healthz {
   readonly error?: string;
 }
 
-/** An entry of `problems` in /healthz?details=1. docs/operate/problems.md lists the kinds. */
+/** An entry of `problems` in /healthz?details=1. docs/reference/problems.md lists the kinds. */
 export interface Problem {
   readonly kind: string;
   /** True if this kind of problem never puts messages at risk. */
@@ -62,7 +62,7 @@ export interface Problem {
   /** `reason` and `remedy` are sentences without a full stop. */
   readonly reason: string;
   readonly remedy: string;
-  /** `code` identifies the cause: for a connection it is a reason from docs/operate/troubleshooting.md, and
+  /** `code` identifies the cause: for a connection it is a reason from docs/how-to/troubleshooting.md, and
    *  for a limit it is the configuration key. `since` is when the problem began, if that is known. */
   readonly code?: string;
   readonly since?: string;

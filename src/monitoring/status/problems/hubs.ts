@@ -1,5 +1,5 @@
 // Finds leaf node connections that are all up although no messages pass between them. Both checks find
-// configuration mistakes in the sidecar of a region that only dials out; see docs/guide/networks.md.
+// configuration mistakes in the sidecar of a region that only dials out; see docs/how-to/regions.md.
 
 import type { Core } from "../../../server/router-core.ts";
 import type { Found } from "./kinds.ts";

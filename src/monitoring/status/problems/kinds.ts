@@ -1,4 +1,4 @@
-// Lists the kinds of problems and the remedy for each. docs/operate/problems.md explains them.
+// Lists the kinds of problems and the remedy for each. docs/reference/problems.md explains them.
 
 import type { Problem } from "../../api/shapes/servers.ts";
 
@@ -92,7 +92,8 @@ export const REMEDIES = {
   "receive window":
     "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
   "packet loss":
-    "allow BBR (modprobe tcp_bbr; docs/guide/networks.md has the sysctls), and restart this server",
+    "allow BBR (modprobe tcp_bbr; docs/how-to/regions.md#system-settings has the sysctls), and restart " +
+    "this server",
   "slow round trip":
     "look for a full queue on the path, and set link.max_rate below its bandwidth; also check the load of both servers",
   loop: "remove one of the two paths: the gateways or leaf nodes between the clusters, or the account from the sidecars",

@@ -1,4 +1,5 @@
-// Configurations that a tunnel refuses, by the item of docs/reference/tunnel-differences.md that lists them.
+// Configurations that a tunnel refuses, by the item of docs/explanation/tunnel-differences.md that lists
+// them.
 
 import { appendFileSync, readFileSync } from "node:fs";
 import { Authority, type Certified, withUnknownKey } from "../../../lab/certificates.ts";

@@ -1,4 +1,4 @@
-// `bun run lab busy`: changes of role where CPU time is scarce, in docs/guide/high-availability.md.
+// `bun run lab busy`: changes of role where CPU time is scarce, in docs/how-to/sidecars.md.
 
 import { parseArgs, styleText } from "node:util";
 import { whyNoCertificates } from "../../certificates.ts";

@@ -181,7 +181,7 @@ describe("the verdict", () => {
 
 describe("the trade-offs", () => {
   test("are those of the reference page", () => {
-    const page = readFileSync(join(REPO_ROOT, "docs/reference/tunnel-differences.md"), "utf8");
+    const page = readFileSync(join(REPO_ROOT, "docs/explanation/tunnel-differences.md"), "utf8");
     const section = page.split(/^## /m).find((text) => text.startsWith("Deliberate trade-offs"))!;
     expect<unknown>(section.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm)).toEqual(TRADE_OFFS.map(({ name }) => name));
   });

@@ -1,5 +1,5 @@
 // The cases in which an application is deliberately worse off with tunnels. They are described under the same
-// names in docs/reference/tunnel-differences.md, and a test keeps the two lists equal.
+// names in docs/explanation/tunnel-differences.md, and a test keeps the two lists equal.
 
 import { sum } from "../../traffic/delivery.ts";
 import {

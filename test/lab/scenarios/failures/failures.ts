@@ -17,7 +17,7 @@ export type Subject =
 
 export interface Failure {
   readonly title: string;
-  /** A code from docs/operate/troubleshooting.md. */
+  /** A code from docs/how-to/troubleshooting.md. */
   readonly code: string;
   readonly subject: Subject;
   /** How the tour causes the failure. */

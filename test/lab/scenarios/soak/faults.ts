@@ -255,7 +255,7 @@ const yielded: Act = async (server, { topology }) => {
   if (status !== 200 && status !== 409) throw new Error(`${status} ${body.error}`);
 };
 
-/** The three steps of certificates-and-passwords.md. */
+/** The three steps of docs/how-to/certificates.md. */
 async function changePassword({ topology }: Scene): Promise<void> {
   const [old, next] = [topology.password, seededId()];
   topology.password = next;

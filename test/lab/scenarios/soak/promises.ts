@@ -13,7 +13,7 @@ import type { FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Part } from "./topology.ts";
 
-/** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
+/** A crashed server is replaced at once. Source: docs/how-to/sidecars.md, which has gaps of up to 151 ms. */
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
@@ -22,8 +22,8 @@ export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
 const TRAVEL_MILLIS = 250;
 const LATE_MILLIS = 1_000;
-/** What a slow or congested link may add. Source: slow-links.md: other messages pass the bulk traffic
- *  class. */
+/** What a slow or congested link may add. Source: docs/explanation/congested-links.md: other messages pass
+ *  the bulk traffic class. */
 const SLOW_MILLIS = 1_000;
 
 /**
@@ -131,7 +131,7 @@ export function disturbing(part: Part, events: readonly Event[]): Event[] {
 }
 
 /** From when the sending region can notice a failover: if its server is frozen, from when it runs again.
- *  Source: high-availability.md. */
+ *  Source: docs/how-to/sidecars.md. */
 function noticeableAt(event: Event, path: Path, events: readonly Event[]): number {
   const sender = path.parts[path.parts.indexOf(event.parts[0]!) - 1];
   const freeze = events.find(({ effect, parts }) => effect === "wait" && parts.join() === sender);
