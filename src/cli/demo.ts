@@ -10,7 +10,6 @@ import type { NatsServers } from "./demo/nats-servers.ts";
 import { FreePorts, portOf } from "./demo/ports.ts";
 import type { Out } from "./output.ts";
 
-const DASHBOARD_PORT = 8231;
 const ARCHIVE_BYTES = 8_000_000;
 const SLOW_MILLIS = 1_000;
 const OUTAGE_MILLIS = 3_000;
@@ -24,6 +23,8 @@ const INTRODUCTION = `Two NATS super-clusters on this machine get the same load:
 
 const STAND_INS_NOTE = `Isthmus servers stand in for nats-servers, without their compression,
 resumption and fair queuing. For real ones, add --nats-server PATH.`;
+
+const PORT_TAKEN = "Another program took this port after the demo had chosen it. Run the demo again.";
 
 type Say = (text: string) => void;
 
@@ -47,20 +48,24 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
   const { NatsServers } = await import("./demo/nats-servers.ts");
   const path = flags["nats-server"];
   const real = path === undefined ? null : NatsServers.find(path);
+  using ports = FreePorts.claim();
   try {
-    const shown = show(real, (text) => void (isOver || out.line(text)));
+    const shown = show(real, ports, (text) => void (isOver || out.line(text)));
     await Promise.race([interrupted, shown.then(() => interrupted)]);
     return 0;
+  } catch (error) {
+    const { message } = error as Error;
+    throw message.includes("address already in use") ? new Error(`${message}\n${PORT_TAKEN}`) : error;
   } finally {
     isOver = true;
     await real?.stop();
   }
 }
 
-async function show(real: NatsServers | null, say: Say): Promise<void> {
+async function show(real: NatsServers | null, ports: FreePorts, say: Say): Promise<void> {
   const { Comparison } = await import("./demo/comparison.ts");
   const { STAND_INS } = await import("./demo/server.ts");
-  const { KNOWS_RATE } = await import("./demo/super-cluster.ts");
+  const { DASHBOARD_PORT, KNOWS_RATE } = await import("./demo/super-cluster.ts");
   const { BYTES_PER_SECOND, ROUND_TRIP_MILLIS } = await import("./demo/wan.ts");
   const wan = `${BYTES_PER_SECOND / 125_000} Mbit/s, ${ROUND_TRIP_MILLIS} ms round trip`;
   const rate = KNOWS_RATE ? ". The tunnels know its rate." : ". Fair queuing needs Linux.";
@@ -68,11 +73,10 @@ async function show(real: NatsServers | null, say: Say): Promise<void> {
   say(
     real === null ? STAND_INS_NOTE : `Each side has three nats-servers ${real.version}, with one JetStream.`,
   );
-  const ports = new FreePorts();
-  const dashboard = ports.address(DASHBOARD_PORT);
+  const sides = await Comparison.start(real ?? STAND_INS, ports, ARCHIVE_BYTES);
+  const { dashboard } = sides;
   if (portOf(dashboard) !== DASHBOARD_PORT)
     say(`Port ${DASHBOARD_PORT} is in use, so the dashboard gets port ${portOf(dashboard)}.`);
-  const sides = await Comparison.start(real ?? STAND_INS, ports, dashboard, ARCHIVE_BYTES);
   say(`\n${row("", ["plain gateways", "with tunnels"])}`);
   await showCongestedLink(sides, real !== null, say);
   say("2. West's receiving server restarts; another one stays up.");

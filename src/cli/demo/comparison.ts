@@ -30,18 +30,13 @@ export interface OrderCounts {
 }
 
 export class Comparison {
-  /** Starts all servers and the shops. `dashboard` is the monitoring address of east's tunnel. */
-  static async start(
-    kind: ServerKind,
-    ports: FreePorts,
-    dashboard: string,
-    archiveBytes: number,
-  ): Promise<Comparison> {
+  /** Starts all servers and the shops. */
+  static async start(kind: ServerKind, ports: FreePorts, archiveBytes: number): Promise<Comparison> {
     const messages = archiveOf(archiveBytes);
     const prepare = kind.hasJetStream ? prepareMirror : prepareBurst;
     const sides = await Promise.all(
-      [null, dashboard].map(async (http) => {
-        const cluster = await SuperCluster.start(kind, ports, http);
+      [false, true].map(async (hasTunnels) => {
+        const cluster = await SuperCluster.start(kind, ports, hasTunnels);
         const [shop, copy] = await Promise.all([Shop.open(cluster), prepare(cluster, messages)]);
         return { cluster, shop, copy };
       }),
@@ -55,6 +50,11 @@ export class Comparison {
 
   get plain(): SuperCluster {
     return this.sides[0]!.cluster;
+  }
+
+  /** The monitoring address of east's tunnel. */
+  get dashboard(): string {
+    return this.sides[1]!.cluster.dashboard!;
   }
 
   /** The bytes that have crossed each side's WAN in both directions since the shops started. */

@@ -10,6 +10,9 @@ import { type DemoSettings, gatewayzOf, type Server, type ServerKind, startIsthm
 import { until } from "./wait.ts";
 import { BYTES_PER_SECOND, Wan } from "./wan.ts";
 
+/** The monitoring port of east's tunnel, if it is free. */
+export const DASHBOARD_PORT = 8231;
+
 /** The name of each account's user, which is also its password. */
 const USERS = { SHOP: "shop", ARCHIVE: "archive", SYS: "sys" } as const;
 
@@ -33,27 +36,28 @@ interface Region {
 }
 
 export class SuperCluster {
-  /**
-   * Resolves when all gateways are connected. `dashboard` is the monitoring address of east's tunnel; with
-   * null there are no tunnels. Stand-ins and tunnels run until the process ends.
-   */
-  static async start(kind: ServerKind, ports: FreePorts, dashboard: string | null): Promise<SuperCluster> {
+  /** Resolves when all gateways are connected. Simulated servers and tunnels run until the process ends. */
+  static async start(kind: ServerKind, ports: FreePorts, hasTunnels: boolean): Promise<SuperCluster> {
     const wan = new Wan(ports);
-    const east = await regionOf("east", 1, ports, wan, dashboard !== null);
-    const west = await regionOf("west", 2, ports, wan, dashboard !== null);
+    const east = await regionOf("east", 1, ports, wan, hasTunnels);
+    const west = await regionOf("west", 2, ports, wan, hasTunnels);
     const startAll = (own: Region, other: Region): Promise<Server>[] =>
       own.hosts.map((_, at) => kind.start(serverSettings(own, other, at, kind)));
     const servers = await Promise.all([...startAll(west, east), ...startAll(east, west)]);
+    const dashboard = hasTunnels ? ports.preferring(DASHBOARD_PORT) : null;
     if (dashboard !== null) {
-      await startIsthmus(tunnelSettings(west, east, ports.address()));
       await startIsthmus(tunnelSettings(east, west, dashboard));
+      await startIsthmus(tunnelSettings(west, east, ports.address()));
     }
     const reached = await connected(east.hosts[0]!, west.hosts);
-    return new SuperCluster(wan, servers[reached]!, { east: east.hosts[0]!, west: west.hosts[1 - reached]! });
+    const clientHosts = { east: east.hosts[0]!, west: west.hosts[1 - reached]! };
+    return new SuperCluster(wan, dashboard, servers[reached]!, clientHosts);
   }
 
   private constructor(
     readonly wan: Wan,
+    /** The monitoring address of east's tunnel, or null without tunnels. */
+    readonly dashboard: string | null,
     /** The server in west that receives east's messages. It has no clients. */
     readonly remoteServer: Server,
     private readonly clientHosts: Readonly<Record<RegionName, Host>>,

@@ -2,6 +2,7 @@
 // bytes at once, and delivers each connection's bytes in order, at a limited rate and after a delay.
 
 import { connect, createServer, type Socket } from "node:net";
+import { listenError } from "../../lib/system-error.ts";
 import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
 
 export const ROUND_TRIP_MILLIS = 80;
@@ -32,7 +33,7 @@ export class Wan {
     });
     const outer = this.ports.address();
     await new Promise<void>((resolve, reject) => {
-      relay.on("error", reject).listen(portOf(outer), LOOPBACK, resolve);
+      relay.on("error", (error) => reject(listenError(outer, error))).listen(portOf(outer), LOOPBACK, resolve);
     });
     return outer;
   }

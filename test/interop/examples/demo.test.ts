@@ -61,7 +61,7 @@ beforeAll(async () => {
   await compileExecutable({ outfile: join(dir, "isthmus") });
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
-  // Two demos that start together can choose the same free port before either has bound it.
+  // One demo at a time, so that each has the processor to itself while it measures.
   demos["stand-ins"] = await start(DEMO, / traffic --url /);
   if (found !== undefined) demos["nats-servers"] = await start(REAL, / survey /);
 });
@@ -165,7 +165,7 @@ describeUnless(whyMissing("2.15"), "with nats-servers", () => {
   });
 
   test.each(["SIGTERM", "SIGKILL"] as const)("nor does %s while the servers start", async (signal) => {
-    const demo = await start(REAL, /^Port/m);
+    const demo = await start(REAL, /^Each side/m);
     await until("a server starts", () => readdirSync(empty).length > 0);
     demo.signal(signal);
     await until("all is gone", () => !demo.running && leftovers().length === 0);
@@ -181,6 +181,7 @@ describeUnless(whyMissing("2.15"), "with nats-servers", () => {
     const clashing = script("clashing", `exec "\${0%/*}/nats-server" --port ${DASHBOARD_PORT} "$@"`);
     const [exitCode, output] = await run([...DEMO, "--nats-server", clashing]);
     expect(output).toMatch(/^isthmus demo: nats-server \S+ did not start: .*8231.*address already in use/m);
+    expect(output).toEndWith("took this port after the demo had chosen it. Run the demo again.\n");
     expect([exitCode, leftovers()]).toEqual([1, []]);
   });
 });
