@@ -44,7 +44,7 @@ complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel statu
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DVV -d 'Debug and verbose trace'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s v -l version -d 'Show version'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
-complete -c isthmus -n '__fish_seen_subcommand_from demo' -l nats-server -r -F -d 'Run this nats-server'
+complete -c isthmus -n '__fish_seen_subcommand_from demo' -l nats-server -r -F -d 'nats-server to run'
 complete -c isthmus -n '__fish_seen_subcommand_from demo' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from survey' -l context -x -d 'Context of the nats command, for the system account'
 complete -c isthmus -n '__fish_seen_subcommand_from survey' -s s -l server -x -d 'NATS server'

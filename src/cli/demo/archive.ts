@@ -52,7 +52,9 @@ export async function prepareBurst(side: SuperCluster, messages: readonly Uint8A
   west.subscribe(SUBJECT, { callback: () => void arrived++ });
   // Interest propagates in order, so a response on this later subscription proves that the first has arrived.
   west.subscribe("archive.ready", { callback: (_, request) => void request.respond() });
-  await until("the archive did not answer", () => east.request("archive.ready").then(Boolean, () => false));
+  await until("the burst's subscriber did not respond", () =>
+    east.request("archive.ready").then(Boolean, () => false),
+  );
   return async () => {
     await publish(east, messages);
     await until("the burst did not arrive", () => arrived === messages.length);
@@ -74,7 +76,7 @@ async function create(client: NatsConnection, name: string, config: object): Pro
     last = await call(client, `CREATE.${name}`, JSON.stringify({ name, ...config }));
     return last.error === undefined;
   }).catch(({ message }: Error) => {
-    throw new Error(`${message} It said: ${last.error?.description}`);
+    throw new Error(`${message} The last error was: ${last.error?.description}`);
   });
 }
 

@@ -21,7 +21,7 @@ const INTEREST_ONLY_SECONDS = 2;
 const [FLAG, NO_FLAG] = ['"gateway_iom":true', '"gateway_iom":null'];
 
 export interface Second {
-  /** East's interest mode, or "(switch)" if it has changed in this second. */
+  /** East's interest mode, or "(switching)" if it has changed in this second. */
   readonly mode: string;
   /** The messages that west received without a subscriber, and those that east did not send. */
   readonly unwanted: number;
@@ -45,7 +45,7 @@ export async function runModeTransition(ports: FreePorts, report: (second: Secon
   let secondsLeft = INTEREST_ONLY_SECONDS;
   const isOver = async (): Promise<boolean> => {
     const now = await totalsOf(east, west);
-    const mode = now.mode === before.mode ? now.mode : "(switch)";
+    const mode = now.mode === before.mode ? now.mode : "(switching)";
     report({
       mode,
       unwanted: now.unwanted - before.unwanted,

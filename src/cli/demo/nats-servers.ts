@@ -5,7 +5,7 @@ import type { DemoSettings, Server, ServerKind } from "./server.ts";
 import { until } from "./wait.ts";
 
 /** A tunnel's failover needs nats-server 2.9 or later. */
-const MINOR_VERSION_MIN = 9;
+export const VERSION_MIN = "2.9";
 const VERSION_MILLIS = 10_000;
 
 /** A shell script that runs the nats-server $0 with the configuration $1 in a temporary folder. Each line of
@@ -21,23 +21,24 @@ kill -KILL $!; wait; cd /; rm -rf "$folder"`;
 export class NatsServers implements ServerKind {
   readonly hasJetStream = true;
   readonly #supervisors: Bun.Subprocess<"pipe", "ignore", "pipe">[] = [];
+  #isStopped = false;
 
-  /** Takes a path, or a name in PATH. Throws an Error unless it is a nats-server that the demo can use. */
-  static find(written: string): NatsServers {
-    const refuse = (why: string) =>
-      new Error(`--nats-server ${written}: ${why}; name a nats-server 2.${MINOR_VERSION_MIN} or later`);
-    const path = Bun.which(written);
-    if (path === null) throw refuse("no such program");
-    let said: string;
+  /** Takes a path, or a name on the PATH. If the demo cannot use that program, returns a sentence fragment
+   *  that says why. */
+  static find(program: string): NatsServers | string {
+    const path = Bun.which(program);
+    if (path === null)
+      return `there is no executable ${program}${program.includes("/") ? "" : " on the PATH"}`;
+    let output: string;
     try {
       const limits = { timeout: VERSION_MILLIS, killSignal: "SIGKILL", maxBuffer: 4_096 };
-      said = Bun.spawnSync([path, "--version"], limits).stdout.toString();
+      output = Bun.spawnSync([path, "--version"], limits).stdout.toString();
     } catch (error) {
-      throw refuse(`it does not run: ${causeOf(error as Error)}`);
+      return `${path} does not run: ${causeOf(error as Error)}`;
     }
-    const version = /^nats-server: v(\d+\.\d+\.\d+)/.exec(said)?.[1];
-    if (version === undefined) throw refuse("its --version is not that of a nats-server");
-    if (Bun.semver.order(version, `2.${MINOR_VERSION_MIN}.0`) < 0) throw refuse(`it has version ${version}`);
+    const version = /^nats-server: v(\d+\.\d+\.\d+)/.exec(output)?.[1];
+    if (version === undefined) return `${path} --version does not print a nats-server version`;
+    if (Bun.semver.order(version, `${VERSION_MIN}.0`) < 0) return `${path} is too old (version ${version})`;
     return new NatsServers(path.startsWith("/") ? path : `${process.cwd()}/${path}`, version);
   }
 
@@ -49,6 +50,8 @@ export class NatsServers implements ServerKind {
   /** Throws an Error with the server's error message if it cannot start, for example because a port is in
    *  use. */
   async start(settings: DemoSettings): Promise<Server> {
+    // Ctrl-C can come while the demo is still starting servers, and `stop` would not wait for this one.
+    if (this.#isStopped) throw new Error("the demo has ended");
     const conf = JSON.stringify({ ...settings, jetstream: { store_dir: "." } });
     // Detached, so that a SIGKILL of the demo's process group spares the supervisor.
     const supervisor = Bun.spawn(["/bin/sh", "-c", SUPERVISOR, this.path, conf], {
@@ -70,6 +73,7 @@ export class NatsServers implements ServerKind {
 
   /** Resolves when all servers and their folders are gone. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     for (const { stdin } of this.#supervisors) void stdin.end();
     await Promise.all(this.#supervisors.map(({ exited }) => exited));
   }

@@ -19,17 +19,17 @@ export interface Server {
   restart(): Promise<void>;
 }
 
-/** Starts the servers of a super-cluster, which are either real nats-servers or stand-ins. */
+/** Starts the servers of a super-cluster, which are either real or simulated nats-servers. */
 export interface ServerKind {
   readonly hasJetStream: boolean;
   /** Resolves when the server listens. */
   start(settings: DemoSettings): Promise<Server>;
 }
 
-/** Isthmus servers that stand in for nats-servers, with compression and resumption turned off. Their fair
+/** Simulates nats-servers with Isthmus servers, whose compression and resumption are turned off. Their fair
  *  queue stays on, but never has a backlog to reorder, because the simulated WAN and a tunnel both accept all
  *  bytes at once. */
-export const STAND_INS: ServerKind = {
+export const SIMULATED: ServerKind = {
   hasJetStream: false,
   async start(plain) {
     const gateway = { ...plain.gateway, link: { compression: "off", resume: false } };

@@ -25,7 +25,7 @@ export class Shop {
       callback: (_, order) => shop.onOrder(order.json<{ id: number }>().id),
     });
     warehouse.subscribe("stock.check", { callback: (_, request) => void request.respond('{"in_stock":42}') });
-    await until("the warehouse did not answer", async () => Number.isFinite(await shop.#request("", 2_000)));
+    await until("the warehouse did not respond", async () => Number.isFinite(await shop.#request("", 2_000)));
     return shop;
   }
 

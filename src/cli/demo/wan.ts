@@ -33,7 +33,9 @@ export class Wan {
     });
     const outer = this.ports.address();
     await new Promise<void>((resolve, reject) => {
-      relay.on("error", (error) => reject(listenError(outer, error))).listen(portOf(outer), LOOPBACK, resolve);
+      relay
+        .on("error", (error) => reject(listenError(outer, error)))
+        .listen(portOf(outer), LOOPBACK, resolve);
     });
     return outer;
   }

@@ -1,11 +1,11 @@
-// `isthmus demo` of the compiled executable, with stand-ins and with real nats-servers: what it shows, the
-// commands that it prints, and how it ends.
+// `isthmus demo` of the compiled executable, with simulated and with real nats-servers: what it shows, the
+// commands that it prints, and how it ends. Each demo gets its own PATH, so the machine's has no effect.
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { compileExecutable } from "../../../packaging/executable.ts";
 import { readPage } from "../../lab/page.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
@@ -20,14 +20,20 @@ guardProcesses();
 const dir = mkdtempSync(join(tmpdir(), "isthmus demo's-"));
 /** The demo's working, home, temporary and state folder. */
 const empty = join(dir, "empty");
-const natsServer = join(dir, "nats-server");
+const natsServer = join(dir, "real", "nats-server");
 const folders = ["HOME", "TMPDIR", "STATE_DIRECTORY"].map((name) => `${name}=${empty}`);
-const DEMO = ["env", "-i", ...folders, join(dir, "isthmus"), "demo"];
-const REAL = [...DEMO, "--nats-server", natsServer];
+const DEMO = [join(dir, "isthmus"), "demo"];
+const SIMULATED = ["env", "-i", ...folders, `PATH=${empty}`, ...DEMO];
+const REAL = findingOnPath(natsServer);
 const DASHBOARD_PORT = 8231;
 /** If this cannot listen, something else has the port. */
 const squatter = createServer().on("error", () => {});
-const demos = {} as Record<"stand-ins" | "nats-servers", ServerProcess>;
+const demos = {} as Record<"simulated" | "real", ServerProcess>;
+
+/** The command for a demo that finds `program` first on its PATH. The other folders supply mktemp and rm. */
+function findingOnPath(program: string): string[] {
+  return ["env", "-i", ...folders, `PATH=${dirname(program)}:/usr/bin:/bin`, ...DEMO];
+}
 
 function start(command: readonly string[], ready: RegExp): Promise<ServerProcess> {
   return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 150_000 });
@@ -50,21 +56,32 @@ function rowsOf({ log }: ServerProcess, label: string): number[][] {
   return rows.map((row) => row.match(/[\d.]+/g)!.map(Number));
 }
 
-function script(name: string, text: string): string {
-  writeFileSync(join(dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  return join(dir, name);
+/** Writes a shell script named nats-server into a new folder, and returns its path. */
+function fakeServer(text: string): string {
+  const path = join(mkdtempSync(join(dir, "fake-")), "nats-server");
+  writeFileSync(path, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  return path;
+}
+
+/** Stops a demo after its introduction, and returns what it has printed. */
+async function introductionOf(command: readonly string[]): Promise<string> {
+  const demo = await start(command, /^The shop sends/m);
+  demo.signal("SIGINT");
+  await until("the demo ends", () => !demo.running);
+  expect(demo.exitCode).toBe(0);
+  return demo.log;
 }
 
 beforeAll(async () => {
-  mkdirSync(empty);
+  for (const folder of [empty, dirname(natsServer)]) mkdirSync(folder);
   squatter.listen(DASHBOARD_PORT, "127.0.0.1");
   await compileExecutable({ outfile: join(dir, "isthmus") });
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
   // One demo at a time, so that each has the processor to itself while it measures.
-  demos["stand-ins"] = await start(DEMO, / traffic --url /);
-  if (found !== undefined) demos["nats-servers"] = await start(REAL, / survey /);
-});
+  demos.simulated = await start(SIMULATED, / traffic --url /);
+  if (found !== undefined) demos.real = await start(REAL, / survey --seconds /);
+}, 480_000);
 afterAll(async () => {
   await Promise.all(Object.values(demos).map((demo) => demo.stop()));
   squatter.close();
@@ -72,9 +89,9 @@ afterAll(async () => {
 });
 
 function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: unknown[]): void {
-  test("requests wait behind the copy with gateways, and pass it with tunnels", () => {
+  test("requests wait behind the transfer with gateways, and overtake it with tunnels", () => {
     expect(demos[kind].log).toContain(firstScene);
-    const [plainCopy] = rowsOf(demos[kind], "time for the copy")[0]!;
+    const [plainCopy] = rowsOf(demos[kind], "transfer time")[0]!;
     const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
     const [plainSlow, plainAll, , tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
     expect(plainCopy).toBeGreaterThan(8);
@@ -83,7 +100,7 @@ function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: 
     expect(tunnelAll).toBe(plainAll!);
   });
 
-  test("gateways lose orders at the restart and in the cut, and send more than twice the bytes", () => {
+  test("gateways lose orders at the restart and in the outage, and send more than twice the bytes", () => {
     // Each row has lost and sent with gateways, and then with tunnels.
     const [restart, cut] = rowsOf(demos[kind], "orders lost");
     // A remote server that stops may lose what it has just read.
@@ -106,7 +123,7 @@ function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: 
     const lines = demos[kind].log.split("\n");
     const commands = lines.filter((line) => line.startsWith("  '"));
     expect(lines.filter((line) => line.length > 80 && !commands.includes(line))).toEqual([]);
-    const [, port] = /^Port 8231 is in use, so the dashboard gets port (\d+)\.$/m.exec(demos[kind].log)!;
+    const [, port] = /^Port 8231 is in use, so the dashboard is on port (\d+)\.$/m.exec(demos[kind].log)!;
     expect(demos[kind].log).toContain(`Open http://127.0.0.1:${port}/ui/`);
     expect(await (await fetch(`http://127.0.0.1:${port}/ui/`)).text()).toContain("app.js");
     const results = await Promise.all(commands.map((each) => run(["env", "-i", "/bin/sh", "-c", each])));
@@ -118,8 +135,14 @@ function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: 
   });
 }
 
-describe("with stand-ins", () => {
-  testScenes("stand-ins", "burst, in place of a mirror", []);
+describe("without a nats-server on the PATH", () => {
+  testScenes("simulated", "JSON in one burst of messages.", []);
+
+  test("it says that it simulates nats-server, and why", () => {
+    expect(demos.simulated.log).toContain(
+      "no executable nats-server on the PATH.\nThis demo simulates nats-server",
+    );
+  });
 
   test("the README shows its text", () => {
     const shapeOf = (text: string): string[] => {
@@ -130,34 +153,56 @@ describe("with stand-ins", () => {
       return [...new Set(lines.split("\n"))].filter((line) => line !== "");
     };
     const shown = /^```text\n(Two NATS.*?)^```/ms.exec(readPage("README.md"))![1]!;
-    expect(shapeOf(shown)).toEqual(shapeOf(demos["stand-ins"].log));
+    expect(shapeOf(shown)).toEqual(shapeOf(demos.simulated.log));
   });
 
   test("a closed terminal ends it", async () => {
-    demos["stand-ins"].signal("SIGHUP");
-    await until("the demo ends", () => !demos["stand-ins"].running);
-    expect(demos["stand-ins"].exitCode).toBe(0);
+    demos.simulated.signal("SIGHUP");
+    await until("the demo ends", () => !demos.simulated.running);
+    expect(demos.simulated.exitCode).toBe(0);
   });
 });
 
-test("a wrong --nats-server is refused before anything starts", async () => {
-  const reasons = {
-    [join(dir, "missing")]: "no such program",
-    [dir]: "no such program",
-    [join(dir, "isthmus")]: "its --version is not that of a nats-server",
-    [script("old", "echo nats-server: v2.8.4")]: "it has version 2.8.4",
-  };
-  for (const [path, reason] of Object.entries(reasons)) {
-    const said = `isthmus demo: --nats-server ${path}: ${reason}; name a nats-server 2.9 or later\n`;
-    expect(await run([...DEMO, "--nats-server", path])).toEqual([1, said]);
-  }
+describe("with an unsupported nats-server", () => {
+  test("--nats-server is refused before anything starts, even if the PATH has a good one", async () => {
+    const demo = findingOnPath(fakeServer("echo nats-server: v2.15.4"));
+    const old = fakeServer("echo nats-server: v2.8.4");
+    const reasons = {
+      [join(dir, "missing")]: `there is no executable ${dir}/missing`,
+      [dir]: `there is no executable ${dir}`,
+      [join(dir, "isthmus")]: `${dir}/isthmus --version does not print a nats-server version`,
+      [old]: `${old} is too old (version 2.8.4)`,
+    };
+    for (const [path, reason] of Object.entries(reasons)) {
+      const said = `isthmus demo: ${reason}; set --nats-server to the path of nats-server 2.9 or later\n`;
+      expect(await run([...demo, "--nats-server", path])).toEqual([1, said]);
+    }
+  });
+
+  test("an old one on the PATH is named, and simulated instead", async () => {
+    const old = fakeServer("echo nats-server: v2.8.4");
+    const text = await introductionOf(findingOnPath(old));
+    expect(text).toContain(`${old} is too old (version 2.8.4).\nThis demo simulates nats-server`);
+  });
+
+  test("a newer one than Isthmus was tested with is used, with a warning", async () => {
+    const text = await introductionOf(findingOnPath(fakeServer("echo nats-server: v2.99.0")));
+    expect(text).toContain("which run nats-server 2.99.0.\nIsthmus is not tested with this version");
+  });
 });
 
-describeUnless(whyMissing("2.15"), "with nats-servers", () => {
-  testScenes("nats-servers", "JetStream mirror", [[0, expect.stringMatching(/east → west/)]]);
+describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
+  testScenes("real", "JSON with a JetStream mirror.", [[0, expect.stringMatching(/east → west/)]]);
+
+  test("it runs that server, and says so", () => {
+    const { version } = findNatsServer("2.15")!;
+    expect(demos.real.log).toContain(`three real servers, which run nats-server ${version}.\n\n`);
+    expect(demos.real.log).not.toContain("simulates");
+    expect(leftovers()).toContainEqual(expect.stringContaining(natsServer));
+  });
 
   test("Ctrl-C leaves no process and no file", async () => {
-    const demo = demos["nats-servers"];
+    const demo = demos.real;
     expect(readdirSync(empty)).toHaveLength(6);
     demo.signal("SIGINT");
     await until("the demo ends", () => !demo.running);
@@ -165,7 +210,7 @@ describeUnless(whyMissing("2.15"), "with nats-servers", () => {
   });
 
   test.each(["SIGTERM", "SIGKILL"] as const)("nor does %s while the servers start", async (signal) => {
-    const demo = await start(REAL, /^Each side/m);
+    const demo = await start(REAL, /^The shop sends/m);
     await until("a server starts", () => readdirSync(empty).length > 0);
     demo.signal(signal);
     await until("all is gone", () => !demo.running && leftovers().length === 0);
@@ -178,8 +223,8 @@ describeUnless(whyMissing("2.15"), "with nats-servers", () => {
   });
 
   test("nor does a server whose port is in use, and the demo names it", async () => {
-    const clashing = script("clashing", `exec "\${0%/*}/nats-server" --port ${DASHBOARD_PORT} "$@"`);
-    const [exitCode, output] = await run([...DEMO, "--nats-server", clashing]);
+    const clashing = fakeServer(`exec "${natsServer}" --port ${DASHBOARD_PORT} "$@"`);
+    const [exitCode, output] = await run([...REAL, "--nats-server", clashing]);
     expect(output).toMatch(/^isthmus demo: nats-server \S+ did not start: .*8231.*address already in use/m);
     expect(output).toEndWith("took this port after the demo had chosen it. Run the demo again.\n");
     expect([exitCode, leftovers()]).toEqual([1, []]);
