@@ -24,36 +24,52 @@ const HEAD = `# Reload
 
 <!-- Written by \`bun run generate\` from the schema and plans; tests compare it. -->
 
-\`isthmus reload\` (or SIGHUP) applies all changes or none: if one change needs a restart, it is rejected.
-[\`isthmus plan\`](commands.md#plan) shows the result in advance.
+This page tells operators when a configuration change takes effect in a running tunnel, sidecar or gateway
+box, and which changes interrupt traffic. For the procedure, see
+[how to change the configuration](../how-to/regions.md).
 
-Changes apply at once, except for the keys below. Connections stay open unless the new configuration does not
-allow them. These changes reconnect a link, which loses messages for up to about a second:
+\`isthmus reload\` and SIGHUP apply either all changes or none. If any change requires a restart, the whole
+reload is rejected. [\`isthmus plan\`](commands.md#plan) shows in advance what a reload would do.
 
-- A larger [budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects a region whose interest
-  was refused.
-- An entry of \`leafnodes.remotes\` reconnects to its hub.
-- \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
+Unless this page says otherwise, a change applies immediately, and connections stay open as long as the new
+configuration allows them.
 
-In a [pair](../how-to/sidecars.md#high-availability-and-upgrades), the active server yields before it
-reconnects, which keeps [the gap](../how-to/sidecars.md#planned-failovers) short.
-This disconnects its own clients. If no standby with the new rules is ready
-within 3 seconds, the reload proceeds with a warning, and succeeds. **Reload the standby first**, as
-[changing the configuration](../how-to/regions.md) shows.
+## Changes that reconnect a link
+
+These changes close a connection and open it again. **Messages are lost until the connection is back.**
+
+- Raising a region's [budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that region, if some of
+  its interest had been refused.
+- Changing an entry of \`leafnodes.remotes\` reconnects to that hub.
+- Changing \`permissions\`, \`compression\`, \`pool_size\` or \`accounts\` in \`cluster\` reconnects all
+  routes.
+
+In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), the active server lets the
+standby take over before it reconnects. This keeps [the gap](../how-to/sidecars.md#planned-failovers) short,
+but disconnects the active server's own clients.
+
+**Reload the standby first.** If no standby with the new rules is ready within 3 seconds, the active server
+applies the reload anyway, and reports success with a warning.
 
 ## Rules
 
-[Rules](../how-to/regions.md#rules) change on open connections. When \`isthmus reload\` returns, a tightened
-rule holds, also for messages that wait for a slow region: they count as denied. Only these can still arrive:
+Changes to [rules](../how-to/regions.md#rules) apply to open connections, except in
+[three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects) in
+which the region reconnects.
 
-- What the link had already taken: the bytes in the socket and on the wire, and at most 64 KiB and one
-  message more. A resumable link that is down sends them when it resumes, within \`resume.max_time\`.
-- What had already entered from the region, and waits for a receiver on this side.
+A stricter rule is in force when \`isthmus reload\` returns. It also applies to messages that are queued for a
+congested link, which are then counted as denied. Only the following messages can still arrive:
 
-When an account gets its first \`allow\` list or loses its last one, requests that are under way get no
-response. A tunnel withdraws only the queue groups that a new rule denies, so other denied requests may time
-out. A region reconnects for its rules only in
-[three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
+- Messages that the link has already accepted. These are the bytes in the socket and on the wire, plus at most
+  64 KiB and one message. If a resumable link is down, it sends them when it resumes within
+  \`resume.max_time\`.
+- Messages that have already arrived from the remote region, and are waiting for a local receiver.
+
+When an account gets its first \`allow\` list or loses its last one, requests that are in flight get no
+response.
+
+A tunnel withdraws interest only for the queue groups that a new rule denies. Other denied requests may
+therefore time out instead of failing immediately.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
@@ -63,11 +79,13 @@ export function reloadPage(all: readonly (readonly [string, Seen])[]): string {
   return `${HEAD}
 ## Changes that need a restart
 
-Adding or removing \`gateway\` or \`gateway.tunnel\`, and a change of ${keysWith("restart")}.
+Adding or removing \`gateway\` or \`gateway.tunnel\` requires a restart, as does changing these keys:
+${keysWith("restart")}.
 
 ## Changes that apply only to new connections
 
-The address of a listener, and ${keysWith("later")}.
+Existing connections are not affected when you change a listener's address or any of these keys:
+${keysWith("later")}.
 `;
 }
 
