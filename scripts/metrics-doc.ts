@@ -19,24 +19,33 @@ const HEAD = `# Metrics
 
 <!-- Written by \`bun run generate\` from src/monitoring/metrics/catalogue.ts. -->
 
-\`/metrics\` on the monitoring port returns metrics in the Prometheus text format. For the \`gnatsd_*\`
-metrics of existing dashboards, point prometheus-nats-exporter at that port, as for a nats-server.
+This page lists the metrics of tunnels, sidecars and gateway boxes, for people who build dashboards and
+[alerts](../how-to/monitoring.md#alerts). \`/metrics\` on the monitoring port returns them in the Prometheus
+text format. If your dashboards use the \`gnatsd_*\` metrics, point prometheus-nats-exporter at the same port,
+as you would for a nats-server.
 
-- A configured remote has its metrics even while it is down.
-- Counters start at 0 when the process starts, and continue after a reconnection.
-- \`region\` is the part of a gateway name before the slash, or the whole name. Of the metrics of regions, a
-  server whose own name has no slash has the first two. [Alerts](../how-to/monitoring.md#alerts) use them.
-- \`direction\` of a gateway is \`outbound\` (messages that this server sends) or \`inbound\` (messages
-  that it receives); elsewhere \`in\` or \`out\`.
-- Each tunnel exports its own share as \`isthmus_link_*\`, \`from\` one region \`to\` another. The sum over
-  all tunnels has each flow once: a receiver counts only the bytes of servers without a tunnel.
-- \`reason\` is the [reason](../how-to/troubleshooting.md#reasons).
-- At most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes have metrics.
-  \`isthmus_metrics_left_out\` has the number of the others.
+Counters start at 0 when the process starts, and keep their values when a peer reconnects. A configured remote
+has metrics even while it is down.
 
-All monitoring requests together use at most a fifth of the CPU time of the process. Requests over this
-limit wait, and are refused with status 503 if too many wait. \`/livez\`, \`/readyz\` and \`/healthz\`
-are always answered.
+These labels appear on many metrics:
+
+| Label | Meaning |
+| --- | --- |
+| \`region\` | The part of a gateway name before the slash, or the whole name if it has no slash. |
+| \`direction\` | \`outbound\` (sent) or \`inbound\` (received) on a gateway; \`out\` or \`in\` elsewhere. |
+| \`from\`, \`to\` | The sending region and the receiving region. |
+| \`reason\` | For a connection, [why it was closed or failed](../how-to/troubleshooting.md#reasons). |
+
+Each tunnel exports only its own share of the \`isthmus_link_*\` metrics, so add them up over all tunnels. The
+sum counts nothing twice, because a receiving tunnel counts only the bytes from servers that have no tunnel.
+
+A server whose gateway name has no slash exports only the first two metrics under [Regions](#regions).
+
+Isthmus exports metrics for at most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes.
+\`isthmus_metrics_left_out\` counts the rest.
+
+Scrapes share [a limited amount of CPU time](limits.md#monitoring) with other monitoring requests, and get
+status 503 if too many requests are waiting. \`/livez\`, \`/readyz\` and \`/healthz\` are always answered.
 `;
 
 export function metricsPage(): string {
