@@ -1,4 +1,4 @@
-// The shape of /explainz. docs/reference/commands.md describes its fields.
+// The shape of /explainz. docs/reference/endpoints.md describes its fields.
 
 import type { ResponseHead } from "./parts.ts";
 import type { Problem } from "./servers.ts";
