@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { type DeployedServer, Deployment } from "./deployment.ts";
+import { seeds } from "./support.ts";
 
-const SEEDS = Number(process.env["SIM_SEEDS"] ?? 2);
 const HOME = { region: "home", cluster: "home", hasClients: true };
 const AWAY = { host: "away", region: "away", gateway: "away", hasClients: true, isPlain: true };
 const WORLD = [...["home-1", "home-2", "home-3"].map((host) => ({ ...HOME, host, gateway: "home" })), AWAY];
@@ -56,7 +56,7 @@ describe("three servers of a cluster and a region", () => {
     },
   );
 
-  test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))("seed %d: many faults in a row", (seed) => {
+  test.each(seeds([1, 2]))("seed %d: many faults in a row", (seed) => {
     const world = settled(seed);
     const all = Object.values(FAULTS);
     for (let i = 0; i < 6; i++) {

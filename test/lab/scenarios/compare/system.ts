@@ -5,11 +5,13 @@
 // the only one.
 
 import type { NatsConnection } from "@nats-io/transport-node";
+import { isTestedNats } from "../../../../src/lib/version.ts";
 import { freeze, type Repair } from "../../faults/faults.ts";
 import { blackHole, narrow, resetAll } from "../../faults/packet-faults.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { inbound, outbound } from "../../monitoring/gatewayz.ts";
+import { findNatsServer } from "../../tools/nats-server.ts";
 import type { HostTunnel } from "../../topology/host-tunnel.ts";
 import { SuperCluster } from "../../topology/super-cluster.ts";
 import { until } from "../../wait.ts";
@@ -43,6 +45,8 @@ export class ComparedSystem {
       hidesFirst: true,
       ...(tunnelCommand === null ? { tunnels: 0 } : { tunnels: "beside", tunnelCommand }),
       tunnelTop: plan.maxBacklog === null ? {} : { max_backlog: plan.maxBacklog },
+      // By default, a nats-server that is newer than the tested ones would not get the fair queue.
+      gateway: isTestedNats(findNatsServer("2.15")?.version ?? "") ? {} : { link: { fair_queue: true } },
       isSecure: plan.hasTls,
       jetstream: true,
       accounts: TENANTS,
