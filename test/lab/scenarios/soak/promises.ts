@@ -13,9 +13,9 @@ import type { FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
 import type { Part } from "./topology.ts";
 
-/** A crashed server is replaced at once. Source: docs/how-to/sidecars.md, which has gaps of up to 151 ms. */
+/** A crashed server is replaced at once. docs/develop/failures.md has the measured gaps. */
 export const GONE_MILLIS = 500;
-/** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
+/** A silent one after 2 seconds, and one that misses a region after 1. */
 export const SILENT_MILLIS = 3_000;
 /** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
