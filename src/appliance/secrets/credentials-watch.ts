@@ -113,7 +113,9 @@ export class CredentialsWatch {
     const forwarding = due.filter(isForwarding);
     if (pair !== null && forwarding.length > 0) {
       if (pair.status.standbys > 0) await Bun.sleep(standbyScanMillis(forwarding, next));
-      if (this.#newest === next) await this.yieldRole(pair);
+      // A remote that has reconnected during the wait already uses the new credentials.
+      const isStillDue = this.#outdated(next).some((remote) => forwarding.includes(remote));
+      if (this.#newest === next && isStillDue) await this.yieldRole(pair);
     }
     if (this.#newest !== next) return;
     if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
