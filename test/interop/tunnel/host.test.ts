@@ -153,7 +153,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     await using cluster = new SuperCluster({ tunnels: "beside", top });
     await cluster.start();
     const isShown = async () => (await commandAt(cluster.tunnels("east")[0]!, "status")).out;
-    await until("status shows it", async () => /keeps\s+no\s+connection/.test(await isShown()), 60_000);
+    await until("status shows it", async () => /does\s+not\s+stay\s+connected/.test(await isShown()), 60_000);
   });
 
   test("a server that no file lists takes over, and its certificate has only its name", async () => {
