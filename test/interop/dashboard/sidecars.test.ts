@@ -69,6 +69,8 @@ describeInBrowser("the dashboard", () => {
       const log = server().logFromNow();
       await until("the standby takes over", () => yields("frankfurt/1"), WAIT_MILLIS);
       await until("all is connected again", isIdle, WAIT_MILLIS);
+      // A server that dies before the cluster has spread its presence subscriptions counts as silent.
+      await Promise.all([reaches(here!, there!), reaches(there!, here!)]);
       await world.member("frankfurt/2").kill();
       await until(
         "it is active again",
