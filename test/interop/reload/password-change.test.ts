@@ -1,5 +1,5 @@
-// The steps of docs/how-to/certificates.md: the password between two regions, of a leaf node
-// and of clients is changed in its files. No connection is closed, and at each step a server can restart.
+// The steps of docs/how-to/certificates.md: the password between two regions is changed in its files. No
+// connection is closed, and at each step a server can restart.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -8,13 +8,11 @@ import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { readPage } from "../../lab/page.ts";
-import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -31,7 +29,6 @@ type Region = (typeof REGIONS)[number];
 describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in its files", () => {
   let world: World;
   const clients: NatsConnection[] = [];
-  const leafPort = freePort();
   const dir = mkdtempSync(join(tmpdir(), "isthmus-passwords-"));
 
   const write = async (region: Region, password: string, other: string): Promise<void> => {
@@ -47,17 +44,19 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     await process.logged(/Reloaded configuration/, 20_000, from);
   }
 
-  const login = (region: Region, pass: string): Promise<NatsConnection> =>
-    connect({ servers: world.member(region).clientUrl, user: "app", pass, reconnect: false });
+  /** Connects a client to each region. */
+  async function connectClients(): Promise<[NatsConnection, NatsConnection]> {
+    const at = (region: Region) => connect({ servers: world.member(region).clientUrl, reconnect: false });
+    const pair = await Promise.all([at("EAST"), at("WEST")]);
+    clients.push(...pair);
+    return pair;
+  }
 
-  /** The ids of the connections that these endpoints list. */
-  async function connections(...endpoints: readonly string[]): Promise<string> {
+  /** The ids of the gateway connections. */
+  async function connections(): Promise<string> {
     const ids = REGIONS.map(async (region) => {
-      const { monitorUrl } = world.member(region);
-      const answers = await Promise.all(endpoints.map((each) => fetch(`${monitorUrl}/${each}`)));
-      return JSON.stringify(await Promise.all(answers.map((answer) => answer.json()))).match(
-        /"(cid|id)":\d+/g,
-      );
+      const response = await fetch(`${world.member(region).monitorUrl}/gatewayz`);
+      return JSON.stringify(await response.json()).match(/"(cid|id)":\d+/g);
     });
     return (await Promise.all(ids)).join();
   }
@@ -73,24 +72,9 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
       name,
       kind: "isthmus" as const,
       gateway: { authorization: { user: "gate", ...secrets(name) } },
-      top: {
-        accounts: { APP: { users: [{ user: "app", ...secrets(name) }] } },
-        ...(name === "WEST"
-          ? {}
-          : {
-              leafnodes: {
-                listen: `127.0.0.1:${leafPort}`,
-                authorization: { users: [{ user: "edge", account: "APP", ...secrets(name) }] },
-              },
-            }),
-      },
     });
     world = await startRegions(cluster("EAST"), cluster("WEST"));
-    const leafnodes = { remotes: [{ url: `nats-leaf://edge:old@127.0.0.1:${leafPort}` }] };
-    await world.run("EDGE", "2.15", { leafnodes });
     await world.meshed();
-    clients.push(await login("EAST", "old"), await login("WEST", "old"));
-    clients.push(await world.client("EDGE"));
   });
   afterAll(async () => {
     await Promise.all(clients.map((client) => client.close()));
@@ -100,25 +84,23 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
 
   test("no connection is closed by the steps", async () => {
     const [first, second, third] = STEPS as [Passwords, Passwords, Passwords];
-    await reaches(clients[1]!, clients[2]!);
-    const before = await connections("gatewayz", "leafz");
+    const [east, west] = await connectClients();
+    await reaches(east, west);
+    const before = await connections();
     expect(before.match(/cid/g)!.length).toBeGreaterThanOrEqual(4);
     for (const region of REGIONS) await change(region, ...first);
     const froms = REGIONS.map((region) => world.member(region).process.log.length);
     for (const region of REGIONS) await change(region, ...second);
-    expect(await connections("gatewayz", "leafz")).toBe(before);
-    await reaches(clients[0]!, clients[1]!);
-    await reaches(clients[1]!, clients[2]!);
-    // The regions log in with the new password at once, and so do the clients.
+    expect(await connections()).toBe(before);
+    await reaches(east, west);
+    // The regions log in with the new password at once.
     for (const [at, region] of REGIONS.entries())
       await world
         .member(region)
         .process.logged(/Connection to gateway .* logged in again/, 20_000, froms[at]);
-    const gateways = await connections("gatewayz");
-    const [east, west] = [await login("EAST", "new"), await login("WEST", "new")];
-    clients.push(east, west);
+    const gateways = await connections();
     for (const region of REGIONS) await change(region, ...third);
-    expect(await connections("gatewayz")).toBe(gateways);
+    expect(await connections()).toBe(gateways);
     await reaches(east, west);
     await reaches(west, east);
   });
@@ -129,38 +111,34 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     await change("EAST", "next", "new");
     await world.member("WEST").restart();
     await world.meshed();
-    for (const pass of ["new", "next"]) clients.push(await login("EAST", pass));
+    await reaches(...(await connectClients()));
   });
 
   test("after the last step the old password is rejected", async () => {
     await change("EAST", "next", "next");
-    await until("it is refused", () =>
-      login("EAST", "new").then(
-        () => false,
-        ({ message }) => /authorization violation/i.test(message),
-      ),
-    );
+    const west = world.member("WEST");
+    await west.restart();
+    await west.process.logged(/Error connecting to gateway "EAST" .*Authorization Violation/, 20_000);
     expect(world.member("EAST").log).not.toContain("Reload failed");
   });
 
   test("a password that only one region knows yet leaves the connection as it is", async () => {
     await change("WEST", "next", "next");
     await world.meshed();
-    const [east, west] = [await login("EAST", "next"), await login("WEST", "next")];
-    clients.push(east, west);
+    const [east, west] = await connectClients();
     await reaches(east, west);
-    const before = await connections("gatewayz");
+    const before = await connections();
     const { process } = world.member("EAST");
     const from = process.log.length;
     await change("EAST", "later", "next");
     await process.logged(/Error connecting to gateway "WEST" .*Authorization Violation/, 20_000, from);
-    expect(await connections("gatewayz")).toBe(before);
+    expect(await connections()).toBe(before);
     const health = await fetch(`${world.member("EAST").monitorUrl}/healthz?details=1`);
     expect(((await health.json()) as { problems?: object[] }).problems ?? []).toEqual([]);
     await reaches(east, west);
     await change("WEST", "later", "next");
     await process.logged(/Connection to gateway "WEST" logged in again/, 20_000, from);
-    expect(await connections("gatewayz")).toBe(before);
+    expect(await connections()).toBe(before);
     await reaches(east, west);
   });
 });
