@@ -30,37 +30,37 @@ const VISITORS = { kind: "event", requestShare: 0.1, visitorsPerSecond: 20 } as 
 
 /** In the order of a run. Plain events come first, because a server remembers requests for seconds. */
 export const MIXES = {
-  events: { title: "events, maximum throughput", traffic: { kind: "event" } },
+  events: { title: "events, max. rate", traffic: { kind: "event" } },
   "events-2k": { title: "events, 2,000/s", traffic: { kind: "event", perSecond: 2_000 } },
   "events-20k": { title: "events, 20,000/s", traffic: { kind: "event", ...RATE } },
-  queues: { title: "queue groups, maximum throughput", traffic: { kind: "job" } },
-  mappings: { title: "mapped subjects, maximum throughput", traffic: { kind: "mapped" } },
+  queues: { title: "queue groups, max. rate", traffic: { kind: "job" } },
+  mappings: { title: "mapped subjects, max. rate", traffic: { kind: "mapped" } },
   noise: {
-    title: "64 KiB of incompressible data, maximum throughput",
+    title: "64 KiB of incompressible data, max. rate",
     traffic: { kind: "noise", windowCount: 32 },
   },
-  requests: { title: "requests, one inbox, maximum throughput", traffic: { kind: "event", requestShare: 1 } },
-  import: { title: "imported service, maximum throughput", traffic: { kind: "import" } },
-  jetstream: { title: "JetStream publishing, maximum throughput", traffic: { kind: "stream" } },
+  requests: { title: "requests, one inbox, max. rate", traffic: { kind: "event", requestShare: 1 } },
+  import: { title: "imported service, max. rate", traffic: { kind: "import" } },
+  jetstream: { title: "JetStream publishing, max. rate", traffic: { kind: "stream" } },
   mirror: { title: "a mirror catches up", traffic: { kind: "mirror" } },
   "old-requests-20k": {
     title: "1 % requests, an inbox each, 20,000/s",
     traffic: { kind: "event", requestShare: 0.01, hasInboxEach: true, ...RATE },
   },
   "old-requests": {
-    title: "10 % requests, an inbox each, maximum throughput",
+    title: "10 % requests, an inbox each, max. rate",
     traffic: { kind: "event", requestShare: 0.1, hasInboxEach: true },
   },
   "inboxes-20k": { title: "10 % requests, new inboxes, 20,000/s", traffic: { ...VISITORS, ...RATE } },
   overload: {
-    title: "events after an overload, maximum throughput",
+    title: "events after an overload, max. rate",
     traffic: { kind: "event" },
     overload: { ...VISITORS, windowCount: 15_000 },
   },
   idle: { title: "idle", traffic: { kind: "event", perSecond: 0 } },
   // The window is more than the link holds, so the link is the limit.
   bulk: {
-    title: "events one way, maximum throughput",
+    title: "events one way, max. rate",
     traffic: { kind: "event", windowCount: 20_000, isOneWay: true },
   },
 } as const satisfies Record<string, Mix>;

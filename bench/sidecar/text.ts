@@ -55,7 +55,7 @@ export function summaryOf(results: readonly MixResult[], note: string | undefine
 function summaryRowOf({ mix, hasTls, systems }: MixResult): SummaryRow {
   const figures = both((system) => systems.find(({ isNats }) => isNats === (system === "nats")));
   const faults = systems.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
-  const isUnpaced = mix.endsWith("maximum throughput");
+  const isUnpaced = mix.endsWith("max. rate");
   return {
     name: mix,
     hasTls,
