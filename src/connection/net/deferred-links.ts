@@ -51,11 +51,13 @@ export class DeferredLinks {
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
    *  consumer.
    *
-   *  The exception is a tunnel's socket whose receiver is congested. That socket carries all accounts, so it
-   *  must be read for the fair queue to share the link between them. Without congestion it is paused like any
-   *  other, because the CPU is then the bottleneck, and queueing would only add to its load. */
+   *  A tunnel's socket carries all accounts, so it must be read for the fair queue to share the link between
+   *  them. It is therefore paused only for a link that has proved to be fast and has room. The CPU is then
+   *  the only bottleneck, and queueing would add to its load. */
   stall(sender: Link, receiver: Link): void {
-    if (receiver.isBlocked && sender.session?.source.isTunneled === true) return;
+    const output = receiver.session?.egress;
+    const isSlow = output?.queue != null && this.driver.clock.now() >= output.fastUntil;
+    if (sender.session?.source.isTunneled === true && (isSlow || receiver.isBlocked)) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();

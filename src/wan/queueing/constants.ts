@@ -67,6 +67,10 @@ export const UNSORTED_MILLIS = 20;
 /** A message larger than this moves to the fair queue at once if it can be fragmented. Sent whole, it would
  *  block the link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
+/** A link that sends this much per UNSORTED_MILLIS, which is 26 Mbit/s, counts as fast for FAST_MILLIS. The
+ *  status lasts, because a pause in the traffic or a shortage of CPU time makes any link look slow. */
+export const FAST_PROMPT_BYTES = 64 * 1024;
+export const FAST_MILLIS: Millis = 60_000;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
 /** While both live and catch-up traffic are queued, live traffic sends this many bytes for each byte of

@@ -10,7 +10,7 @@ import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Encoder } from "../../lib/encoder.ts";
-import { UNSORTED_MESSAGE_BYTES, UNSORTED_MILLIS } from "./constants.ts";
+import { FAST_MILLIS, FAST_PROMPT_BYTES, UNSORTED_MESSAGE_BYTES, UNSORTED_MILLIS } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import type { FragmentWriter } from "./fragment.ts";
 import type { MessageSource } from "./source.ts";
@@ -59,6 +59,8 @@ export class Egress implements ArenaBlock {
    *  delay an urgent message. We count bytes after compression, because the next data may be
    *  incompressible. */
   promptBytes = 0;
+  /** Until when the link counts as fast; see FAST_PROMPT_BYTES. */
+  fastUntil: Millis = 0;
   #measuredAt: Millis = 0;
   #measuredWireBytes = 0;
   /** The bytes that the transport has taken, counted before encoding. */
@@ -341,6 +343,7 @@ export class Egress implements ArenaBlock {
     if (millis < RATE_MILLIS) return;
     this.promptBytes = ((this.wireBytes - this.#measuredWireBytes) * UNSORTED_MILLIS) / millis;
     inFlight.promptBytes = this.promptBytes;
+    if (this.promptBytes >= FAST_PROMPT_BYTES) this.fastUntil = now + FAST_MILLIS;
     this.#measuredAt = now;
     this.#measuredWireBytes = this.wireBytes;
   }

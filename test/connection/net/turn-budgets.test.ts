@@ -139,13 +139,15 @@ test("a publisher waits for the compression that it causes, and other clients do
 });
 
 test.each([
-  ["does not wait for the compression of a congested link, whose queue must get its messages", false],
-  ["waits for the compression of a link that has room", true],
-])("a tunnel's socket %s", (_, hasRoom) => {
+  ["does not wait for the compression of a slow link, whose queue must get its messages", false, true],
+  ["does not wait for the compression of a fast link that is congested", true, false],
+  ["waits for the compression of a fast link that has room", true, true],
+])("a tunnel's socket %s", (_, isFast, hasRoom) => {
   const hub = new SlowServer();
   const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
   source.session.source.isTunneled = true;
   leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
+  if (isFast) leaf.session.egress.fastUntil = hub.server.now + 60_000;
   if (!hasRoom)
     leaf.write = () => {
       hub.server.now += 2;
@@ -155,7 +157,7 @@ test.each([
     source.send(message);
     return source.isPaused;
   });
-  expect(pauses).toEqual(Array(4).fill(hasRoom));
+  expect(pauses).toEqual(Array(4).fill(isFast && hasRoom));
 });
 
 test("receivers cannot stop a publisher for long", () => {
