@@ -275,7 +275,7 @@ function summaryOf(measured: Both<Measured>): Section {
   };
 }
 
-/** The picture at the top of the README. */
+/** The plot of the other tenant's response times. */
 function seriesOf(measured: Both<Measured>): Series[] {
   const title = "Response time of one tenant while another one fills the link";
   const names = { nats: "gateways", isthmus: "with Isthmus" };
