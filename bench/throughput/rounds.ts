@@ -52,8 +52,8 @@ export class Rounds {
   /** Starts a path for each contender; `stack` stops them. */
   static async start(stack: AsyncDisposableStack, roundTripMillis: number, contenders: readonly Contender[]) {
     const line = stack.adopt(await delayLine(roundTripMillis), (each) => each.close());
-    // The delay line handles each packet in user space, which favors whoever compresses. Without a delay, the
-    // packets stay in the kernel.
+    // The delay line handles each packet in user space, which favors the systems that compress. Without a
+    // delay, the packets stay in the kernel.
     const direct = { ...line, across: (port: number) => ({ host: line.listenHost, port }) };
     const network = roundTripMillis === 0 ? direct : line;
     for (const [name, value] of Object.entries(TUNING)) {

@@ -66,7 +66,7 @@ export class Control {
   predecessors: Predecessors | null = null;
   /**
    * Which kinds of reload have failed. `file` is true if the last reload of the configuration file failed.
-   * `secrets` is true if the latest reload of secrets after that one failed.
+   * `secrets` is true if secrets were reloaded since then, and the last such reload failed.
    */
   readonly #failed = { file: false, secrets: false };
   /** The texts of the files from which the configuration in use was loaded. */
