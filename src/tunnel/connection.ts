@@ -253,8 +253,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   #unreached({ why }: DialFailure): void {
     const { accepted, destination, tunnel } = this;
     const { serverName } = tunnel.options.identity;
+    const target = destination.isOwnServer ? "its nats-server" : `any URL in ${destination.key}`;
     accepted.lastError = why;
-    accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
+    accepted.close("Destination Down", `tunnel "${serverName}" cannot reach ${target}`);
   }
 
   /** Drops the dialed socket, or cancels the dial. Another tunnel needs no nats-server to resume a link,

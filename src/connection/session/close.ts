@@ -85,7 +85,7 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/same cluster name/i, "Cluster Names Identical"],
   [/cluster name .* (is reserved|does not match)/i, "Cluster Name Conflict"],
   [/^'?standby: /i, "Standby"],
-  [/reaches no URL in/, "Destination Down"],
+  [/tunnel ".*" cannot reach /, "Destination Down"],
   [/it is this tunnel itself/, "Wrong Gateway"],
   [/loop detected/i, "Loop Detected"],
   [/minimum version required/i, "Minimum Version Required"],

@@ -166,10 +166,15 @@ export class Destination extends ResumableRemote<never> {
     for (const [key, dials] of this.#uses) if (dials.size === 0) this.#uses.delete(key);
   }
 
+  /** Whether the destination is the nats-server on this host, which the tunnel reaches over the loopback. */
+  get isOwnServer(): boolean {
+    return this.side === "cluster" && this.tunnel.serverProbe !== null;
+  }
+
   /** The configuration key that lists the destination's URLs. */
   get key(): string {
     if (this.side === "wan") return `gateway.gateways[${this.name}].urls`;
-    return this.tunnel.serverProbe === null ? "gateway.tunnel.urls" : "the --write file";
+    return this.isOwnServer ? "the generated configuration" : "gateway.tunnel.urls";
   }
 
   /** The destination's name in log lines. */
@@ -321,12 +326,12 @@ export class Destination extends ResumableRemote<never> {
 
   #unreached({ reason, why }: DialFailure, now: Millis): void {
     this.reason = reason;
-    const isOnHop = this.side === "cluster" && this.tunnel.serverProbe !== null;
-    const isAbsent = isOnHop && reason === "Dial Failed";
-    this.lastError = isOnHop
-      ? "the nats-server on this host is down, or was not started with the --write file"
+    const { isOwnServer } = this;
+    const isAbsent = isOwnServer && reason === "Dial Failed";
+    this.lastError = isOwnServer
+      ? "the nats-server on this host is down, or was not started with the generated configuration"
       : `no URL in ${this.key} works: ${why}`;
-    if (isOnHop && !isAbsent) this.lastError += `: ${why}`;
+    if (isOwnServer && !isAbsent) this.lastError += `: ${why}`;
     const fields = { kind: "gateway", peer: this.name } as const;
     // The nats-server starts after its tunnel, so its absence is not logged as an error at first.
     if (isAbsent && (this.outage.attempts + 1) % PROBES_PER_LOG_LINE !== 0) this.outage.failed(reason, now);
@@ -334,7 +339,8 @@ export class Destination extends ResumableRemote<never> {
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    this.enter("waiting", now + (isOnHop || this.isOutageRecent ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
+    const pauseMillis = isOwnServer || this.isOutageRecent ? PROBE_MILLIS : REDIAL_MILLIS;
+    this.enter("waiting", now + pauseMillis * slower);
     this.tunnel.updateListener(this);
   }
 

@@ -146,7 +146,7 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
     const [server] = cluster.servers("west");
     await server!.stop();
     await own(/Error connecting to cluster "west".*no URL in gateway\.tunnel\.urls works/);
-    await near(/tunnel "gw-1\.west" reaches no URL in gateway\.tunnel\.urls/);
+    await near(/tunnel "gw-1\.west" cannot reach any URL in gateway\.tunnel\.urls/);
     await server!.start();
     await cluster.linked();
   });
