@@ -66,7 +66,8 @@ async function exchange(east: RawLink, west: RawLink, round: string): Promise<st
   await until("east knows the subscriptions", passes(`${round}.begin`), WAIT_MILLIS);
   east.send(Buffer.from(PUBLICATIONS, "latin1"));
   await until("the messages have arrived", passes(`${round}.end`), WAIT_MILLIS);
-  const lines = messages().flatMap(({ args, line }) => (args[1] === round ? [] : line));
+  // Those two are published repeatedly, so copies from an earlier round may still arrive.
+  const lines = messages().flatMap(({ args, line }) => (/\.(begin|end)$/.test(args[0]!) ? [] : line));
   // The prefix of a reply names the server that has sent it.
   return lines.map((line) => line.replace(/ _GR_\.\w+\.\w+\./, " ")).sort();
 }
