@@ -115,11 +115,16 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     );
   });
 
-  test("a yield causes no problem and no notice", async () => {
+  test("a yield causes no problem, and a notice only if it needs a fence", async () => {
     const seen = new Set<string>();
+    // If the nats-server stalls for 150 ms, the new active server closes its peer's connection to be safe.
+    const isFence = (reason: string) => reason.includes("Duplicate Remote LeafNode Connection");
     const look = async (): Promise<void> => {
-      for (const name of SERVERS.slice(0, 3))
-        for (const { kind } of findingsOf(await ask<Statusz>(name, "/statusz"))) seen.add(kind);
+      for (const name of SERVERS.slice(0, 3)) {
+        const { problems, notices = [] } = await ask<Statusz>(name, "/statusz");
+        for (const { kind, reason } of [...problems, ...notices.filter((each) => !isFence(each.reason))])
+          seen.add(`${kind}: ${reason}`);
+      }
     };
     for (const name of ["east/1", "east/2"]) {
       let code = -1;
