@@ -115,7 +115,7 @@ export class Member {
     await this.edit(change);
     const from = this.log.length;
     this.process.signal("SIGHUP");
-    await this.process.logged(/Reloaded|Reload failed/, withinMillis, from);
+    await this.process.logged(/Reloaded (?:server )?configuration|Reload failed/, withinMillis, from);
     return this.log.slice(from);
   }
 

@@ -28,8 +28,13 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
   const pair = usePair({ accounts: ["APP", "BILLING"] });
   const leaf = (login: object = {}) =>
     dialAsSpoke(pair().world.member("EAST").ports.leaf!, { ...loginOf("APP"), ...login });
-  const activePresence = async (): Promise<Presence> =>
-    readPresence((await presencesIn(pair())).find(({ account }) => account === "APP")!.subject)!;
+  const activePresence = (): Promise<Presence> =>
+    until("the cluster shows the active server in APP", async () =>
+      (await presencesIn(pair()))
+        .filter(({ account }) => account === "APP")
+        .map(({ subject }) => readPresence(subject)!)
+        .find(({ name }) => name === pair().active.name),
+    );
   const otherAccountFlows = async (): Promise<void> => {
     const client = (cluster: string) => pair().world.client(cluster, { account: "BILLING" });
     await allReach(await client("EAST"), await client("WEST"));

@@ -143,8 +143,15 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   async function bySystemAccount(name: string): Promise<void> {
     const subject = `$SYS.REQ.SERVER.${(await stateOf(name)).id}.RELOAD`;
-    const answer = await (await clientOf("west", "sys")).request(subject, "", { timeout: 10_000 });
-    expect(answer.json<object>()).not.toHaveProperty("error");
+    const [client, log] = [await clientOf("west", "sys"), world.member(name).logFromNow()];
+    await client.request(subject, "", { timeout: 10_000 }).then(
+      (answer) => expect(answer.json<object>()).not.toHaveProperty("error"),
+      (error) => {
+        // If west is slow to confirm, the yield resets the connection that the response needs.
+        if (!log().includes('Gateway connection closed: Standby - Remote: "west"')) throw error;
+        expect(log()).toContain("Reloaded");
+      },
+    );
   }
 
   async function byCommand(name: string): Promise<void> {

@@ -185,7 +185,12 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     expect(err).toMatch(/has different region rules.*give both servers the same rules/);
     await setRules(standby, { deny: ["new"] });
     await until("it is ready", async () => (await readiness()).includes('"ok"'));
-    expect(await isthmus("yield", "--admin", socketOf(active.name))).toMatchObject({ code: 0 });
+    // The active server learns the new rules from the next heartbeat.
+    await until(
+      "it yields",
+      async () => (await isthmus("yield", "--admin", socketOf(active.name))).code === 0,
+    );
+    await pair().settled();
     // A stop yields whatever the rules are.
     await setRules(standby, { deny: ["newer"] });
     await standby.stop();

@@ -38,8 +38,11 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
     const received = [await collect(west, westward), await collect(east, eastward)];
     await allReach(east, west);
     let sent = 0;
+    let last = Number.POSITIVE_INFINITY;
     const timer = setInterval(() => {
-      east.publish(westward, String(++sent).padEnd(BYTES_PER_SECOND / 50));
+      // The messages after the last one are small, or the next test would wait long for their backlog.
+      const bytes = ++sent > last ? 0 : BYTES_PER_SECOND / 50;
+      east.publish(westward, String(sent).padEnd(bytes));
       west.publish(eastward, String(sent));
     }, 5);
     try {
@@ -49,7 +52,7 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
       });
       await act(pair());
       await pair().settled();
-      const last = sent + 50;
+      last = sent + 50;
       for (const each of received) await until("new ones arrive", () => Number(each.texts.at(-1)) > last);
     } finally {
       clearInterval(timer);

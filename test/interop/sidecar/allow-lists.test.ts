@@ -162,8 +162,9 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     ];
     for (const [i, step] of steps.entries()) {
       await step();
-      await pair().settled();
       await flushed();
+      // The new active server may have fenced its peer before it forwarded, and the next step needs both.
+      await pair().settled();
       for (const { request } of open) request.respond(String(i));
       for (const { responses } of open) await until(`response ${i} arrives`, () => responses.count > i);
     }

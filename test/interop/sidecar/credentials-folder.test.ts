@@ -207,8 +207,11 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     await give(standby, main, { expires });
     await hasProblems(standby, "MAIN: credentials expire");
     await hasState(standby, "MAIN", "standby");
-    expect((await isthmus("yield", "--admin", pathOf(active, ".sock"))).code).toBe(0);
+    const yields = async () => (await isthmus("yield", "--admin", pathOf(active, ".sock"))).code === 0;
+    await until("east yields", yields, WITHIN_MILLIS);
     await hasState(active, "MAIN", "standby");
+    // The revocation below covers every user that was issued in its second.
+    await until("the next second begins", () => Date.now() / 1_000 >= expires - 49);
     const renew = async (): Promise<void> => {
       for (const name of PAIR) await give(name, main);
       await hasState(standby, "MAIN", "standby");

@@ -192,12 +192,13 @@ describeUnless(whyNoTunnels(), "a congested link between tunnels beside their se
   test("live messages get most of the link while four consumers catch up, and the consumers go on", async () => {
     const [east, west] = await ends("SHOP");
     const manager = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
+    const { consumers } = await jetstreamManager(east, { checkAPI: false, ...PATIENT });
     const names = ["A", "B", "C", "D"];
     for (const name of names) {
       const config = { name, subjects: [name], placement: { cluster: "east", tags: [] } };
       await until("the stream exists", () => manager.streams.add(config), 60_000);
       await Promise.all(Array.from({ length: 300 }, () => jetstream(east, PATIENT).publish(name, CHUNK)));
-      await manager.consumers.add(name, { durable_name: "C", ack_policy: AckPolicy.None });
+      await consumers.add(name, { durable_name: "C", ack_policy: AckPolicy.None });
     }
     const storedAt = Date.now();
     const [old, live] = await Promise.all([collect(west, "old.*"), collect(west, "live")]);

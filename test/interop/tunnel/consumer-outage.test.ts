@@ -31,9 +31,10 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
       gateway: { link: { resume: { max_time: `${outageMillis - ACK_WAIT_MILLIS}ms` } } },
     });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
-    const { streams, consumers } = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
+    const { streams } = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
     const stream = { name: "ORDERS", subjects: ["orders"], placement: { cluster: "east" } as Placement };
     await until("the stream exists", () => streams.add(stream), WITHIN_MILLIS);
+    const { consumers } = await jetstreamManager(east, { checkAPI: false, timeout: WITHIN_MILLIS });
     const limits = {
       ack_policy: AckPolicy.Explicit,
       ack_wait: nanos(ACK_WAIT_MILLIS),

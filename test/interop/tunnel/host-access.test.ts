@@ -128,7 +128,8 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     server.process.signal("SIGHUP");
     await server.process.logged(/Failed to reload/);
     expect((await untilProblem(tunnel, "reload failed")).kind).toBe("reload failed");
-    expect(tunnel.log).toContain(`Reload failed, configuration not changed: ${server.file}:1`);
+    const failure = `Reload failed, configuration not changed: ${server.file}:1`;
+    await until("the tunnel logs the line of the error", () => tunnel.log.includes(failure));
     expect([(await asked(stays)).isAdmitted, (await asked(leaves)).isAdmitted]).toEqual([true, false]);
 
     await host.enable();

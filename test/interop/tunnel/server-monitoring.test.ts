@@ -114,6 +114,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
     expect([await shownExpiry(server), await shownExpiry(tunnel)]).toEqual([past, future]);
 
     await server.reload((config) => config);
-    expect(await shownExpiry(server)).toBe(future);
+    // A nats-server updates /varz only after it has logged the reload.
+    await until("the server shows the new expiry", async () => (await shownExpiry(server)) === future);
   });
 });
