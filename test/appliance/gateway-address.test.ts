@@ -2,7 +2,11 @@
 
 import { expect, test } from "bun:test";
 import type { NetworkInterfaceInfo } from "node:os";
+import { coreOptions } from "../../src/appliance/core-options.ts";
 import { gatewayAddress } from "../../src/appliance/gateway-address.ts";
+import { readConfiguration } from "../../src/config/read/read.ts";
+import { urlKey } from "../../src/connection/gateway/options.ts";
+import { infoOf, SERVER_ID, TestServer, url } from "../support/test-server.ts";
 
 const at = (address: string, internal = false): NetworkInterfaceInfo =>
   ({ address, internal, family: address.includes(":") ? "IPv6" : "IPv4" }) as NetworkInterfaceInfo;
@@ -30,4 +34,26 @@ test("an advertised address has priority, and its port is optional", () => {
     gatewayAddress({ listen, advertise: { host: "gw.example.org", port } }, MACHINE);
   expect(told(null)).toEqual({ host: "gw.example.org", port: 7222 });
   expect(told(443)).toEqual({ host: "gw.example.org", port: 443 });
+});
+
+// "One direction is missing" in docs/how-to/troubleshooting.md.
+test.each([
+  ["", "10.0.0.2:7222"],
+  [", advertise: 'gw.example.org:443'", "gw.example.org:443"],
+])("a region that we dial adds our address to the URLs that it lists for us%s", (keys, address) => {
+  const text = `server_name: east\ngateway: { name: east, listen: '10.0.0.2:7222'${keys} }`;
+  const { configuration } = readConfiguration(text, { file: "isthmus.yaml", environment: {} });
+  const { identity } = coreOptions(configuration, SERVER_ID).gateway!;
+  const connection = new TestServer({ gateway: { identity } }).rawOutbound("west");
+  connection.send(infoOf("west"));
+  const { gateway_urls } = JSON.parse(connection.received()[1]!.slice("INFO ".length));
+
+  const urlsInWest = (remotes: { name: string; urls: ReturnType<typeof url>[] }[]) => {
+    const west = new TestServer({ gateway: { remotes } });
+    west.core.start(west.now);
+    west.inbound("east", { gateway_urls });
+    return west.core.remotes!.all.get("east")!.urls.all.map(urlKey);
+  };
+  expect(urlsInWest([])).toEqual([address]);
+  expect(urlsInWest([{ name: "east", urls: [url("listed")] }])).toEqual(["listed:7222", address]);
 });

@@ -186,7 +186,7 @@ describe("isthmus plan", () => {
 });
 
 describe("commands", () => {
-  test("changes the log level immediately, and rejects an unknown level", async () => {
+  test("changes the log level immediately and until the next reload, and rejects an unknown level", async () => {
     const admin = await start();
     expect(await admin.json("/-/log-level")).toEqual([200, { level: "info" }]);
     expect(await admin.json("/-/log-level", { method: "PUT", body: "trace" })).toEqual([
@@ -201,6 +201,8 @@ describe("commands", () => {
       400,
       { error: "level must be one of error, warn, info, debug, trace" },
     ]);
+    await admin.ask("/-/reload", POST);
+    expect(await admin.json("/-/log-level")).toEqual([200, { level: "info" }]);
   });
 
   test("closes a connection by its id with a separate close reason", async () => {

@@ -132,6 +132,18 @@ describe("over gateways", () => {
     expect(gatewaysOf("subject=jobs.a")).toEqual({ EAST: "served-nearer false", WEST: "down false" });
   });
 
+  test("tells a rejected subject from a rejected account in optimistic mode", () => {
+    instance.core.start(instance.now);
+    const east = instance.dialed("EAST", false);
+    const info = { server_id: "NEAST", version: "2.8.4", headers: true, gateway: "EAST", gateway_nrp: true };
+    instance.feed(east, `INFO ${JSON.stringify(info)}\r\nPING\r\n`);
+    expect(gatewaysOf("subject=a")["EAST"]).toBe("optimistic true");
+    instance.feed(east, "RS- $G a\r\n");
+    expect(gatewaysOf("subject=a")["EAST"]).toBe("muted false");
+    instance.feed(east, "A- $G\r\n");
+    expect(gatewaysOf("subject=b")["EAST"]).toBe("no-account false");
+  });
+
   test("names the rule that denies a message, without changing counters", () => {
     const rules: RemoteRuleOptions = {
       out: [{ name: "gateway.gateways[EAST].export", permission: { allow: ["orders.>"], deny: [] } }],

@@ -29,6 +29,7 @@ interface Shown {
 interface Shows {
   readonly outbound_gateways: Readonly<Record<string, Shown>> | null;
   readonly inbound_gateways: Readonly<Record<string, readonly Shown[]>>;
+  readonly regions?: Readonly<Record<string, { readonly state: string }>>;
 }
 
 function ask(instance: MonitoredInstance, query = ""): Shows {
@@ -65,6 +66,17 @@ test("/gatewayz is empty without a gateway", () => {
   expect(Object.keys(shown).sort()).toEqual(["inbound_gateways", "now", "outbound_gateways", "server_id"]);
   expect(shown.outbound_gateways).toEqual({});
   expect(shown.inbound_gateways).toEqual({});
+});
+
+test("a region is one way until it has dialed us too", () => {
+  const instance = new MonitoredInstance();
+  const state = () => ask(instance).regions!["EAST"]!.state;
+  instance.core.start(instance.now);
+  expect(state()).toBe("down");
+  instance.dialed("EAST");
+  expect(state()).toBe("one way");
+  instance.accepted("EAST");
+  expect(state()).toBe("up");
 });
 
 describe("a configured remote that is down", () => {

@@ -27,6 +27,19 @@ test("leaf nodes that all got the offer before one logged in begin no more than 
   expect(again.take()).toMatch(/^INFO (?!.*isthmus_link)/);
 });
 
+test("a hub with more than 500 leaf nodes offers no resumable link", () => {
+  const hub = hubWith("off");
+  const isOffered = (): boolean => {
+    const leaf = hub.leaf();
+    hub.settle();
+    return leaf.take().includes("isthmus_link");
+  };
+  for (let count = 0; count < 500; count++) hub.resumable("PING\r\n");
+  expect(isOffered()).toBe(true);
+  hub.resumable("PING\r\n");
+  expect(isOffered()).toBe(false);
+});
+
 test("links that are disconnected hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
   const hub = hubWith("off");
   const otherLogin = { user: "a", pass: "a" };

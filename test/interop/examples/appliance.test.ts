@@ -7,12 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { loadText } from "../../../src/config/load.ts";
+import { isthmus } from "../../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { ALLOWED_SKIPS, testUnless } from "../../lab/skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -59,6 +61,18 @@ test("it has no warnings, and listens on the loopback address beside a nats-serv
   expect([monitor?.listen, gateway?.listen]).toEqual(
     [8221, 7221].map((port) => ({ host: "127.0.0.1", port })),
   );
+});
+
+test("alone, it serves the dashboard and reports its region and its account as down", async () => {
+  await start(["env", `HOME=${dir}`, ...ISTHMUS_COMMAND], "appliance.yaml", TEXT);
+  const url = `http://127.0.0.1:${ports["8221"]}`;
+  expect((await fetch(`${url}/ui/`)).status).toBe(200);
+  await until("status reports both", async () => {
+    const { out } = await isthmus("status", "--url", url);
+    expect(out).toMatch(/region down.*west/);
+    expect(out).toMatch(/account down.*\$G/);
+    return true;
+  });
 });
 
 const noServer = whyMissing("2.15");

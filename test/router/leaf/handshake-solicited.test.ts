@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import type { LeafUrl } from "../../../src/connection/dialing/targets.ts";
 import type { LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
+import { PLAIN_LINK } from "../../../src/wan/options.ts";
 import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
@@ -50,6 +51,16 @@ describe("CONNECT", () => {
       compress_mode: "off",
       remote_account: "ACC",
     });
+  });
+
+  test("asks for a resumable link only if the server has no gateways", () => {
+    const resumable = { ...PLAIN_LINK, resumeMillisMax: 30_000, unacknowledgedBytesMax: 2 ** 26 };
+    const asks = (more: TestServerOptions): boolean => {
+      const hub = serverOf({}, { ...more, leaf: { resumable } }).rawHub();
+      hub.send(leafInfoOf("east", { isthmus_link: 1 }));
+      return "isthmus_link" in documentOf(hub.received()[0]);
+    };
+    expect([asks({ gateway: null }), asks({})]).toEqual([true, false]);
   });
 
   test("contains user and password of the URL", () => {

@@ -20,6 +20,7 @@ test("two connections of one account to one cluster are logged, others are not",
   expect(sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.remoteName)).toEqual(
     ["h3", undefined, undefined, "h1"],
   );
+  expect(problemsOf(server.core).map(({ kind }) => kind)).toContain("duplicate link");
 });
 
 test("connections of two accounts to one cluster are logged if one imports a stream of the other", () => {

@@ -213,6 +213,7 @@ describe("a message does not wait for another publisher's backlog", () => {
     ["a call of the API, for a consumer of its account", DELIVERY, API_CALL],
     ["a delivery, for its account's clients", EVENT, DELIVERY],
     ["a heartbeat, for its account's clients", EVENT, ["ONE", "inbox.1", " 100 Idle Heartbeat"]],
+    ["a call with two callers, for their clients", EVENT, ["SYS", API_CALL[1], caller("ONE").repeat(2)]],
     ["a consumer, for another one", DELIVERY, ["ONE", `inbox.2 ${ack("other")}`]],
     [
       "the same with long replies",
