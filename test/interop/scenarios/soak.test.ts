@@ -13,7 +13,7 @@ const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {
   test(
-    "kills an active server in five regions with TLS, and all promises hold",
+    "kills an active server in four regions with TLS, and all promises hold",
     async () => {
       const out = mkdtempSync(join(tmpdir(), "soak-"));
       const options = ["--hours=0", "--seed=7", "--only=kill: the active", `--out=${out}`];

@@ -12,7 +12,7 @@ import { type Run, soak } from "./soak.ts";
 const HELP = `bun run lab soak [options]
 bun run lab soak [--write-docs] RESULT.json ...
 
-Causes random faults in five regions under traffic, and checks what the guides promise. With results of
+Causes random faults in four regions under traffic, and checks what the guides promise. With results of
 earlier runs, it only prints their tables. The exit code is 1 if a promise was broken.
 
 options
