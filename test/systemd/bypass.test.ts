@@ -108,8 +108,9 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
   }, 600_000);
 
   describe("a server starts with plain gateways", () => {
+    // A tunnel saves its state when it stops, and that must not end up on the new file system.
     const mount = (options: string) =>
-      `systemctl stop nats-server; mount -t tmpfs -o ${options} tmpfs ${STATE}`;
+      `systemctl stop nats-server ${TUNNEL}; mount -t tmpfs -o ${options} tmpfs ${STATE}`;
     const occupy = (port: number) =>
       `systemctl stop nats-server; systemd-run --unit occupant nats-server -p ${port}; sleep 1`;
 
