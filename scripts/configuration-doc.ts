@@ -13,6 +13,7 @@ import {
   type ValueKind,
 } from "../src/config/schema/schema.ts";
 import { EXAMPLES } from "./configuration-examples.ts";
+import { NOTES, REASONS } from "./configuration-notes.ts";
 
 export const CONFIGURATION_PAGE = new URL("../docs/reference/configuration.md", import.meta.url).pathname;
 
@@ -32,20 +33,24 @@ nats-server also has use the same keys. Keys are not case-sensitive, and an unkn
 - **Sizes** follow nats-server: \`64KB\`, \`64KiB\` and \`64Ki\` are 65,536 bytes, while \`64K\` is 64,000. A
   number without a unit means bytes. Counts accept the same suffixes.
 - **Environment variables** replace any unquoted value of the form \`$NAME\`. Inside a URL, use
-  \`\${NAME}\`; the variable may contain any characters. An undefined variable is an error.
-- **Quotes** are required around a string that begins with \`$\` or \`*\`, is just \`>\`, or consists only of
-  digits. For example, \`"$SYS"\` is the name of an account, but \`$SYS\` is a variable.
+  \`\${NAME}\`, as in \`nats://east:\${PASSWORD}@host:7222\`. You do not need to escape special characters
+  in the variable's value. An undefined variable is an error.
+- **Quotes** are required around a string that begins with \`$\` or \`*\`. For example, \`"$SYS"\` is the name
+  of an account, but \`$SYS\` is a variable. Also quote the subject \`">"\`, and a string of digits.
 - **Secrets** can be kept in separate files: use \`password_file\` instead of \`password\`, \`token_file\`
-  instead of \`token\`, and so on. The file must contain a single line. When it changes, Isthmus reloads only
-  that secret.
+  instead of \`token\`, and so on. The file must contain a single line. When that file changes, Isthmus reads
+  the new secret, but does not reload the rest of the configuration.
 - **File paths** are relative to the working directory of the process.
 - **Command-line flags** such as \`-p\` and \`-m\` override the file. \`isthmus --help\` lists them.
 
-In the tables, *yes* in the reload column means that you can change the key while Isthmus is running, with
-\`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`. *restart* means that the change
-requires a restart; Isthmus rejects a reload that contains such a change, and applies none of it.
-[Reload](reload.md) describes what happens to existing connections. In section titles, \`[]\`
-stands for a list entry and \`<name>\` for a name that you choose.
+The reload column of each table says how a change to the key takes effect:
+
+- *yes* means that a [reload](reload.md) applies the change while Isthmus is running. Use \`isthmus reload\`,
+  \`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`.
+- *restart* means that you must restart Isthmus. A reload that contains such a change is rejected as a whole.
+
+"Also" lists other names for the same key. In section titles, \`[]\` stands for a list entry and \`<name>\`
+for a name that you choose.
 `;
 
 const TLS_TITLE = "TLS keys";
@@ -73,6 +78,8 @@ const SIMILAR_BLOCKS: Readonly<Record<string, string>> = {
 /** Longer lists of values are printed once, at the end. */
 const VALUES_IN_PLACE = 9;
 
+const OR = new Intl.ListFormat("en-GB", { type: "disjunction" });
+
 interface Block {
   readonly path: string;
   readonly keys: Keys;
@@ -90,7 +97,8 @@ class Page {
     const { unsupported } = blockOf(SETTINGS, "")!;
     const chapters = Object.entries(CHAPTERS).map(([title, keys]) => {
       const rest = title === "The process" ? unsupported : {};
-      return `\n## ${title}\n\n${this.#table({ path: "", keys, unsupported: rest })}${this.#below("", keys)}`;
+      const table = this.#table({ path: "", keys, unsupported: rest }, NOTES[title]);
+      return `\n## ${title}\n\n${table}${this.#below("", keys)}`;
     });
     const tls = `\n## ${TLS_TITLE}\n\n${TLS_INTRODUCTION}\n\n${this.#table(TLS)}`;
     const values = [...this.#values].map(
@@ -140,20 +148,17 @@ class Page {
     const sentences = [
       reference(block, base),
       ...(needsRestart ? ["Changing any of them requires a restart."] : []),
-      ...(own.length > 0 ? ["The following keys are additional or differ:\n"] : []),
+      ...(own.length > 0 ? ["The following keys are new or work differently here:\n"] : []),
     ];
     const rest = { ...block, keys: Object.fromEntries(own), unsupported: Object.fromEntries(unsupported) };
     return `${sentences.join(" ")}\n${this.#table(rest)}`;
   }
 
-  #table({ path, keys, unsupported }: Block): string {
+  #table({ path, keys, unsupported }: Block, note = NOTES[path]): string {
     const rows = Object.entries(keys).map(([name, key]) => this.#row(join(path, name), name, key));
     const head = "| key | value | default | reload | description |\n| --- | --- | --- | --- | --- |\n";
     const others = Object.entries(unsupported).filter(([name]) => !Object.hasOwn(keys, name));
-    const { ignored = [], refused = [] } = Object.groupBy(others, ([, { isIgnored }]) =>
-      isIgnored ? "ignored" : "refused",
-    );
-    const notes = otherKeys("Not supported", refused) + otherKeys("Ignored with a warning", ignored);
+    const notes = (note ?? "") + otherKeys(path, others);
     return rows.length === 0 ? notes : `${head}${rows.join("\n")}\n${notes}`;
   }
 
@@ -166,7 +171,9 @@ class Page {
   #cells(path: string, key: Key): string[] {
     const { aliases = [], default: absent } = key;
     const told = / \(default(?: or -1)?: ([^)]*)\)/.exec(key.help);
-    const byDefault = absent === undefined ? (told?.[1] ?? "") : `\`${plain(absent)}\``;
+    const isInherited = told !== null && path.endsWith(`.${told[1]}`);
+    const described = isInherited ? `the top-level \`${told[1]}\`` : (told?.[1] ?? "");
+    const byDefault = absent === undefined ? described : `\`${plain(absent)}\``;
     const help = absent === undefined && told !== null ? key.help.replace(told[0], "") : key.help;
     const others = aliases.length === 0 ? "" : ` Also: ${aliases.map((one) => `\`${one}\``).join(", ")}.`;
     return [this.#value(path, key.kind), byDefault, key.restart ? "restart" : "yes", help + others];
@@ -181,9 +188,12 @@ class Page {
       return `[${wants}](#${slug(place)})`;
     }
     const { unit, range, values } = kind.is === "list" ? kind.entry : kind;
-    if (range !== undefined) return bounds(range, unit);
-    if (values === undefined) return wants;
-    if (values.length <= VALUES_IN_PLACE) return values.map((value) => `\`${value}\``).join(", ");
+    const each = kind.is === "list" ? "a list, each entry " : "";
+    if (range !== undefined) return each + bounds(range, unit);
+    // If a key takes numbers as well as words, `values` has only the words.
+    if (values === undefined || /\d to \d/.test(wants)) return wants;
+    if (values.length <= VALUES_IN_PLACE)
+      return (each && `${each}one of `) + values.map((value) => `\`${value}\``).join(", ");
     const title = /suite/.test(wants) ? "Cipher suites" : wants;
     this.#values.set(title, values);
     return `[${wants}](#${slug(title)})`;
@@ -244,8 +254,7 @@ function bounds({ min, max }: Range, unit: string | undefined): string {
         ],
         "ms",
       );
-    const isRound = value >= 1024 && (unit === "bytes" || value % 1024 === 0);
-    if (isRound && value % 1024 === 0)
+    if (unit === "bytes" && value >= 1024 && value % 1024 === 0)
       return inUnits(
         value,
         [
@@ -258,7 +267,7 @@ function bounds({ min, max }: Range, unit: string | undefined): string {
       );
     return value.toLocaleString("en");
   };
-  const what = unit === "milliseconds" ? "a duration" : unit === "bytes" ? "a size" : unit;
+  const what = unit === "milliseconds" ? "a duration" : unit === "bytes" ? "a size" : "a number";
   return `${what}, ${say(min)} to ${say(max)}`;
 }
 
@@ -268,16 +277,28 @@ function inUnits(value: number, units: readonly (readonly [number, string])[], l
   return found === undefined ? `${value}${least}` : `${value / found[0]}${found[1]}`;
 }
 
-/** Lists the nats-server keys that Isthmus lacks in a block, grouped by their description. */
-function otherKeys(title: string, unsupported: [string, Unsupported][]): string {
-  const groups = new Map<string, string[]>();
-  for (const [name, { what, off }] of unsupported) {
-    const allowed = off === undefined ? "" : ` (except ${off.map((value) => `\`${value}\``).join(", ")})`;
-    groups.set(what, [...(groups.get(what) ?? []), `\`${name}\`${allowed}`]);
-  }
-  if (groups.size === 0) return "";
-  const told = [...groups].map(([what, names]) => `${names.join(", ")}: ${what}`);
-  return `\n${title}: ${told.join("; ")}.\n`;
+/** Renders a table of the nats-server keys that Isthmus lacks in a block. */
+function otherKeys(path: string, unsupported: [string, Unsupported][]): string {
+  if (unsupported.length === 0) return "";
+  const rows = unsupported.map(([name, entry]) => `| \`${name}\` | ${outcome(entry)} | ${reason(entry)} |\n`);
+  const keys = unsupported.length === 1 ? "this nats-server key" : "these nats-server keys";
+  const where = path === "" ? "at the top level of the file" : "in this block";
+  const head = "| key | if you set it | reason |\n| --- | --- | --- |\n";
+  return `\nYou cannot use ${keys} ${where}:\n\n${head}${rows.join("")}`;
+}
+
+function outcome({ off = [], isIgnored }: Unsupported): string {
+  const values = OR.format(off.map((value) => `\`${value}\``));
+  const unless = off.length === 0 ? "" : ` unless it is ${values}`;
+  if (off.includes(true) && off.includes(false))
+    return isIgnored ? "ignored" : `ignored if it is ${values}, otherwise an error`;
+  return isIgnored ? `ignored, with a warning${unless}` : `an error${unless}`;
+}
+
+function reason({ what, isIgnored }: Unsupported): string {
+  if (Object.hasOwn(REASONS, what)) return REASONS[what]!;
+  if (!isIgnored) return `Isthmus does not support ${what}.`;
+  return `${what.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase())}.`;
 }
 
 export function configurationPage(): string {

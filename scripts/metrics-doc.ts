@@ -24,8 +24,9 @@ This page lists the metrics of tunnels, sidecars and gateway boxes, for people w
 text format. If your dashboards use the \`gnatsd_*\` metrics, point prometheus-nats-exporter at the same port,
 as you would for a nats-server.
 
-Counters start at 0 when the process starts, and keep their values when a peer reconnects. A configured remote
-has metrics even while it is down.
+Counters keep their values when a peer reconnects. They start at 0 when the process starts, except for the
+three loss counters under [Tunnels](#tunnels), which survive a restart. A configured remote has metrics even
+while it is down.
 
 These labels appear on many metrics:
 
@@ -36,10 +37,15 @@ These labels appear on many metrics:
 | \`from\`, \`to\` | The sending region and the receiving region. |
 | \`reason\` | For a connection, [why it was closed or failed](../how-to/troubleshooting.md#reasons). |
 
-Each tunnel exports only its own share of the \`isthmus_link_*\` metrics, so add them up over all tunnels. The
-sum counts nothing twice, because a receiving tunnel counts only the bytes from servers that have no tunnel.
+Each tunnel exports only its own share of the \`isthmus_link_*\` metrics. To get the total for a link, add up
+the bytes, costs or losses of all tunnels. No byte is counted twice: the sending tunnel counts it, or the
+receiving tunnel does if the sender has no tunnel.
 
-A server whose gateway name has no slash exports only the first two metrics under [Regions](#regions).
+In \`isthmus_problems\`, a tunnel counts only its own problems, while a sidecar also counts those that other
+servers report to it.
+
+Only a sidecar that is named as part of a pair, such as \`east/1\`, exports \`isthmus_region_standbys\` and
+\`isthmus_region_changes_total\`.
 
 Isthmus exports metrics for at most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes.
 \`isthmus_metrics_left_out\` counts the rest.

@@ -38,54 +38,62 @@ configuration allows them.
 
 These changes close a connection and open it again. **Messages are lost until the connection is back.**
 
-- Raising a region's [budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that region, if some of
-  its interest had been refused.
+- Raising a region's [budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that region if the old
+  budget had refused some of its subscriptions. The region sends them again only on a new connection.
 - Changing an entry of \`leafnodes.remotes\` reconnects to that hub.
+- Changing \`reconnect\` or \`dial_timeout\` in \`leafnodes\` reconnects to all hubs.
+- Changing a region's \`other_operator\` reconnects that region.
 - Changing \`permissions\`, \`compression\`, \`pool_size\` or \`accounts\` in \`cluster\` reconnects all
   routes.
 
-In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), the active server lets the
-standby take over before it reconnects. This keeps [the gap](../how-to/sidecars.md#planned-failovers) short,
-but disconnects the active server's own clients.
+In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), the active server hands its
+role to the standby before it applies such a change. This keeps
+[the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects any clients that are
+connected directly to the active server.
 
-**Reload the standby first.** If no standby with the new rules is ready within 3 seconds, the active server
-applies the reload anyway, and reports success with a warning.
+**Reload the standby first**, because the active server hands over only to a standby that already has the new
+rules. The active server waits up to 3 seconds for such a standby. After that, it reconnects without a
+handover, and the reload succeeds with a warning.
 
 ## Rules
 
 Changes to [rules](../how-to/regions.md#rules) apply to open connections, except in
-[three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects) in
+[a few rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects) in
 which the region reconnects.
 
 A stricter rule is in force when \`isthmus reload\` returns. It also applies to messages that are queued for a
 congested link, which are then counted as denied. Only the following messages can still arrive:
 
-- Messages that the link has already accepted. These are the bytes in the socket and on the wire, plus at most
-  64 KiB and one message. If a resumable link is down, it sends them when it resumes within
-  \`resume.max_time\`.
+- Messages that have already left the queue. These are the bytes in the socket and on the wire, plus at most
+  64 KiB and one message. If the link is down, they can arrive as late as \`resume.max_time\` into the outage,
+  when the link resumes.
 - Messages that have already arrived from the remote region, and are waiting for a local receiver.
 
 When an account gets its first \`allow\` list or loses its last one, requests that are in flight get no
-response.
+response. This is because Isthmus rewrites reply subjects only while an \`allow\` list applies, so the
+responses come back on subjects that it no longer expects.
 
-A tunnel withdraws interest only for the queue groups that a new rule denies. Other denied requests may
-therefore time out instead of failing immediately.
+After you add a rule to a tunnel, a request that the rule denies may time out instead of failing immediately
+with "no responders". The tunnel withdraws the interest of the denied queue groups, but not of ordinary
+subscriptions, so the requester's nats-server still believes that there is a responder.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
 export function reloadPage(all: readonly (readonly [string, Seen])[]): string {
   const keysWith = (effect: Seen): string =>
-    all.flatMap(([key, here]) => (here === effect ? [`\`${key}\``] : [])).join(", ");
+    all.flatMap(([key, here]) => (here === effect ? [`- \`${key}\``] : [])).join("\n");
   return `${HEAD}
 ## Changes that need a restart
 
 Adding or removing \`gateway\` or \`gateway.tunnel\` requires a restart, as does changing these keys:
-${keysWith("restart")}.
+
+${keysWith("restart")}
 
 ## Changes that apply only to new connections
 
 Existing connections are not affected when you change a listener's address or any of these keys:
-${keysWith("later")}.
+
+${keysWith("later")}
 `;
 }
 

@@ -99,7 +99,7 @@ const ACCOUNT = block(
     ),
     jetstream: key(
       jetStream(),
-      "Allows the account to use JetStream on other servers (default: only $G, if there are no other accounts).",
+      "Allows the account to use JetStream on other servers (default: false).",
       CLOSES_NOTHING,
     ),
     limits: key(LIMITS, "Limits of the account and of its connections.", {
@@ -153,7 +153,7 @@ export const AUTHORIZATION = block(
     ),
     timeout: key(
       duration(HANDSHAKE_TIME),
-      "Time limit for a client to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      "Time limit for a client to log in (default: 2s, or tls.timeout + 1s with TLS).",
       { later: true },
     ),
   },

@@ -104,7 +104,7 @@ export const CLUSTER = block(
     ...listenerKeys("routes", {}, 6222),
     advertise: key(
       advertise(),
-      "host or host:port for other servers of the cluster (default: the address that they see).",
+      "Address announced to the cluster's other servers (default: the address that they see this server at).",
       { aliases: ["cluster_advertise"] },
     ),
     no_advertise: key(flag(), "Does not advertise the addresses of the other servers to clients.", {

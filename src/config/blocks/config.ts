@@ -49,7 +49,7 @@ const IDENTITIES = {
   mappings: key(MAPPINGS, "Subject mappings of account $G.", { aliases: ["maps"] }),
   no_auth_user: key(
     text("the name or nkey of a user", "alice"),
-    "User for clients without credentials (default: they are rejected if users are configured).",
+    "User for clients without credentials. Without it, a server that has users rejects such clients.",
     CHECKS_AGAIN,
   ),
   system_account: key(

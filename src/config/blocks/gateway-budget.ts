@@ -13,11 +13,11 @@ const BACKLOGS = 16;
 export const BUDGET = block({
   memory: key(
     size({ min: 16 * MIB, max: TIB }),
-    "Memory for the region's connections and messages (default: 1GB or 16 × max_pending; 128MB with an allow list).",
+    "Memory for the region's connections and messages (default: 1GB; see below).",
   ),
   interest: key(
     size({ min: MIB, max: TIB }),
-    "Memory that its interest may use in a nats-server, about 2KB per subject (default: 8GB; with allow, 512MB).",
+    "Memory for the region's subscriptions in a nats-server, about 2KB each (default: 8GB; see below).",
   ),
 });
 

@@ -21,12 +21,12 @@ const UNSUPPORTED_GATEWAY_AUTHORIZATION: UnsupportedKeys = {
 
 export const REMOTE_AUTHORIZATION = block(
   {
-    user: key(text("a user name", "region-b"), "User name that only this cluster may use.", {
+    user: key(text("a user name", "region-b"), "User name that only this remote cluster may use.", {
       aliases: ["username"],
     }),
     password: key(
       secret("a password in quotes"),
-      "Password of this cluster, in plain text or as a bcrypt hash ($2a$...).",
+      "Password of the remote cluster, in plain text or as a bcrypt hash ($2a$...).",
       { aliases: ["pass"] },
     ),
     ...OTHER_PASSWORD,
@@ -45,7 +45,7 @@ export const AUTHORIZATION = block(
     ...OTHER_PASSWORD,
     timeout: key(
       duration(HANDSHAKE_TIME),
-      "Time limit for a remote gateway to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      "Time limit for a remote gateway to log in (default: 2s, or tls.timeout + 1s with TLS).",
       { later: true },
     ),
   },

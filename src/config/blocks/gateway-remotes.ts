@@ -44,7 +44,7 @@ export const REMOTE = block({
   ),
   tunnel_port: key(
     port(),
-    "Tunnels only: the port on the listen host that local nats-servers connect to in order to reach this region.",
+    "Tunnels only. The local nats-servers connect to this port of the tunnel to reach the region.",
     { touches: "keeps existing connections open" },
   ),
   tls: key(
@@ -54,7 +54,7 @@ export const REMOTE = block({
   ),
   authorization: key(
     REMOTE_AUTHORIZATION,
-    "Login for connections from this cluster, so that no other cluster can use its name.",
+    "Login that the remote cluster must use, so that no other cluster can connect under its name.",
     CHECKS_AGAIN,
   ),
   link: key(GATEWAY_LINK, "Overrides keys of gateway.link for this remote cluster."),

@@ -33,12 +33,12 @@ export const TUNNEL = block({
   ),
   system_account: key(
     name("an account name", "SYS"),
-    "The super-cluster's system account, or its public key in operator mode. Exempt from traffic classes and rules.",
+    "The system account's name, or its public key in operator mode. Rules and traffic classes skip it.",
     { default: "$SYS", restart: true },
   ),
   hosts: key(
     listOrOne(host(), "a list of hosts", "[gw-1.east, gw-2.east]"),
-    "Hosts at which this cluster reaches its tunnels (default: those of this region's entry in gateways).",
+    "Hosts at which the local nats-servers reach the tunnels (default: this region's hosts in gateways).",
     NEXT_DIAL,
   ),
 });

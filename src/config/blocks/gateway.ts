@@ -41,13 +41,13 @@ export const GATEWAY = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster. Required. Sidecars use east/1, or east/* to be numbered by their URL in gateways.",
+      "Name of this cluster, such as east, or of a sidecar in a pair, such as east/1. Required.",
       { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
     ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
     advertise: key(
       advertise(),
-      "host or host:port announced to other clusters (default: the listen address, or a local address for 0.0.0.0).",
+      "Address announced to other clusters (default: the listen address, or a local one if that is 0.0.0.0).",
     ),
     authorization: key(
       AUTHORIZATION,
@@ -81,18 +81,15 @@ export const GATEWAY = block(
     ),
     max_pending: key(
       size(PENDING_RANGE),
-      "Backlog at which senders are paused, at most budget.memory / 4. Tunnels do not pause (default: max_pending).",
+      "Backlog of a link at which a sidecar or box pauses the senders (default: max_pending).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),
-      "Number of unwanted subjects after which a nats-server before 2.9 is switched to interest-only mode; 0: at once.",
+      "Number of unwanted subjects after which an old nats-server is switched to interest-only mode.",
       { default: 0, later: true },
     ),
-    link: key(GATEWAY_LINK, "Priorities, drops, compression and resumption on links to other clusters."),
-    budget: key(
-      BUDGET,
-      "Limits the resources that each region may use on this server. Unlisted regions share their budgets.",
-    ),
+    link: key(GATEWAY_LINK, "Queueing, compression and resumption on links to other clusters."),
+    budget: key(BUDGET, "Limits the resources that each remote region may use on this server."),
     tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: no tunnel).", {
       restart: true,
     }),
@@ -103,7 +100,7 @@ export const GATEWAY = block(
         '[{name: region-b, urls: ["nats://host:7222"]}]',
         ({ name = "" }) => name,
       ),
-      "Regions to connect to. A sidecar named east/1 finds the other sidecar of its region in the entry east.",
+      "Regions to connect to. For a pair of sidecars, also list the pair's own region.",
       { entries: { added: "connects to the region", removed: "closes the connections to the region" } },
     ),
   },

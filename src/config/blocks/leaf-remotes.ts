@@ -105,7 +105,7 @@ type ProxySettings = ValueOf<typeof PROXY>;
 const HUB = {
   url: key(
     listOrOne(leafUrl(), "a list of URLs", '["nats://host:7422"]'),
-    "URL of a hub: nats-leaf://, nats://, tls://, ws:// or wss://. A user without a password is sent as a token.",
+    "URL of a hub. The scheme is nats-leaf://, nats://, tls://, ws:// or wss://.",
   ),
   urls: key(
     listOrOne(leafUrl(), "a list of URLs", '["nats://host:7422"]'),
@@ -118,7 +118,7 @@ const HUB = {
   ),
   remote_account: key(
     name("an account name or public key", "ORDERS"),
-    "The hub's account that the login must belong to. With gateways, the default is the name in account.",
+    "Account that the login must belong to at the hub (default: same as account, if gateway is set).",
   ),
   user: key(text("a user name", "leaf"), "User name for the login at the hub, for URLs without a login.", {
     aliases: ["username"],
@@ -152,13 +152,9 @@ const INTEREST = {
   ),
   deny_imports: key(subjects(), "Subjects that are not accepted from the hub.", { aliases: ["deny_import"] }),
   deny_exports: key(subjects(), "Subjects that are not sent to the hub.", { aliases: ["deny_export"] }),
-  hub: key(
-    flag(),
-    "Acts as the hub, although this server solicits. Each server of the other cluster then needs its own remote.",
-    {
-      default: false,
-    },
-  ),
+  hub: key(flag(), "Makes this server the hub of the link, although it opens the connection.", {
+    default: false,
+  }),
   isolate_leafnode_interest: key(
     flag(),
     "Does not send interest or messages from other leaf nodes to this hub.",
@@ -169,7 +165,7 @@ const INTEREST = {
   ),
   request_isolation: key(
     flag(),
-    "Asks the hub not to advertise the interest of its other leaf nodes. Not for a server with a standby.",
+    "Asks the hub not to advertise the interest of its other leaf nodes. Unsafe in a pair of sidecars.",
     { default: false },
   ),
 };

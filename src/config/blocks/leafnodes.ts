@@ -77,7 +77,7 @@ const LEAF_TLS = block(
     ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
-      "Starts TLS before INFO. With a duration or auto (50ms), sends INFO if the peer has not started TLS by then.",
+      "Starts TLS before INFO. A duration (auto is 50ms) waits that long for TLS, and then sends INFO.",
       { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },
@@ -122,7 +122,7 @@ const AUTHORIZATION = block(
     ),
     timeout: key(
       duration(HANDSHAKE_TIME),
-      "Time limit for a leaf node to log in (default: 2s, with TLS tls.timeout plus 1s).",
+      "Time limit for a leaf node to log in (default: 2s, or tls.timeout + 1s with TLS).",
       { later: true },
     ),
   },
@@ -158,7 +158,7 @@ const LISTENER = {
   ),
   isolate_leafnode_interest: key(
     flag(),
-    "Does not send interest or messages from other leaf nodes to accepted leaf nodes.",
+    "Hides the interest and messages of other leaf nodes from each accepted leaf node.",
     { default: false, aliases: ["isolate"], later: true },
   ),
 };
@@ -176,7 +176,7 @@ export const LEAFNODES = block(
       "Time limit for the connection to a hub. A remote can have its own dial_timeout.",
       { default: "1s", touches: "reconnects to all hubs" },
     ),
-    ...pingKeys("a leaf node link", "15s at a single sidecar"),
+    ...pingKeys("a leaf node link", "15s on an unpaired sidecar"),
     write_deadline: key(
       duration(WAIT_RANGE),
       "Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).",
@@ -185,10 +185,10 @@ export const LEAFNODES = block(
       size(PENDING_RANGE),
       "Backlog of a leaf node or hub at which senders are paused (default: max_pending).",
     ),
-    link: key(LEAF_LINK, "Priorities, drops, compression and resumption on links to leaf nodes and hubs."),
+    link: key(LEAF_LINK, "Queueing, compression and resumption on links to leaf nodes and hubs."),
     remotes: key(
       list(REMOTE, "a list of hubs", '[{urls: ["nats://host:7422"]}]', hubName),
-      "Hubs that this server connects to as a leaf node. Each entry connects one account, or a folder of them.",
+      "Hubs that this server connects to as a leaf node. An entry usually connects one account.",
       {
         touches: "reconnects to the hub",
         entries: { added: "connects to the hub", removed: "closes the connection to the hub" },
@@ -196,7 +196,7 @@ export const LEAFNODES = block(
     ),
     cluster_has_no_imports: key(
       flag(),
-      "Declares that no account in a sidecar's cluster has imports, so no remote with inspect is needed.",
+      "Declares that no account in the sidecar's cluster has imports. You then need no inspect remote.",
       { default: false },
     ),
   },

@@ -51,7 +51,7 @@ function trafficClass<const K extends object>(more: K) {
     ),
     max_pending: key(
       size(PENDING),
-      "Size above which a message or request in this traffic class is dropped (default: no additional limit).",
+      "Backlog of this traffic class above which its messages are dropped (default: no additional limit).",
     ),
     drop: key(drops(), "Which messages are dropped when max_pending is exceeded: oldest or newest.", {
       default: "oldest",
@@ -76,7 +76,7 @@ const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
   size(RATE),
-  "Maximum bytes per second sent on a connection, or by all of a region's tunnels. Linux only (default: no limit).",
+  "Maximum bytes per second sent on a link, after compression. Linux only (default: no limit).",
 );
 
 const PRICE_MAX = 1_000_000;
@@ -123,10 +123,7 @@ const RESUME = block({
 
 /** These keys take effect only if both ends of the link run Isthmus. */
 const RESUMABLE_KEYS = {
-  compression: key(
-    compression(),
-    "Compression between Isthmus servers. auto enables it if the round trip exceeds 5 ms or price_per_gb is set.",
-  ),
+  compression: key(compression(), "Compression between two Isthmus servers (default: auto)."),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
     "Resumable links: two Isthmus servers reconnect without losing messages.",
@@ -157,7 +154,7 @@ export const GATEWAY_LINK = block({
   ),
   fair_queue: key(
     flag(),
-    "If false, sends in order and ignores classes and weights (default: true, except with an untested nats-server).",
+    "If false, messages leave in order, and traffic classes and weights are ignored (default: true).",
   ),
   ...RESUMABLE_KEYS,
   price_per_gb: key(

@@ -14,9 +14,13 @@ function logFormat() {
 export const LOGGING = {
   debug: key(flag(), "Logs debug messages.", { default: false }),
   trace: key(flag(), "Logs every received protocol line, without payloads. Slow.", { default: false }),
-  trace_verbose: key(flag(), "The same as trace, which always includes the system account.", {
-    default: false,
-  }),
+  trace_verbose: key(
+    flag(),
+    "Has the same effect as trace, because trace already includes the system account.",
+    {
+      default: false,
+    },
+  ),
   logtime: key(flag(), "Adds the time to each log line.", { default: true }),
   log_format: key(logFormat(), "text (nats-server's format) or json (one object per line).", {
     default: "text",

@@ -10,7 +10,7 @@ export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
   http_port: key(
     port(),
-    "Port for monitoring over HTTP, on the same host as clients. An alternative to http.",
+    "Port for monitoring over HTTP, on the client listener's host. An alternative to http.",
     {
       aliases: ["monitor_port"],
     },
@@ -18,7 +18,7 @@ export const MONITORING = {
   https: key(listen(), "host:port for monitoring over HTTPS, with the certificate of tls (default: none)."),
   https_port: key(
     port(),
-    "Port for monitoring over HTTPS, on the same host as clients. An alternative to https.",
+    "Port for monitoring over HTTPS, on the client listener's host. An alternative to https.",
   ),
   http_base_path: key(text("a path", "/nats"), "Base path of the monitoring endpoints.", { default: "/" }),
 };

@@ -71,7 +71,7 @@ export const OPERATOR_KEYS = {
   }),
   default_sentinel: key(
     text("the JWT of a user", '"eyJ..."'),
-    "Bearer JWT for clients that connect without a JWT (default: they are rejected).",
+    "Bearer JWT for clients that connect without a JWT. Without it, such clients are rejected.",
   ),
   resolver: key(
     RESOLVER,
@@ -85,7 +85,7 @@ export const OPERATOR_KEYS = {
   ),
   resolver_preload: key(
     PRELOAD,
-    "Account JWTs by public key. A directory resolver keeps the newer of two versions.",
+    "Account JWTs by public key. If resolver.dir also has an account, the newer JWT is used.",
     CHECKS_AGAIN,
   ),
   resolver_pinned_accounts: key(

@@ -52,9 +52,13 @@ export const PERMISSIONS = block({
     'Subjects the user may subscribe to, or a leaf node may receive. "orders.> workers" names a queue group.',
     { aliases: ["sub", "export"] },
   ),
-  allow_responses: key(RESPONSES, "Allows replies to received requests. Other messages need publish.allow.", {
-    aliases: ["allow_response", "publish_allow_responses"],
-  }),
+  allow_responses: key(
+    RESPONSES,
+    "Lets the user reply to requests. The user may then publish only replies and what publish.allow lists.",
+    {
+      aliases: ["allow_response", "publish_allow_responses"],
+    },
+  ),
 });
 
 export type PermissionsSettings = ValueOf<typeof PERMISSIONS>;

@@ -25,7 +25,7 @@ const LAME_DUCK_MILLIS_MIN = 30_000;
 export const PROCESS = {
   admin: key(
     socketPath(),
-    "Unix socket for commands (default: none). auto: /run/isthmus/admin.sock if possible, else ~/.isthmus.sock.",
+    "Unix socket through which commands such as isthmus reload reach the server (default: none).",
     { restart: true },
   ),
   fast_path: key(
@@ -38,17 +38,17 @@ export const PROCESS = {
   ),
   count_traffic: key(
     flag(),
-    "Counts the traffic between regions by subject, for isthmus traffic and plan. Payloads are never stored.",
+    "Counts inter-region traffic by subject, for isthmus traffic and isthmus plan. Stores no payloads.",
     { default: true, restart: true },
   ),
   max_backlog: key(
     size({ min: 1024 ** 2, max: 64 * 1024 ** 3 }),
-    "Memory for messages queued on slow links. When one link uses 80% of it, senders are paused or lose messages.",
+    "Memory for the queued messages of all congested links together.",
     { default: `${BACKLOG_BYTES_MAX / 1024 ** 2}MB` },
   ),
   max_match_cost: key(
     count("units", { min: 1024, max: 2 ** 30 }),
-    "Limits the wildcard patterns and queue groups tested per message. One region may use half of the limit.",
+    "Limits the work of matching one message against an account's subscriptions.",
     { default: "32Ki" },
   ),
   pid_file: key(text("a file name", "isthmus.pid"), "File for the process id.", { aliases: ["pidfile"] }),
@@ -58,7 +58,7 @@ export const PROCESS = {
   ),
   state_dir: key(
     text("a folder", "/var/lib/isthmus"),
-    "Directory that stores loss and traffic totals (default: $STATE_DIRECTORY, or that of a tunnel's --write file).",
+    "Directory that keeps the totals of losses and traffic across restarts (default: $STATE_DIRECTORY).",
     { restart: true },
   ),
   lame_duck_duration: key(

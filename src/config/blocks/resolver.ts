@@ -64,7 +64,7 @@ const DAY_MILLIS = 86_400_000;
 const DIRECTORY = block({
   type: key(
     resolverType(),
-    "full: stores all accounts; cache: stores accounts in use; memory: same as MEMORY.",
+    "full stores all accounts, and cache stores those in use. memory is the same as resolver: MEMORY.",
     { restart: true },
   ),
   dir: key(
@@ -79,7 +79,7 @@ const DIRECTORY = block({
   ),
   hard_delete: key(
     flag(),
-    "Deletes the file of a deleted account (default: false, renames it to .jwt.deleted).",
+    "Removes a deleted account's file instead of renaming it to .jwt.deleted (default: false).",
     { restart: true },
   ),
   interval: key(
@@ -89,7 +89,7 @@ const DIRECTORY = block({
   ),
   limit: key(
     count("accounts", { min: 0, max: STORED_ACCOUNTS_MAX }),
-    "Maximum number of stored accounts (default: no limit, with type cache 1000).",
+    "Maximum number of stored accounts (default: 1000 for type cache, otherwise no limit).",
     { restart: true },
   ),
   ttl: key(

@@ -154,7 +154,7 @@ export const GATEWAY_TLS = block(
     ),
     verify_cert_and_check_known_urls: key(
       flag(),
-      "Requires that the remote's certificate contains a host or IP address of its URLs in `gateways`.",
+      "Requires that a remote's certificate names one of the hosts listed for that remote in `gateways`.",
       { default: false },
     ),
   },
@@ -230,7 +230,7 @@ export const CLIENT_TLS = block(
     ...HANDSHAKE_RATE_KEYS,
     handshake_first: key(
       handshakeFirst(),
-      "Starts TLS before INFO. With a duration or auto (50ms), sends INFO if the client has not started TLS by then.",
+      "Starts TLS before INFO. A duration (auto is 50ms) waits that long for TLS, and then sends INFO.",
       { default: false, ...HANDSHAKE_FIRST_ALIASES },
     ),
   },

@@ -55,7 +55,10 @@ function weight() {
 
 const EXPORT = block(
   {
-    stream: key(subject(), "Subjects whose messages other accounts may import. Either stream or service."),
+    stream: key(
+      subject(),
+      "Subjects whose messages other accounts may import. Set either stream or service.",
+    ),
     service: key(subject(), "Subjects on which this account answers requests from other accounts."),
     accounts: key(
       list(name("an account name", "SALES"), "a list of account names", "[SALES]"),
@@ -86,7 +89,7 @@ const SOURCE = block({
 
 const IMPORT = block(
   {
-    stream: key(SOURCE, "Imports messages from another account. Either stream or service."),
+    stream: key(SOURCE, "Imports messages from another account. Set either stream or service."),
     service: key(SOURCE, "Imports a service: the other account answers the requests."),
     prefix: key(
       text("a subject without wildcards", "orders"),

@@ -29,7 +29,7 @@ const PROCESS = {
   isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz gives the reason."),
   isthmus_problems: gauge(
     "region kind severity",
-    "Problems in `isthmus status`: a tunnel's own, or all that a sidecar knows. `critical`: messages do not cross.",
+    "Problems that `isthmus status` reports. The severity is `critical` if messages do not cross.",
   ),
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
   isthmus_lost_messages: gauge(
@@ -51,7 +51,7 @@ const PROCESS = {
     "1 if the last reload failed, so that an older configuration is in use.",
   ),
   isthmus_resident_memory_bytes: gauge("", "Resident memory of the process."),
-  isthmus_cpu_ratio: gauge("", "CPU usage as a share of one core, over at least the last second."),
+  isthmus_cpu_ratio: gauge("", "CPU usage as a share of one core, averaged over a second or more."),
   isthmus_certificate_not_after_seconds: gauge(
     "listener",
     "Expiry time of a listener's certificate, as Unix time.",
@@ -66,12 +66,9 @@ const PROCESS = {
   isthmus_connections_opened_total: counter("", "Connections opened since the start, of all kinds."),
   isthmus_connections_refused_total: counter(
     "listener",
-    "Connections closed because of connection_rate or missing file descriptors.",
+    "New connections refused because they exceeded connection_rate, or no file descriptor was free.",
   ),
-  isthmus_connections_closed_total: counter(
-    "kind reason",
-    "Closed connections by reason, see docs/how-to/troubleshooting.md.",
-  ),
+  isthmus_connections_closed_total: counter("kind reason", "Closed connections, by reason."),
   isthmus_slow_consumers_total: counter("kind", "Connections closed because they read too slowly."),
   isthmus_stale_connections_total: counter("kind", "Connections closed because PINGs were not answered."),
   isthmus_subscriptions: gauge("", "Subscriptions of clients and leaf nodes."),
@@ -79,11 +76,11 @@ const PROCESS = {
   isthmus_payload_bytes_total: counter("direction", "Payload bytes of the messages, including headers."),
   isthmus_routed_messages_total: counter(
     "path",
-    "Received messages by the path that routed them: fast, or slow, which takes several times the CPU.",
+    "Received messages, by routing path. The `slow` path takes several times the CPU of the `fast` one.",
   ),
   isthmus_dropped_messages_total: counter(
     "kind cause",
-    "Dropped messages: a slow or closed connection (egress_full), too large (payload_too_large) or not permitted (permission).",
+    "Dropped messages, by cause: egress_full (a slow or closed connection), payload_too_large or permission.",
   ),
   isthmus_lost_bytes_total: counter(
     "",
@@ -91,7 +88,7 @@ const PROCESS = {
   ),
   isthmus_metrics_left_out: gauge(
     "what",
-    "Gateways, gateway accounts or leaf nodes without series in this scrape, because there are too many.",
+    "Gateways, accounts or leaf nodes that this scrape omits because there are too many.",
   ),
 } as const;
 
@@ -107,7 +104,7 @@ const REGIONS = {
   isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
   isthmus_region_changes_total: counter(
     "region reason",
-    "Changes of the active server: planned (yield, stop, reload) or not (gone, silent, degraded, conflict).",
+    "Failovers, either planned (yield, stop, reload) or unplanned (gone, silent, degraded, conflict).",
   ),
 } as const;
 
@@ -128,7 +125,7 @@ const GATEWAYS = {
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
   isthmus_gateway_closed_total: counter(
     "gateway region direction reason",
-    "Connections closed after their handshake, by reason, see docs/how-to/troubleshooting.md.",
+    "Connections closed after their handshake, by reason.",
   ),
   isthmus_gateway_rtt_seconds: gauge(LINK, "Last measured round-trip time; 0 before the first measurement."),
   isthmus_gateway_pending_bytes: gauge(LINK, "Bytes in the send buffer."),
@@ -149,7 +146,7 @@ const GATEWAYS = {
   isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of the messages, including headers."),
   isthmus_gateway_dropped_messages_total: counter(
     "gateway region direction cause",
-    "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
+    "Messages dropped despite the receiver's interest. With cause `unconfirmed`, they may have arrived.",
   ),
   isthmus_gateway_traffic_class_pending_bytes: gauge(
     "gateway region traffic_class",
@@ -168,7 +165,7 @@ const GATEWAYS = {
 const TUNNELS = {
   isthmus_tunnel_info: gauge(
     "region server host",
-    "Always 1. `host` is `shared` if the tunnel runs on the host of the nats-server `server`, else `own`.",
+    "Always 1. `host` is `shared` if the tunnel runs on the same host as its nats-server, else `own`.",
   ),
   isthmus_tunnel_bypassed: gauge(
     "region server",
@@ -176,7 +173,7 @@ const TUNNELS = {
   ),
   isthmus_link_deliveries: gauge(
     "from to state hop",
-    "Connections whose messages arrive `in time`, are `late` or have `stopped`, with the hop at fault.",
+    "Connections by `state`: `in time`, `late` or `stopped`. `hop` is where messages are held up.",
   ),
   isthmus_link_delay_seconds: gauge(
     "from to",
@@ -194,7 +191,7 @@ const TUNNELS = {
   isthmus_link_plain_bytes_total: counter("from to", "Bytes sent, before compression."),
   isthmus_link_month_wire_bytes: gauge(
     "from to month",
-    "Bytes on the wire in this month (UTC), across restarts.",
+    "Bytes on the wire in this month (UTC). The total survives a restart.",
   ),
   isthmus_link_month_saved_bytes: gauge("from to month", "Bytes that compression has saved in this month."),
   isthmus_link_month_cost: gauge(
@@ -204,15 +201,15 @@ const TUNNELS = {
   isthmus_link_month_saved_cost: gauge("from to month", "Cost that compression has saved in this month."),
   isthmus_link_lost_messages_total: counter(
     "from to",
-    "Messages that certainly did not arrive, across restarts. `to` is empty if no single link lost them.",
+    "Messages that certainly did not arrive. `to` is empty if the loss does not belong to one link.",
   ),
   isthmus_link_unconfirmed_messages_total: counter(
     "from to",
-    "Messages that were sent but never confirmed, across restarts. They may have arrived.",
+    "Messages that were sent but never confirmed. They may have arrived.",
   ),
   isthmus_link_unknown_loss_incidents_total: counter(
     "from to",
-    "Incidents in which an unknown number of messages may have been lost, across restarts.",
+    "Incidents in which an unknown number of messages may have been lost.",
   ),
 } as const;
 
@@ -227,7 +224,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_suppressed_messages_total: counter(
     GATEWAY_ACCOUNT,
-    "Outbound: messages not sent because of no interest. Inbound: received messages without interest here.",
+    "Messages that no subscriber wanted. Outbound ones were not sent, and inbound ones were discarded.",
   ),
   isthmus_gateway_account_sent_wire_bytes_total: counter(
     "gateway region account",
@@ -235,11 +232,11 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_refused_messages_total: counter(
     `${GATEWAY_ACCOUNT} rule`,
-    "Messages denied by a rule of this server. The label has the rule's key in the configuration.",
+    "Messages denied by a rule of this server. `rule` is the rule's configuration key.",
   ),
   isthmus_gateway_account_refused_queue_messages_total: counter(
     GATEWAY_ACCOUNT,
-    "Messages that a tunnel denied after a queue group was chosen. No other member receives them.",
+    "Messages for a queue group that a tunnel's rule denied. No other member of the group receives them.",
   ),
   isthmus_gateway_account_refused_interest_total: counter(
     "gateway region account",
@@ -251,7 +248,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_transitions_total: counter(
     `${GATEWAY_ACCOUNT} cause`,
-    "Started switches to interest-only mode, by cause.",
+    "Switches to interest-only mode that have begun, by cause.",
   ),
   isthmus_gateway_account_transition_seconds_total: counter(
     GATEWAY_ACCOUNT,
@@ -259,17 +256,23 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_interest: gauge(
     "gateway region account kind",
-    "Subjects with interest in the remote cluster, without and with queue group.",
+    "Subjects with interest in the remote cluster. `kind` is `queue` for queue groups, else `plain`.",
   ),
   isthmus_gateway_account_muted_subjects: gauge(
     GATEWAY_ACCOUNT,
-    "Subjects reported without interest, in optimistic mode.",
+    "Subjects that the receiving side has rejected in optimistic mode, because it has no interest.",
   ),
 } as const;
 
 const LEAFS = {
-  isthmus_leaf_links: gauge(LEAF, "Connected links. role is the role of this server, hub or spoke."),
-  isthmus_leaf_rtt_seconds: gauge(LEAF, "Last measured round-trip time; of several links, the longest."),
+  isthmus_leaf_links: gauge(
+    LEAF,
+    "Connected links. `role` says whether this server is the hub or the spoke.",
+  ),
+  isthmus_leaf_rtt_seconds: gauge(
+    LEAF,
+    "Last measured round-trip time. If there are several links, this is the longest.",
+  ),
   isthmus_leaf_pending_bytes: gauge(LEAF, "Bytes in the send buffer."),
   isthmus_leaf_pending_age_seconds: gauge(
     LEAF,
@@ -284,11 +287,11 @@ const LEAFS = {
   isthmus_leaf_sent_wire_bytes_total: counter(LEAF, "Bytes written to the connection, including TLS."),
   isthmus_leaf_compression_bytes_total: counter(
     `${LEAF} direction side`,
-    "Bytes on compressed links: plain before compression, wire after compression.",
+    "Bytes on compressed links. `side` is `plain` before compression and `wire` after it.",
   ),
   isthmus_leaf_dropped_messages_total: counter(
     `${LEAF} cause`,
-    "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
+    "Messages dropped despite the receiver's interest. With cause `unconfirmed`, they may have arrived.",
   ),
   isthmus_leaf_traffic_class_pending_bytes: gauge(
     `${LEAF} traffic_class`,
@@ -303,10 +306,7 @@ const LEAFS = {
     "Messages dropped while queued for a slow link.",
   ),
   isthmus_leaf_refused_messages_total: counter(LEAF, "Received messages that permissions denied."),
-  isthmus_leaf_closed_total: counter(
-    `${LEAF} reason`,
-    "Links closed after their handshake, by reason, see docs/how-to/troubleshooting.md.",
-  ),
+  isthmus_leaf_closed_total: counter(`${LEAF} reason`, "Links closed after their handshake, by reason."),
   isthmus_leaf_remote_up: gauge(
     LEAF_REMOTE,
     "1 while the link of this entry in remotes is connected, else 0.",
@@ -325,7 +325,7 @@ const LEAFS = {
 const ROUTES = {
   isthmus_route_compression_bytes_total: counter(
     "server direction side",
-    "Bytes on compressed routes to each other server: plain before compression, wire after compression.",
+    "Bytes on compressed routes. `side` is `plain` before compression and `wire` after it.",
   ),
 } as const;
 
