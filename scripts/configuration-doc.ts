@@ -56,7 +56,7 @@ for a name that you choose.
 const TLS_TITLE = "TLS keys";
 
 const TLS_INTRODUCTION = `Every \`tls\` block takes these keys, unless its own section says otherwise.
-Gateways and routes use the same certificate for incoming and outgoing connections.`;
+A gateway or a route uses one certificate for both its incoming and its outgoing connections.`;
 
 /** The keys that most tls blocks share. This block exists only on the page. */
 const TLS: Block = {
