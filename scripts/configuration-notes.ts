@@ -6,7 +6,8 @@ export const NOTES: Readonly<Record<string, string>> = {
 - Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then looks in the entry
   \`east\` of \`gateways\` for the URL that matches its certificate. The first URL is \`east/1\`, and the
   second is \`east/2\`.
-- \`max_pending\` is capped at a quarter of \`budget.memory\`. A tunnel does not pause senders.
+- \`max_pending\` is capped at a quarter of \`budget.memory\`. A tunnel pauses its nats-server only at
+  \`max_backlog\`.
 - \`interest_only_threshold\` applies to nats-servers before 2.9, which start in optimistic mode. With 0,
   Isthmus switches them to interest-only mode as soon as they connect.
 `,

@@ -131,9 +131,18 @@ test("every document that the program names exists", () => {
   expect(missing).toEqual([]);
 });
 
+test("every test that features.md links to exists under the title that is given", () => {
+  const page = read("docs/reference/features.md");
+  const links = [...page.matchAll(/\]\(\.\.\/\.\.\/(test\/[^ )]+)(?: "([^"]+)")?\)/g)];
+  expect(links.length).toBeGreaterThan(40);
+  const missing = links.filter(([, file, title]) => !title || !read(file!).includes(`"${title}"`));
+  expect(missing.map(([, file, title]) => `${file}: ${title}`)).toEqual([]);
+});
+
 test("all links between the pages are valid", () => {
+  const link = /\]\((?!https?:)([^)#]*?)(?:#([^)]*?))?(?: "[^"]*")?\)/g;
   for (const page of PAGES) {
-    for (const [, target, anchor] of read(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)) {
+    for (const [, target, anchor] of read(page).matchAll(link)) {
       const path = target === "" ? page : join(dirname(page), target!);
       expect([page, target, existsSync(join(ROOT, path))]).toEqual([page, target, true]);
       if (anchor === undefined || !path.endsWith(".md")) continue;
