@@ -3,11 +3,12 @@
 /** The text that follows a table, by the block's path or the chapter's title. */
 export const NOTES: Readonly<Record<string, string>> = {
   gateway: `
-- Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then looks in the entry
-  \`east\` of \`gateways\` for the URL that matches its certificate. The first URL is \`east/1\`, and the
-  second is \`east/2\`.
-- \`max_pending\` is capped at a quarter of \`budget.memory\`. A tunnel pauses its nats-server only at
-  \`max_backlog\`.
+- Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then finds its own name
+  by comparing its certificate with the URLs that \`gateways\` lists for \`east\`. The sidecar that matches the
+  first URL becomes \`east/1\`, and the other one becomes \`east/2\`.
+- \`max_pending\` is capped at a quarter of \`budget.memory\`.
+- In a tunnel, the top-level key [\`max_backlog\`](#key-max_backlog) decides when the nats-server is paused,
+  and \`max_pending\` does not.
 - \`interest_only_threshold\` applies to nats-servers before 2.9, which start in optimistic mode. With 0,
   Isthmus switches them to interest-only mode as soon as they connect.
 `,

@@ -32,7 +32,7 @@ for (const [i, region] of cluster.regions.entries()) {
 }
 await Bun.sleep(WARM_MILLIS);
 await using browser = await launchBrowser();
-const options = { viewport: { width: 1_200, height: 910 }, reducedMotion: "reduce" } as const;
+const options = { viewport: { width: 1_200, height: 960 }, reducedMotion: "reduce" } as const;
 const { page } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`, options);
 await untilShown(page, ".health", /^No problems$/);
 await page.screenshot({ path: join(REPO_ROOT, "docs/images/super-cluster-light.png") });
