@@ -597,6 +597,36 @@ describe("the interest that consumers deliver to", () => {
     expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));
   });
 
+  test("is withdrawn once a frozen server would have blocked a gateway for its write deadline", () => {
+    const { world, withdrawn } = withConsumers(new Failing({ tunnels: "none" }));
+    world.cause("freeze", 28_000);
+    // About 1 MB, which fills the socket buffers of a connection with light traffic.
+    world.publish(2_000, 5_000);
+    world.pass(18_000);
+    expect(withdrawn()).toEqual([]);
+    world.pass(5_000);
+    expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));
+    world.pass(5_000);
+    expect([withdrawn(), world.history("moved"), world.dialer.isClosed]).toEqual([[], [], false]);
+  });
+
+  test("stays while one large message delays the heartbeats on a congested link", () => {
+    const { world } = withConsumers(new Failing({ tunnels: "none", rate: 20 }));
+    world.dialer.send(message("APP 0", 900_000) + message("APP 1", 900_000));
+    world.pass(60_000);
+    expect(world.dialer.got("RS-")).toEqual([]);
+  });
+
+  test("stays if only an early close could withdraw it from a frozen server", () => {
+    const old = new Failing({ tunnels: "none" });
+    for (const server of old.west.servers) server.quirks = { iom: false };
+    const { world } = withConsumers(old);
+    world.cause("freeze", 28_000);
+    world.publish(2_000, 5_000);
+    world.pass(28_000);
+    expect([world.dialer.got("RS-"), world.dialer.isClosed]).toEqual([[], false]);
+  });
+
   test("ends with the connection if the remote server is too old to list its interest", () => {
     const old = new Failing();
     for (const server of old.west.servers) server.quirks = { iom: false };

@@ -190,8 +190,7 @@ export class TunnelFailover implements SocketFailover {
     else if (state === "Connected") {
       this.#failedAt = NEVER;
       this.#plainGateway.connected();
-      this.#isUnreachable = false;
-      this.relay.interest.setReachable();
+      this.#resumeConsumers();
       if (this.#hasPeerStopped) this.on("stopped", now);
       else if (this.#isPeerLeaving) this.on("leaving", now);
     }
@@ -368,9 +367,17 @@ export class TunnelFailover implements SocketFailover {
     if (!this.relay.interest.setUnreachable()) this.giveUp();
   }
 
-  /** Closes the connection because there is no other way to stop the consumers. */
+  #resumeConsumers(): void {
+    this.#isUnreachable = false;
+    this.relay.interest.setReachable();
+  }
+
+  /** Closes the connection because there is no other way to stop the consumers. It waits until a plain
+   *  gateway would certainly have closed, because an earlier close could reorder messages. */
   giveUp(): void {
-    if (this.session.closing === null) this.#close(`consumers cannot be paused: ${this.relay.interest.gap}`);
+    const { session, relay } = this;
+    if (session.core.now() < this.#plainGateway.closesAt) this.#resumeConsumers();
+    else if (session.closing === null) this.#close(`consumers cannot be paused: ${relay.interest.gap}`);
   }
 
   /** Called when an attempt to resume the link has failed. `refusal` is the peer's error if retrying is
@@ -405,9 +412,12 @@ export class TunnelFailover implements SocketFailover {
     return Math.min(ownDeadline, this.#search?.deadline ?? NEVER);
   }
 
-  /** When JetStream consumers must be paused, or NEVER if they already are. */
+  /** When JetStream consumers must be paused, or NEVER if they already are. If only closing the connection
+   *  can pause them, the later estimate applies; see giveUp(). */
   get #unreachableAt(): Millis {
-    return this.#isUnreachable ? NEVER : this.#plainGateway.closesAt;
+    if (this.#isUnreachable) return NEVER;
+    const { closesAt, probablyClosesAt } = this.#plainGateway;
+    return this.relay.interest.gap === null ? Math.min(closesAt, probablyClosesAt) : closesAt;
   }
 
   /** When the current state's time limit expires, or NEVER if it has none. */
@@ -437,12 +447,19 @@ export class TunnelFailover implements SocketFailover {
 
   tick(now: Millis): void {
     if (this.isRedialingPeer) this.#plainGateway.silent(now);
+    if (this.isSuspect || this.isServerAtFault) this.#plainGateway.unread(this.sent.unconfirmedBytes, now);
+    else this.#plainGateway.reads();
     if (now >= this.#unreachableAt) this.#stopConsumers();
     if (now >= this.#lateAt) this.on("Late", now);
     else if (now >= this.#silentAt) this.on("Silent", now);
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
-      this.relay.toAcceptor.sendHeartbeat(this.sent.mark(), now);
+      const confirm = this.sent.mark();
+      this.relay.toAcceptor.sendHeartbeat(() => {
+        confirm();
+        this.#plainGateway.reads();
+        if (this.#plainGateway.closesAt === NEVER) this.#resumeConsumers();
+      }, now);
       // Ping the local nats-server too. Normally only its oldest working connection does so. A connection
       // with a backlog always does, because backpressure may be holding the server up.
       if (this.connection.isOldestWorking || this.queue.bytes > 0)

@@ -30,6 +30,12 @@ export class SentMessages {
     private readonly queue: FlowQueue,
   ) {}
 
+  /** The bytes that are queued or sent, and that no PONG has confirmed. */
+  get unconfirmedBytes(): number {
+    const { egress } = this.session;
+    return egress.pendingBytes + egress.sentBytes - this.#confirmedBytes;
+  }
+
   /** Call it just before a PING is written. Returns a function to call when the PONG arrives, which confirms
    *  the messages sent so far. */
   mark(): () => void {
