@@ -4,10 +4,10 @@
 export const NOTES: Readonly<Record<string, string>> = {
   gateway: `
 - Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then finds its own name
-  by comparing its certificate with the URLs that \`gateways\` lists for \`east\`. The sidecar that matches the
-  first URL becomes \`east/1\`, and the other one becomes \`east/2\`.
+  by comparing its certificate with the URLs that \`gateways\` lists for \`east\`. The sidecar that matches
+  the first URL becomes \`east/1\`, and the other one becomes \`east/2\`.
 - \`max_pending\` is capped at a quarter of \`budget.memory\`.
-- In a tunnel, the top-level key [\`max_backlog\`](#key-max_backlog) decides when the nats-server is paused,
+- In a tunnel, the top-level key [\`max_backlog\`](#the-process) decides when the nats-server is paused,
   and \`max_pending\` does not.
 - \`interest_only_threshold\` applies to nats-servers before 2.9, which start in optimistic mode. With 0,
   Isthmus switches them to interest-only mode as soon as they connect.
