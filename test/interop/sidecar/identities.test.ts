@@ -173,16 +173,13 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     );
     await problemAt(standby, "account differs", "SHOP", `${accounts.OTHER.id} at west/1`);
     expect(await reasonOf("west/1", "account unmatched", "SHOP")).toBeUndefined();
-    const explained = await isthmus(
-      "explain",
-      "SHOP",
-      "a",
-      "--from",
-      "leaf",
-      "--admin",
-      pathOf(standby, ".sock"),
+    // Until west sends its next report, the explanation rests on the one from just after its restart.
+    const explain = ["explain", "SHOP", "a", "--from", "leaf", "--admin", pathOf(standby, ".sock")];
+    await until(
+      "the explanation names the cause",
+      async () => (await isthmus(...explain)).out.includes("this name refers to a different account"),
+      WITHIN_MILLIS,
     );
-    expect(explained.out).toContain("this name refers to a different account");
   });
 
   test("the account crosses when the file is corrected, and no other account notices", async () => {
