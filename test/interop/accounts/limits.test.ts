@@ -166,6 +166,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     });
     const hub = world.member("HUB");
     await until("one of them is refused", () => /maximum account active connections/i.test(hub.log));
+    await until("the other is listed", async () => (await leafs(hub)).length > 0);
     expect((await leafs(hub)).length).toBe(1);
     await comes("a");
   });

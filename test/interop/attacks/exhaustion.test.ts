@@ -111,6 +111,7 @@ const ATTACKS: readonly Attack[] = [
     async bound(server) {
       expect(server.readings().descriptors).toBeLessThan(250);
       expect(await server.varz()).toMatchObject({ refused_connections: { client: expect.any(Number) } });
+      await until("the refusal is logged", () => server.process.log.includes("file descriptors"));
       expect(server.process.log.match(/file descriptors/g)).toHaveLength(1);
     },
   },

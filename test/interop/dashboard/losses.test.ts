@@ -105,8 +105,13 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
       return all.every((each) => each.length === 1 && each[0]!.end === loss.end);
     };
     await until("all servers have the record", agree, WAIT_MILLIS);
-    const ofWest = (await lossesAt("west/1")).find(({ region }) => region === "west");
-    expect(ofWest).toMatchObject({ about: "east", causes: expect.arrayContaining(["disconnect", "closed"]) });
+    const hasOwnRecord = async () => {
+      const ofWest = (await lossesAt("west/1")).find(({ region }) => region === "west");
+      const causes = expect.arrayContaining(["disconnect", "closed"]);
+      expect(ofWest).toMatchObject({ about: "east", causes });
+      return true;
+    };
+    await until("west has its own record", hasOwnRecord, WAIT_MILLIS);
     expect(loss).toMatchObject({ uncounted: true, reported: false });
     // The servers' own events in the system account are lost too, if one is sent during the cut.
     expect(loss.accounts.filter((account) => account !== "SYS")).toEqual(["APP"]);

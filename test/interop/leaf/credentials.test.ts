@@ -167,6 +167,7 @@ acrossLeafs((pair) => {
     await until("one is refused", () => refused().length > 0);
     expect(errorsTo(world, refused()[0]!)[0]).toBe("-ERR 'maximum account active connections exceeded'");
     expect(refused().length).toBe(1);
+    await until("the other is listed", async () => (await leafs(world!.member("HUB"))).length > 0);
     expect((await leafs(world.member("HUB"))).length).toBe(1);
   });
 });

@@ -67,10 +67,11 @@ describeWith("a cluster linked to two regions", ["isthmus", "2.15"], () => {
     expect(await reported("A")).toEqual([`C1: ${error} "B"`]);
     expect(await reported("B")).toEqual([`C2: ${error} "A"`]);
     const said = 'Account "$G" has links to one cluster, "C", here and in region';
+    await until("both log it", () => ["A", "B"].every((name) => world.member(name).log.includes(said)));
     expect(world.member("A").log.split(`${said} "B"`)).toHaveLength(2);
     expect(world.member("B").log.split(`${said} "A"`)).toHaveLength(2);
     await world.member("C2").stop();
     await until("A reports nothing", async () => (await reported("A")).length === 0);
-    expect(await reported("B")).toEqual([]);
+    await until("B reports nothing", async () => (await reported("B")).length === 0);
   });
 });

@@ -92,8 +92,11 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
       { name: "east", link: "own", report },
       { name: "west", link: "up", report },
     ]);
-    const own = (await statusOf(standby)).regions[0]!;
-    expect(own.report).toEqual(regions[1]!.report!);
+    const agrees = async () => {
+      expect((await statusOf(standby)).regions[0]!.report).toEqual(regions[1]!.report!);
+      return true;
+    };
+    await until("west's standby has the same report", agrees, 20_000);
   });
 
   test("explain tells an account that west does not have from one without subscribers", async () => {

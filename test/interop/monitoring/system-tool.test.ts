@@ -66,7 +66,10 @@ function alone(world: () => World): void {
     const id = await idOf(world(), "ISTHMUS");
     const said = await run("server", "config", "reload", id, "--force");
     expect(said).toContain("Server information for ISTHMUS1");
-    expect(world().member("ISTHMUS").log).toContain("Reloaded configuration: no changes");
+    await until("the reload is logged", () => {
+      expect(world().member("ISTHMUS").log).toContain("Reloaded configuration: no changes");
+      return true;
+    });
   });
 }
 
@@ -205,7 +208,10 @@ function together(world: () => World, at: string): void {
   test("server config reload reaches Isthmus", async () => {
     const from = world().member("ISTHMUS").log.length;
     await run("server", "config", "reload", await idOf(world(), "ISTHMUS"), "--force");
-    expect(world().member("ISTHMUS").log.slice(from)).toContain("Reloaded configuration: no changes");
+    await until("the reload is logged", () => {
+      expect(world().member("ISTHMUS").log.slice(from)).toContain("Reloaded configuration: no changes");
+      return true;
+    });
   });
 
   test("top shows the clients of Isthmus", async () => {

@@ -92,11 +92,14 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
     for (let i = 0; i < 50; i++) clients[0]!.publish(counted, "0123456789");
     for (let i = 0; i < 30; i++) clients[1]!.publish(counted, "01234");
     await until("all are there", () => heard.every(({ count }) => count === 80));
-    const after = await Promise.all(members.map(flowsOf));
-    const grown = after.map((flows, at) => flows.map((count, i) => count - before[at]![i]!));
-    expect(grown).toEqual([
-      [100, 1_000, 30, 150],
-      [60, 300, 50, 500],
-    ]);
+    await until("all are counted", async () => {
+      const after = await Promise.all(members.map(flowsOf));
+      const grown = after.map((flows, at) => flows.map((count, i) => count - before[at]![i]!));
+      expect(grown).toEqual([
+        [100, 1_000, 30, 150],
+        [60, 300, 50, 500],
+      ]);
+      return true;
+    });
   });
 });

@@ -5,6 +5,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -42,7 +43,9 @@ describeWith("two sidecars, one of them with fast_path: false", ["isthmus", "2.1
     await publishNumbers(west, "events", COUNT);
     await reaches(west, east);
     expect(events.messages).toHaveLength(COUNT);
-    const [off, on] = [await countsAt("east"), await countsAt("west")];
+    // A late probe can be counted between the requests for /varz and /metrics.
+    const off = await until("the counters of east agree", () => countsAt("east"));
+    const on = await until("the counters of west agree", () => countsAt("west"));
     expect([off.fast, off.slow > COUNT, on.fast > 0.9 * COUNT, on.slow > 0]).toEqual([0, true, true, true]);
   });
 });

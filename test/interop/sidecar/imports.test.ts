@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { until } from "../../lab/wait.ts";
 import { expectCounts, type Measured, measure } from "./imports/measure.ts";
 import { type Layout, Regions } from "./imports/regions.ts";
 import { SHAPES } from "./imports/shapes.ts";
@@ -37,7 +38,10 @@ for (const [title, layout] of Object.entries(LAYOUTS)) {
     test("only the import of > is listed as too wide, and no built-in import is listed", async () => {
       const wide = `B${SHAPES.findIndex(({ imports }) => imports[0]?.subject === ">")}`;
       for (const sidecar of regions.sidecars("east")) {
-        const listed = (await problemsAt(sidecar)).filter(({ kind }) => /^(system )?import /.test(kind));
+        const listed = await until(`${sidecar.name} lists an import`, async () => {
+          const found = (await problemsAt(sidecar)).filter(({ kind }) => /^(system )?import /.test(kind));
+          return found.length > 0 && found;
+        });
         expect(listed).toMatchObject([{ kind: "import too wide", account: wide }]);
       }
     });

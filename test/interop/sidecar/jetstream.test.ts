@@ -222,6 +222,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     await flushed();
     east.connection.publish(`$JS.ACK.${name}.worker.1.1.1.1.1`);
     await flushed();
+    await until("west has processed the acknowledgements", async () => (await far.left()) === 0);
     expect([await north.left(), await far.left()]).toEqual([JOBS, 0]);
   });
 });
