@@ -41,6 +41,15 @@ export function loopback(port = freePort()): string {
   return `127.0.0.1:${port}`;
 }
 
+/** Replaces each port of the loopback address in `text` by a free one. `ports` records the replacements, so
+ *  that several texts can share them. */
+export function onFreePorts(text: string, ports: Record<string, number> = {}): string {
+  return text.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
+    ports[port] ??= freePort();
+    return String(ports[port]);
+  });
+}
+
 function isFree(port: number): boolean {
   try {
     Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }).stop(true);

@@ -9,7 +9,7 @@ import { connect } from "@nats-io/transport-node";
 import { loadText } from "../../../src/config/load.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
+import { onFreePorts } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { ALLOWED_SKIPS, testUnless } from "../../lab/skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
@@ -33,16 +33,8 @@ afterEach(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** Replaces each port of the loopback address by a free one, the same in all texts. */
-function onFreePorts(text: string): string {
-  return text.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
-    ports[port] ??= freePort();
-    return String(ports[port]);
-  });
-}
-
 async function start(command: readonly string[], name: string, text: string): Promise<ServerProcess> {
-  writeFileSync(join(dir, name), onFreePorts(text));
+  writeFileSync(join(dir, name), onFreePorts(text, ports));
   started.push(await startWithFile(command, join(dir, name)));
   return started.at(-1)!;
 }

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
-import { freePort } from "../../lab/ports.ts";
+import { onFreePorts } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { testUnless, whyNoLinux } from "../../lab/skip.ts";
 import { findNatsServer, whyMissing } from "../../lab/tools/nats-server.ts";
@@ -21,14 +21,6 @@ afterEach(async () => {
   for (const server of started.toReversed()) await server.stop();
   rmSync(dir, { recursive: true, force: true });
 });
-
-function onFreePorts(text: string): string {
-  const ports: Record<string, number> = {};
-  return text.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
-    ports[port] ??= freePort();
-    return String(ports[port]);
-  });
-}
 
 function commandOf(line: string): string[] {
   const [program, ...words] = line.split(" ");
