@@ -72,6 +72,36 @@ test("a system account that the nats-servers do not have is a problem", () => {
   expect(kindsAt(world.west)).not.toContain("system account unknown");
 });
 
+// A nats-server sends the interest of a new pull consumer, and then the response that says the consumer
+// exists. The two use different connections. If the response arrives first, the client's first pull request
+// gets "no responders".
+test.each(["west", "east"] as const)(
+  "a subscription stays ahead of a later message on another connection, although the tunnel of %s reads both at once",
+  (paused) => {
+    const world = new Tunneled();
+    const { dialer: eastDialer, acceptor: westAcceptor } = world.connect();
+    const { dialer: westDialer } = world.connect({ gateway: "west", urls: ["west:7223"] }, "gw.west");
+    const eastAcceptor = world.accepted.east.findLast(({ lines }) => lines.length > 0)!;
+    world.pass(1_000);
+    // Without a rate limit, lines arrive in the order in which they were written, whatever their sizes.
+    for (const path of [world.wan, world.path("east", "gw.east")]) path.rate = Number.POSITIVE_INFINITY;
+    const arrived: string[] = [];
+    for (const peer of [eastDialer, eastAcceptor])
+      peer.onLine = ({ verb, args }) => void (args[0] === "APP" && arrived.push(`${verb} ${args[1]}`));
+
+    // A process that wakes up reads its sockets in a random order, so one round is not enough.
+    for (let round = 0; round < 20; round++) {
+      arrived.length = 0;
+      world[paused].process.freeze(50);
+      westAcceptor.send(`RS+ APP next.${round}\r\n`);
+      world.pass(5);
+      westDialer.send(message("APP created"));
+      world.pass(200);
+      expect(arrived).toEqual([`RS+ next.${round}`, "RMSG created"]);
+    }
+  },
+);
+
 describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
   function filtered(entry: Record<string, unknown>) {
     const world = side === "sending" ? new Tunneled({ entry }) : new Tunneled({}, { entry });

@@ -169,7 +169,7 @@ export class Tunneled extends World {
     return opened[0] ?? null;
   }
 
-  /** A nats-server of east logs in at west; by default through its own tunnel. */
+  /** A nats-server logs in at the other region. By default it belongs to east, and dials its own tunnel. */
   connect(who: Partial<RawIdentity> = {}, to = "gw.east", port = TUNNEL_PORT) {
     const identity = { gateway: "east", ...LOGIN, urls: ["east:7223"], ...who };
     const dialer = this.open("east", to, port)!;

@@ -198,6 +198,7 @@ export class Driver implements TickerHost {
   /** Flushes every connection that has output, in one write each, and then processes deferred input. If work
    *  remains, plans another turn and returns true. */
   turn(): boolean {
+    this.core.dirties.prioritize();
     const { list } = this.core.dirties;
     // Output that the flush itself produces (the next slice of an interest snapshot) waits for the next turn,
     // so that messages can come in between.

@@ -175,6 +175,9 @@ export class Relay {
       if (frame.queuesTo === frame.queuesFrom) accounts.heard(account, isAdded ? "RS+" : "RS-", now);
       else if (isAdded) accounts.heard(account, "Queue", now);
       if (!(isAdded ? this.interest.added(account, frame) : this.interest.removed(account, frame))) return;
+      // A message on another connection may announce this subscription, as the response that creates a pull
+      // consumer does. If that message left first, its receiver could get "no responders".
+      if (isAdded) this.accepted.egress.flushFirst();
     }
     this.passLine(op, this.dialed, now);
   }

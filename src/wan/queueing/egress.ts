@@ -28,6 +28,16 @@ const RATE_MILLIS: Millis = 200;
 /** The outputs that have bytes to flush in this turn, without duplicates. */
 export class DirtyList {
   readonly list: Egress[] = [];
+  /** The outputs in `list` that are flushed before the others; see Egress.flushFirst(). */
+  readonly first = new Set<Egress>();
+
+  /** Moves the outputs in `first` to the front of `list`, and otherwise keeps its order. */
+  prioritize(): void {
+    const { list, first } = this;
+    if (first.size === 0) return;
+    list.sort((one, other) => Number(first.has(other)) - Number(first.has(one)));
+    first.clear();
+  }
 }
 
 export class Egress implements ArenaBlock {
@@ -175,6 +185,12 @@ export class Egress implements ArenaBlock {
       this.dirty = true;
       this.dirties.list.push(this);
     }
+  }
+
+  /** Asks for this output to be flushed before those of other connections at the end of the turn. This is a
+   *  best effort, because a large output is flushed sooner, and a busy turn can postpone any flush. */
+  flushFirst(): void {
+    this.dirties.first.add(this);
   }
 
   /** Passes everything that is written from now on to `observer`, or stops doing so if it is null. The bytes
