@@ -92,7 +92,7 @@ const MEMORY_MIB_MAX = 160;
 export function memoryRow(bytes: number): Row {
   const mib = bytes / 2 ** 20;
   const goal = { wanted: `≤ ${MEMORY_MIB_MAX}`, holds: mib <= MEMORY_MIB_MAX };
-  return { name: "memory of a tunnel beside its backlog, MiB", nats: "", isthmus: mib.toFixed(0), goal };
+  return { name: "memory of a tunnel without its backlog, MiB", nats: "", isthmus: mib.toFixed(0), goal };
 }
 
 export interface SharingCase<Setup> extends Pick<Case, "name" | "says"> {

@@ -140,7 +140,7 @@ function regionCase(name: string, says: string, millisMax: number, fail: (all: M
       return cluster;
     });
     const millis = await together((system) => jobsLeave(clusters[system], fail));
-    return { rows: [secondsRow("jobs go to the third region after", millis, millisMax)] };
+    return { rows: [secondsRow("queue messages go to the third region after", millis, millisMax)] };
   };
   return { name: `failover: ${name}`, says, measure };
 }
