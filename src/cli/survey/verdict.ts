@@ -13,12 +13,12 @@ import { linkName, money, savingOf } from "./tables.ts";
  *  docs/how-to/tunnels.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
-  restCores: 0.005,
+  restCores: 0.01,
   singleCoreSeconds: 125e-6,
   wakeUpCores: 0.25,
   /** The CPU time per message and per byte at maximum throughput, with compression. */
-  messageCoreSeconds: 5e-6,
-  byteCoreSeconds: 9.5e-9,
+  messageCoreSeconds: 6e-6,
+  byteCoreSeconds: 11e-9,
 };
 
 /** Traffic that takes this share of a tunnel's one core leaves too little room for peaks. */
