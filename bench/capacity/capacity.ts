@@ -39,7 +39,7 @@ export async function run({ only, quick, markdown }: SuiteOptions): Promise<Repo
   checkOnly(names, only);
   const [head, ...rows] = cells(results);
   const sides = head!.map((_, at): Side => (at < 2 ? "left" : "right"));
-  const note = "The figures in brackets are those of nats-server. Method: docs/develop/capacity-method.md";
+  const note = "The figures in brackets are those of nats-server. Method: docs/develop/benchmarks-sidecar.md";
   return { text: `${tableFor(markdown)(head!, rows, sides)}\n\n${note}`, figures: results, failures };
 }
 
