@@ -185,6 +185,8 @@ export class Pair {
     const { role } = this.election;
     if (this.#drain !== null) this.#endDrain();
     if (before === "active") this.#standDown(now);
+    // Until the connections are marked, monitoring would report their accounts as down.
+    if (role === "standby") this.cluster.standBy(now);
     // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
     if (role === "standby") for (const each of this.host.downstream()) each.close("Standby");
     if (before === "active" || role === "active") {

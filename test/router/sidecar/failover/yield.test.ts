@@ -3,6 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { Count } from "../../../../src/lib/counters.ts";
+import { problemsOf } from "../../../../src/monitoring/status/problems/problems.ts";
 import { presenceSubject } from "../../../../src/router/sidecar/failover/presence.ts";
 import type { PlannedCause } from "../../../../src/router/sidecar/failover/status.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
@@ -29,6 +30,13 @@ test("the server forwards nothing from then on, and keeps its connections", () =
   fromRegion.send("RMSG $G here 1", "b");
   expect([hub.received(), toRegion.received(), hub.ended, toRegion.ended]).toEqual([[], [], null, null]);
   expect(heartbeat).toMatchObject(STOOD_DOWN);
+});
+
+test("no account is reported as down between the yield and the next step", () => {
+  const { pair, server } = Scene.active();
+  // A real clock advances while the step runs, so the step's time is already in the past.
+  expect(pair.yield("yield", server.now - 0.1)).toBeNull();
+  expect(problemsOf(server.core).map(({ kind }) => kind)).not.toContain("account down");
 });
 
 test("the standby is told only when the region has read the backlog", () => {
