@@ -81,6 +81,21 @@ export async function gatewaysLinked(
   );
 }
 
+/** Waits until the cluster `to` has answered the login of every running server of `dialers`. Both ends list a
+ *  connection before that answer has travelled back, and a tunnel cannot fail over until it has. The answer
+ *  is recognized by the accounts that it switches to interest-only mode, which needs nats-server 2.9. */
+export async function loginsAnswered(
+  dialers: readonly Member[],
+  to: string,
+  withinMillis = DEADLINE_MILLIS,
+): Promise<void> {
+  for (const member of dialers.filter(({ running }) => running)) {
+    const isAnswered = async (): Promise<boolean> =>
+      ((await gatewayz(member, "?accs=1")).outbound_gateways?.[to]?.accounts?.length ?? 0) > 0;
+    await until(`${to} has answered the login of ${member.name}`, isAnswered, withinMillis);
+  }
+}
+
 /** Milliseconds of a round-trip time in the format of the monitoring, such as "819µs" or "1.25ms"; undefined
  *  if there is none. */
 export function rttMillis(text: string | undefined): number | undefined {

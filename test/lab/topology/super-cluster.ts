@@ -9,7 +9,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { Authority } from "../certificates.ts";
 import { LinkTap } from "../faults/link-tap.ts";
 import { commandFor, type JsonObject, type Kind, type Member } from "../member.ts";
-import { gatewaysLinked } from "../monitoring/gatewayz.ts";
+import { gatewaysLinked, loginsAnswered } from "../monitoring/gatewayz.ts";
 import type { Network } from "../network.ts";
 import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
 import type { Site } from "../wan/wan.ts";
@@ -133,11 +133,14 @@ export class SuperCluster {
     await this.world.startAll(this.tunnels());
   }
 
-  /** Waits until both ends list the connection of every running nats-server to every other region. */
+  /** Waits until every running nats-server has logged in to every other region. */
   async linked(withinMillis = 30_000): Promise<void> {
     for (const from of this.regions)
-      for (const to of this.regions.filter((other) => other !== from))
-        await gatewaysLinked(from, this.servers(from), to, this.servers(to), withinMillis);
+      for (const to of this.regions.filter((other) => other !== from)) {
+        const [dialers, acceptors] = [this.servers(from), this.servers(to)];
+        await gatewaysLinked(from, dialers, to, acceptors, withinMillis);
+        if (acceptors.every(({ kind }) => kind !== "2.8")) await loginsAnswered(dialers, to, withinMillis);
+      }
   }
 
   /** The nats-servers of a region, or all. */
