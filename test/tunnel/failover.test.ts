@@ -508,6 +508,15 @@ describe("the connection is closed, and its history says why", () => {
     return world.history("closed").join();
   }
 
+  test("if the remote tunnel fails before the login is answered", () => {
+    const world = new Failing({ delayMillis: 150 });
+    world.toWest.dial();
+    world.passUntil(() => world.connections.size > 0 && world.session.isOpen);
+    world.cause("kill tunnel", 60_000);
+    world.pass(2_000);
+    expect(reasonOf(world)).toContain("its login is not finished");
+  });
+
   test.each([...BOTH])("if its server is older than 2.9, with tunnels: %s", (tunnels) => {
     const world = new Failing({ tunnels });
     for (const server of world.west.servers) server.quirks = { iom: false };
