@@ -115,14 +115,17 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     );
   });
 
-  test("a yield causes no problem, and a notice only if it needs a fence", async () => {
+  test("a yield causes no problem, and a notice only if it closes a stalled connection", async () => {
     const seen = new Set<string>();
     // If the nats-server stalls for 150 ms, the new active server closes its peer's connection to be safe.
-    const isFence = (reason: string) => reason.includes("Duplicate Remote LeafNode Connection");
+    // If a server of west stalls for 250 ms, the yielding server resets its connection to that server.
+    const isOfStall = ({ kind, reason }: { kind: string; reason: string }) =>
+      reason.includes("Duplicate Remote LeafNode Connection") ||
+      (kind === "server down" && /west\/\d: Standby$/.test(reason));
     const look = async (): Promise<void> => {
       for (const name of SERVERS.slice(0, 3)) {
         const { problems, notices = [] } = await ask<Statusz>(name, "/statusz");
-        for (const { kind, reason } of [...problems, ...notices.filter((each) => !isFence(each.reason))])
+        for (const { kind, reason } of [...problems, ...notices.filter((each) => !isOfStall(each))])
           seen.add(`${kind}: ${reason}`);
       }
     };
