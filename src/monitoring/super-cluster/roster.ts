@@ -159,7 +159,9 @@ export class Roster {
     askOne: (peer: SuperClusterPeer) => Promise<void>,
   ): Promise<void> {
     const unseen = (): number => members().filter(({ address }) => address === "").length;
-    const { announced } = destination;
+    // Take the URLs from `urls`, where an address that is also configured has its credentials.
+    const addresses = new Set(destination.announced.map(urlKey));
+    const announced = destination.urls.filter((url) => addresses.has(urlKey(url)));
     const now = this.tunnel.host.now();
     if (announced.length === 0 || now < (this.#searchedAt.get(destination) ?? 0)) return;
     for (let before = unseen(); before > 0; before = unseen()) {

@@ -22,20 +22,27 @@ function clusterOf(layout: SuperClusterLayout = {}): SuperCluster {
   return new SuperCluster({ servers: (region) => (region === "east" ? 3 : 1), tunnels: "beside", ...layout });
 }
 
-async function untilAllAnswer(cluster: SuperCluster): Promise<void> {
+/** Returns the reasons of all notices that were shown meanwhile. */
+async function untilAllAnswer(cluster: SuperCluster): Promise<string[]> {
   await cluster.start();
   await cluster.linked();
+  const reasons = new Set<string>();
   const isWhole = ({ regions, problems, notices }: Superclusterz): boolean => {
+    for (const { reason } of notices ?? []) reasons.add(reason);
     const servers = regions.flatMap((region) => region.servers.map(({ name, state }) => `${name} ${state}`));
     const all = "east-1 tunnel,east-2 tunnel,east-3 tunnel,west-1 tunnel";
     return servers.sort().join() === all && problems.length === 0 && notices === undefined;
   };
   for (const tunnel of cluster.tunnels()) await untilSuperCluster(tunnel, "all answer", isWhole);
+  return [...reasons];
 }
 
 describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
-  test("has all servers of a region behind one load balancer", async () => {
-    await using cluster = clusterOf();
+  test.each([
+    ["without a login", ""],
+    ["with a login in its URL", "gateway:gateway-pass@"],
+  ])("has all servers of a region behind one load balancer, %s", async (_title, login) => {
+    await using cluster = clusterOf({ isSecure: login !== "" });
     const [servers, port] = [cluster.servers("east"), freePort()];
     let next = 0;
     const balancer = createServer((outer) => {
@@ -46,8 +53,8 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     }).listen(port, "127.0.0.1");
     using _ = { [Symbol.dispose]: () => void balancer.close() };
     for (const server of servers) await server.edit(withGateway({ advertise: loopback(port) }));
-    await cluster.servers("west")[0]!.edit(withEntry("east", { urls: [`nats://${loopback(port)}`] }));
-    await untilAllAnswer(cluster);
+    await cluster.servers("west")[0]!.edit(withEntry("east", { urls: [`nats://${login}${loopback(port)}`] }));
+    expect((await untilAllAnswer(cluster)).join()).not.toContain("no password");
   });
 
   test("has the servers of a region that cannot reach each other's gateway ports", async () => {
