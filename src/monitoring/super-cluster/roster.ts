@@ -99,10 +99,13 @@ export class Roster {
     const destinations = new Set(this.destinations);
     for (const [destination, peers] of this.#peers) {
       const listed = new Set(destination.urls.map(urlKey));
-      // A shared address has one peer for each server behind it.
-      const isKept = ({ address, name, aliveAt }: SuperClusterPeer, at: number): boolean => {
-        const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
-        return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
+      // A shared address has one peer for each server behind it. If several peers have that server's name,
+      // the one that responded last is kept, because the others may have no socket to it.
+      const isKept = (peer: SuperClusterPeer): boolean => {
+        const latest = peers
+          .filter(({ address, name }) => address === peer.address && name === peer.name)
+          .reduce((one, other) => (other.respondedAt > one.respondedAt ? other : one));
+        return listed.delete(peer.address) || (peer === latest && now - peer.aliveAt < FORGET_MILLIS);
       };
       const kept = destinations.has(destination) ? peers.filter(isKept) : [];
       for (const peer of peers)
