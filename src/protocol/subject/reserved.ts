@@ -191,7 +191,13 @@ export function isOtherDomainApi(buf: Uint8Array, from: number, to: number, ownA
   return /^\$JS\.[^.]+\.API\./.test(latin1TextOf(buf, from, to));
 }
 
-const IN_ACCOUNT = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET"].map(bytesOf);
+const PULL_REQUEST = bytesOf("$JS.API.CONSUMER.MSG.NEXT.");
+const IN_ACCOUNT = [PULL_REQUEST, bytesOf("$JS.API.DIRECT.GET")];
+
+/** @hot Reports whether the subject is that of a request for a pull consumer's next messages. */
+export function isPullRequest(buf: Uint8Array, from: number, to: number): boolean {
+  return buf[from] === DOLLAR && startsWith(buf, from, to, PULL_REQUEST);
+}
 
 /** Reports whether consumers and streams answer the request in their own account, not through the system
  *  account. Source: processServiceImport in client.go of nats-server. */

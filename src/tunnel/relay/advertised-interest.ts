@@ -8,7 +8,7 @@
 // - While a region is down or congested, its queue groups are withdrawn if a healthier region has them too.
 // - While a region is unreachable, the subscriptions that JetStream consumers deliver to are withdrawn.
 //   Otherwise the consumers would use up their delivery attempts, and skip those messages if the link is not
-//   resumed.
+//   resumed. The subscriptions for pull requests are withdrawn too; see delivery-subjects.ts.
 // - After a failover, the new server sends all of its interest again, and only the difference is forwarded.
 //
 // Each subscription is a row in the shared store of interest-cache.ts. Only the last two cases need rows for
@@ -40,7 +40,7 @@ const [ALL, GROUPS] = [0b11, 0b10];
  *
  * - ADVERTISED: the dialer currently knows the subscription.
  * - PASSED: it is an allowed non-queue subscription, which is charged to a separate memory budget.
- * - SUSPENDED: a consumer delivers to it, and the region is unreachable.
+ * - SUSPENDED: it receives a consumer's deliveries or pull requests, and the region is unreachable.
  */
 const [ADVERTISED, PASSED, SUSPENDED] = [1, 2, 4];
 

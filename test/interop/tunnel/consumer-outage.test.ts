@@ -1,13 +1,14 @@
 // JetStream consumers in another region, during an outage that outlasts all their delivery attempts. With
 // plain gateways the server stops delivering, so that no stored message is skipped.
 
-import { setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, type JsMsg, jetstream, jetstreamManager, type Placement } from "@nats-io/jetstream";
 import { nanos } from "@nats-io/transport-node";
 import { cut, during } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { whyNoTunnels } from "./checks.ts";
 
@@ -74,5 +75,40 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
     } finally {
       for (const subscription of subscriptions) subscription.stop();
     }
+  });
+
+  test.each([
+    ["gateways", 0],
+    ["tunnels", "beside"],
+  ] as const)("deliver nothing to a fetch that ended during an outage, with %s", async (_system, tunnels) => {
+    await using cluster = await SuperCluster.up({
+      servers: (region) => (region === "east" ? 3 : 1),
+      tunnels,
+      isTapped: true,
+      jetstream: true,
+    });
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    const { streams, consumers } = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
+    const stream = { name: "JOBS", subjects: ["jobs"], placement: { cluster: "east" } as Placement };
+    await until("the stream exists", () => streams.add(stream), WITHIN_MILLIS);
+    const once = { durable_name: "ONCE", ack_policy: AckPolicy.Explicit, max_deliver: 1 };
+    await until("the consumer exists", () => consumers.add("JOBS", once), WITHIN_MILLIS);
+    const remote = jetstream(west).consumers;
+    const consumer = await until("west finds the consumer", () => remote.get("JOBS", "ONCE"), WITHIN_MILLIS);
+    const fetchOne = async () => (await consumer.next({ expires: 1_000 }).catch(() => null))?.seq;
+    const fetched = () => until("a job arrives", fetchOne, WITHIN_MILLIS);
+    await jetstream(east).publish("jobs", "x");
+    expect(await fetched()).toBe(1);
+    const cables = cluster.taps().map((tap) => [tap] as const);
+    const fetchInVain = async (): Promise<void> => {
+      // The pause lets both regions notice the reset.
+      await Bun.sleep(1_000);
+      for (let i = 0; i < 2; i++) await jetstream(east).publish("jobs", "x");
+      expect(await fetchOne()).toBeUndefined();
+    };
+    await during(cut("sever", cables), fetchInVain());
+    await cluster.linked();
+    await Promise.all([reaches(east, west, WITHIN_MILLIS), reaches(west, east, WITHIN_MILLIS)]);
+    expect(await fetched()).toBe(2);
   });
 });
