@@ -644,4 +644,34 @@ describe("the interest that consumers deliver to", () => {
     world.pass(1_200);
     expect(world.history("closed").join()).toContain("consumers cannot be paused");
   });
+
+  const PULL = "SHOP $JS.API.CONSUMER.MSG.NEXT.ORDERS";
+
+  test("is withdrawn however many pull requests another account has sent", () => {
+    const { world, withdrawn } = withConsumers();
+    const subject = (i: number) => `APP $JS.API.CONSUMER.MSG.NEXT.${i}.${"x".repeat(1_000)}`;
+    for (let i = 0; i < 300; i++) world.dialer.send(message(`${subject(i)} _INBOX.c`, 10));
+    world.pass(1_000);
+    world.cause("partition", 20_000);
+    world.pass(100);
+    expect(withdrawn()).toEqual(expect.arrayContaining(OF_CONSUMERS.slice(0, 2)));
+  });
+
+  test.each([
+    [{}, [`${PULL}.A`]],
+    [{ iom: false }, []],
+  ])("includes pull requests, which never close the connection: %j", (quirks, withdrawn) => {
+    const world = new Failing();
+    for (const server of world.west.servers) server.quirks = quirks;
+    world.west.toggle(`${PULL}.A`, `${PULL}.B`);
+    const { dialer } = world.connect();
+    const all = dialer.interest;
+    dialer.send(message(`${PULL}.A _INBOX.c`, 10));
+    world.pass(100);
+    world.cause("partition", 5_000);
+    world.pass(2_000);
+    expect(all.filter((each) => !dialer.interest.includes(each))).toEqual(withdrawn);
+    world.pass(5_000);
+    expect([dialer.interest, dialer.isClosed]).toEqual([all, false]);
+  });
 });

@@ -21,10 +21,11 @@ import { latin1TextOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { keyedHash } from "../../lib/keyed-hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
+import { isJetStreamAck, isPullRequest, serverReplyAt } from "../../protocol/subject/reserved.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
-import { DeliverySubjects } from "./delivery-subjects.ts";
+import { type DeliverySubject, DeliverySubjects } from "./delivery-subjects.ts";
 import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
 
 /** An upper bound on the memory for one row, without its subject and queue group name. */
@@ -66,6 +67,8 @@ export class AdvertisedInterest implements InterestOwner {
   #isUnreachable = false;
   #isSuspending = false;
   readonly #deliveries: DeliverySubjects;
+  /** Any client can send a pull request, so these subjects must not displace those of deliveries. */
+  readonly #pulls: DeliverySubjects;
   #failovers = 0;
   /** These two fields track a failover: whether the new server has started to send every account's interest,
    *  and which accounts it has not finished. */
@@ -95,6 +98,7 @@ export class AdvertisedInterest implements InterestOwner {
     const owner = dialer.id;
     this.#line = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder: 0, owner, tag: 0, weight: 0 };
     this.#deliveries = new DeliverySubjects(scope.names.seed);
+    this.#pulls = new DeliverySubjects(scope.names.seed);
     this.#untracked = new UntrackedInterest(scope.names.seed);
     cache.owners.set(owner, this);
   }
@@ -205,11 +209,14 @@ export class AdvertisedInterest implements InterestOwner {
   }
 
   /** Pauses JetStream consumers until setReachable() is called, by withdrawing the subscriptions that they
-   *  deliver to. Returns false if the stored interest is incomplete, in which case only closing the
-   *  connection can stop them. */
+   *  deliver to, and those for pull requests. Returns false if the stored interest is incomplete, in which
+   *  case only closing the connection can stop deliveries. Pull requests alone are no reason to close it. */
   setUnreachable(): boolean {
     this.#isUnreachable = true;
-    return this.#deliveries.isEmpty || this.#suspendDeliveries();
+    if (this.#deliveries.isEmpty && this.#pulls.isEmpty) return true;
+    if (this.gap !== null) return this.#deliveries.isEmpty;
+    if (!this.#isSuspending) this.cache.run(this.#suspendEach());
+    return true;
   }
 
   setReachable(): void {
@@ -221,7 +228,14 @@ export class AdvertisedInterest implements InterestOwner {
   /** @hot Call it for each forwarded message. Returns false if the connection must be closed; see
    *  setUnreachable(). */
   passed(account: TunnelAccount, frame: Frame): boolean {
-    this.#deliveries.note(account, frame);
+    const { buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
+    if (replyTo > replyFrom) {
+      // Only deliveries have an acknowledgement subject as their reply, because servers reject it from
+      // clients.
+      const isDelivery = isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo);
+      if (isDelivery) this.#deliveries.note(account, frame);
+      else if (isPullRequest(buf, subjectFrom, subjectTo)) this.#pulls.note(account, frame);
+    }
     return !this.#isUnreachable || this.setUnreachable();
   }
 
@@ -340,17 +354,19 @@ export class AdvertisedInterest implements InterestOwner {
 
   // ---- corrections ----
 
-  #suspendDeliveries(): boolean {
-    if (this.gap !== null) return false;
-    if (!this.#isSuspending) this.cache.run(this.#suspendEach());
-    return true;
+  /** Removes and yields the recorded subjects, deliveries first, until both tables are empty. */
+  *#recordedSubjects(): Iterable<DeliverySubject> {
+    while (!this.#deliveries.isEmpty || !this.#pulls.isEmpty) {
+      const [next] = (this.#deliveries.isEmpty ? this.#pulls : this.#deliveries).take();
+      yield next!;
+    }
   }
 
   *#suspendEach(): Generator<void, void> {
     const { store } = this.cache;
     const groups = new MatchList();
     this.#isSuspending = true;
-    for (const { account, subject } of this.#deliveries.take()) {
+    for (const { account, subject } of this.#recordedSubjects()) {
       if (!this.#isUnreachable || this.#isClosed) break;
       store.match(account.account, subject, 0, subject.length, groups);
       for (const row of [...groups.ids.subarray(0, groups.length)].flatMap((group) => this.#rowsIn(group))) {

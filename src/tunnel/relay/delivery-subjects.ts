@@ -2,22 +2,16 @@
 // consumer pauses when its delivery subject has no interest, so these subjects tell advertised-interest.ts
 // what to withdraw during an outage.
 //
-// The subjects of pull requests are remembered too, so that no pull request waits for the link. A nats-server
-// serves a pull request that has just arrived even if its client has given up meanwhile, and those deliveries
-// are lost. Source: nextWaiting in consumer.go of nats-server.
+// A second table remembers the subjects of pull requests, so that new ones do not wait for the link. A
+// nats-server serves a pull request that has just arrived even if its client has given up meanwhile, and
+// those deliveries are lost. Source: nextWaiting in consumer.go of nats-server.
 
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import {
-  afterPrefixes,
-  isJetStreamAck,
-  isPullRequest,
-  serverReplyAt,
-} from "../../protocol/subject/reserved.ts";
+import { afterPrefixes } from "../../protocol/subject/reserved.ts";
 import type { TunnelAccount } from "./accounts.ts";
 
-/** The table is cleared when it grows beyond this size. That is harmless, because each consumer adds its
- *  subject again with its next delivery. */
+/** A table is cleared when it grows beyond this size. Each subject is added again with its next message. */
 const TABLE_BYTES_MAX = 256 * 1024;
 /** An estimate of the memory for one entry, without its subject. */
 const ENTRY_BYTES = 150;
@@ -39,13 +33,8 @@ export class DeliverySubjects {
     return this.#entries.size === 0;
   }
 
-  /** @hot Records the message's subject if the message is a consumer's delivery or a pull request. Only
-   *  deliveries have a JetStream acknowledgement subject as their reply, because servers reject such a reply
-   *  from clients. */
-  note(account: TunnelAccount, { buf, subjectFrom, subjectTo, replyFrom, replyTo }: Frame): void {
-    if (replyTo === replyFrom) return;
-    const isDelivery = isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo);
-    if (!isDelivery && !isPullRequest(buf, subjectFrom, subjectTo)) return;
+  /** @hot Records the message's subject. */
+  note(account: TunnelAccount, { buf, subjectFrom, subjectTo }: Frame): void {
     const from = afterPrefixes(buf, subjectFrom, subjectTo);
     const key = hashBytes(hashStart(this.seed, account.account), buf, from, subjectTo);
     if (!this.#entries.has(key)) this.#add(key, account, buf, from, subjectTo);

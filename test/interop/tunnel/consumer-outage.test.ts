@@ -95,8 +95,8 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
     await until("the consumer exists", () => consumers.add("JOBS", once), WITHIN_MILLIS);
     const remote = jetstream(west).consumers;
     const consumer = await until("west finds the consumer", () => remote.get("JOBS", "ONCE"), WITHIN_MILLIS);
-    const fetchOne = async () => (await consumer.next({ expires: 1_000 }).catch(() => null))?.seq;
-    const fetched = () => until("a job arrives", fetchOne, WITHIN_MILLIS);
+    const fetchOne = async (expires: number) => (await consumer.next({ expires }).catch(() => null))?.seq;
+    const fetched = () => until("a job arrives", () => fetchOne(20_000), WITHIN_MILLIS);
     await jetstream(east).publish("jobs", "x");
     expect(await fetched()).toBe(1);
     const cables = cluster.taps().map((tap) => [tap] as const);
@@ -104,7 +104,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
       // The pause lets both regions notice the reset.
       await Bun.sleep(1_000);
       for (let i = 0; i < 2; i++) await jetstream(east).publish("jobs", "x");
-      expect(await fetchOne()).toBeUndefined();
+      expect(await fetchOne(1_000)).toBeUndefined();
     };
     await during(cut("sever", cables), fetchInVain());
     await cluster.linked();
