@@ -25,7 +25,7 @@ import { isJetStreamAck, isPullRequest, serverReplyAt } from "../../protocol/sub
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
-import { type DeliverySubject, DeliverySubjects } from "./delivery-subjects.ts";
+import { DeliverySubjects } from "./delivery-subjects.ts";
 import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
 
 /** An upper bound on the memory for one row, without its subject and queue group name. */
@@ -354,20 +354,14 @@ export class AdvertisedInterest implements InterestOwner {
 
   // ---- corrections ----
 
-  /** Removes and yields the recorded subjects, deliveries first, until both tables are empty. */
-  *#recordedSubjects(): Iterable<DeliverySubject> {
-    while (!this.#deliveries.isEmpty || !this.#pulls.isEmpty) {
-      const [next] = (this.#deliveries.isEmpty ? this.#pulls : this.#deliveries).take();
-      yield next!;
-    }
-  }
-
   *#suspendEach(): Generator<void, void> {
     const { store } = this.cache;
     const groups = new MatchList();
     this.#isSuspending = true;
-    for (const { account, subject } of this.#recordedSubjects()) {
-      if (!this.#isUnreachable || this.#isClosed) break;
+    for (;;) {
+      const next = this.#deliveries.take() ?? this.#pulls.take();
+      if (next === undefined || !this.#isUnreachable || this.#isClosed) break;
+      const { account, subject } = next;
       store.match(account.account, subject, 0, subject.length, groups);
       for (const row of [...groups.ids.subarray(0, groups.length)].flatMap((group) => this.#rowsIn(group))) {
         store.setRowWeight(row, store.rowWeight(row) | SUSPENDED);

@@ -16,7 +16,7 @@ const TABLE_BYTES_MAX = 256 * 1024;
 /** An estimate of the memory for one entry, without its subject. */
 const ENTRY_BYTES = 150;
 
-export interface DeliverySubject {
+interface DeliverySubject {
   readonly account: TunnelAccount;
   readonly subject: Uint8Array;
 }
@@ -49,12 +49,13 @@ export class DeliverySubjects {
     this.#bytes += ENTRY_BYTES + to - from;
   }
 
-  /** Removes and yields each subject, including any that are recorded during the iteration. */
-  *take(): Iterable<DeliverySubject> {
-    for (const [key, entry] of this.#entries) {
-      this.#entries.delete(key);
-      this.#bytes -= ENTRY_BYTES + entry.subject.length;
-      yield entry;
-    }
+  /** Removes and returns the oldest subject, or returns undefined if the table is empty. */
+  take(): DeliverySubject | undefined {
+    const oldest = this.#entries.entries().next().value;
+    if (oldest === undefined) return undefined;
+    const [key, entry] = oldest;
+    this.#entries.delete(key);
+    this.#bytes -= ENTRY_BYTES + entry.subject.length;
+    return entry;
   }
 }
