@@ -11,6 +11,7 @@ const OLD_ROUTING_PREFIX = bytesOf("$GR.");
 const SERVICE_REPLY = bytesOf("_R_.");
 const JETSTREAM = bytesOf("$JS.");
 const API = bytesOf("API.");
+const PULL_API = bytesOf("API.CONSUMER.MSG.NEXT.");
 const JETSTREAM_ACK = bytesOf("$JS.ACK.");
 const FLOW_CONTROL = bytesOf("$JS.FC.");
 const DOLLAR = 0x24;
@@ -126,12 +127,22 @@ export function isFlowControl(buf: Uint8Array, from: number, to: number): boolea
 /** @hot Reports whether the subject begins with `$JS.API.` or `$JS.<domain>.API.`. `$JS.ACK.API.` and
  *  `$JS.FC.API.` do not count: they belong to a stream named API. */
 export function isJetStreamApi(buf: Uint8Array, from: number, to: number): boolean {
+  return callsJetStream(buf, from, to, API);
+}
+
+/** @hot Reports whether the subject is that of a request for a pull consumer's next messages. */
+export function isPullRequest(buf: Uint8Array, from: number, to: number): boolean {
+  return callsJetStream(buf, from, to, PULL_API);
+}
+
+/** @hot Reports whether `api` follows `$JS.` or `$JS.<domain>.` in the subject. */
+function callsJetStream(buf: Uint8Array, from: number, to: number, api: Uint8Array): boolean {
   if (buf[from] !== DOLLAR || !startsWith(buf, from, to, JETSTREAM)) return false;
   if (startsWith(buf, from, to, JETSTREAM_ACK) || isFlowControl(buf, from, to)) return false;
   let at = from + JETSTREAM.length;
-  if (startsWith(buf, at, to, API)) return true;
+  if (startsWith(buf, at, to, api)) return true;
   while (at < to && buf[at] !== DOT) at++;
-  return startsWith(buf, at + 1, to, API);
+  return startsWith(buf, at + 1, to, api);
 }
 
 const LOOP = bytesOf("$LDS.");
@@ -191,13 +202,7 @@ export function isOtherDomainApi(buf: Uint8Array, from: number, to: number, ownA
   return /^\$JS\.[^.]+\.API\./.test(latin1TextOf(buf, from, to));
 }
 
-const PULL_REQUEST = bytesOf("$JS.API.CONSUMER.MSG.NEXT.");
-const IN_ACCOUNT = [PULL_REQUEST, bytesOf("$JS.API.DIRECT.GET")];
-
-/** @hot Reports whether the subject is that of a request for a pull consumer's next messages. */
-export function isPullRequest(buf: Uint8Array, from: number, to: number): boolean {
-  return buf[from] === DOLLAR && startsWith(buf, from, to, PULL_REQUEST);
-}
+const IN_ACCOUNT = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET"].map(bytesOf);
 
 /** Reports whether consumers and streams answer the request in their own account, not through the system
  *  account. Source: processServiceImport in client.go of nats-server. */
