@@ -81,7 +81,6 @@ export class TunnelFailover implements SocketFailover {
   #hasPeerStopped = false;
   #hasPeerClosed = false;
   #isPeerLeaving = false;
-  #isUnreachable = false;
   /** Whether the socket has survived a long outage, and has not yet proved that it works; see
    *  silenceEnded(). */
   #mayBeStalled = false;
@@ -363,13 +362,17 @@ export class TunnelFailover implements SocketFailover {
    *  have closed the connection by now, with the same effect. Waiting to see whether a reconnect succeeds
    *  would use up the messages' delivery attempts. */
   #stopConsumers(): void {
-    this.#isUnreachable = true;
+    this.queue.unreachableUntil = NEVER;
     if (!this.relay.interest.setUnreachable()) this.giveUp();
   }
 
   #resumeConsumers(): void {
-    this.#isUnreachable = false;
+    if (this.#isUnreachable) this.queue.unreachableUntil = this.session.core.now();
     this.relay.interest.setReachable();
+  }
+
+  get #isUnreachable(): boolean {
+    return this.queue.unreachableUntil === NEVER;
   }
 
   /** Closes the connection because there is no other way to stop the consumers. It waits until a plain

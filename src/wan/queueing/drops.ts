@@ -18,8 +18,8 @@ export class Drops {
   readonly lossPeriod = new LossPeriod(this.losses);
   /** Waiting messages that were removed because a new rule denies them. They do not count as losses. */
   deniedMessages = 0;
-  /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
-  redundantMessages = 0;
+  /** Redundant redeliveries and expired pull requests. Nobody needs them, so they are not losses either. */
+  obsoleteMessages = 0;
   /** How many of the lost messages were sent and may have arrived. They are left out of the connection's
    *  count of dropped messages. */
   unconfirmedMessages = 0;
@@ -32,9 +32,9 @@ export class Drops {
 
   constructor(private readonly host: FlowHost) {}
 
-  /** Messages that were lost, denied or redundant. */
+  /** Messages that were lost, denied or obsolete. */
   get messages(): number {
-    return this.losses.messages + this.deniedMessages + this.redundantMessages;
+    return this.losses.messages + this.deniedMessages + this.obsoleteMessages;
   }
 
   /** Drops the flow's oldest or newest message, and returns its size in bytes. */

@@ -6,7 +6,8 @@
 //   3. scheduler.ts chooses the flow that sends the next message.
 //
 // The queue drops a message only at a traffic class's `max_age` or `max_pending`, at the link's limit if
-// pausing the source would not help, or as a redundant copy of a delivery (redeliveries.ts).
+// pausing the source would not help, or if it is obsolete: a redundant copy of a delivery (redeliveries.ts),
+// or a pull request that expired because of an outage (pull-request.ts).
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
@@ -30,6 +31,7 @@ import { InFlightMessages } from "./in-flight-messages.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import { Publisher } from "./publisher.ts";
+import { pullTimeoutMillis } from "./pull-request.ts";
 import { Redeliveries } from "./redeliveries.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
@@ -57,6 +59,9 @@ export class FlowQueue {
    *  connection. */
   linesLast = false;
   #isHeld = false;
+  /** The end of the last outage that would have closed a plain gateway's connection, or NEVER during such an
+   *  outage. A gateway would not have delivered the messages that were added before this time. */
+  unreachableUntil: Millis = Number.NEGATIVE_INFINITY;
   /** The bytes per second at which the driver paces the socket, or 0 for no limit. */
   rateMax = 0;
   /** Logs a warning that names the peer. */
@@ -373,13 +378,14 @@ export class FlowQueue {
 
   #takeMessages(from: number): number {
     this.#sorted.releaseMetaLog(this.#progressAt);
-    const lastDrop = this.drops.redundantMessages + SLICE_STEPS;
+    const lastDrop = this.drops.obsoleteMessages + SLICE_STEPS;
     let to = from;
     while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();
       if (flow.inFlight !== null) break;
       if (this.#expire(flow, this.#progressAt)) continue;
       if (flow.redeliveries !== null && this.#dropRedundant(flow, flow.redeliveries, lastDrop)) continue;
+      if (flow.nextSince < this.unreachableUntil && this.#dropExpiredPull(flow, lastDrop)) continue;
       const { nextBytes } = flow;
       if (this.inFlight.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
       to = flow.take(this.#out.buf, to);
@@ -462,25 +468,41 @@ export class FlowQueue {
   /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it did. Dropping is
    *  a last resort, because a pull consumer counts every copy towards its batch. It starts only once a
    *  message has waited longer than the nats-server's write deadline. To keep the turn short, it stops when
-   *  `drops.redundantMessages` reaches `lastDrop`. */
+   *  `drops.obsoleteMessages` reaches `lastDrop`. */
   #dropRedundant(flow: Flow, redeliveries: Redeliveries, lastDrop: number): boolean {
     const publisher = this.#publisher;
     const buf = publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
     const key = publisher.deliveryKey(buf);
     if (key === null) return false;
-    const { nextNumber: number, nextBytes, nextSince, lastNumber } = flow;
+    const { nextNumber: number, nextSince, lastNumber } = flow;
     const deadlineMillis = this.options.sourceDeadlineMillis ?? Number.POSITIVE_INFINITY;
     redeliveries.isDropping ||= this.waitedMillis(nextSince) > deadlineMillis;
-    const mayDrop = redeliveries.isDropping && this.drops.redundantMessages < lastDrop;
+    const mayDrop = redeliveries.isDropping && this.drops.obsoleteMessages < lastDrop;
     if (!mayDrop || !publisher.isRedelivery(buf) || !redeliveries.isRedundant(key, number)) {
       redeliveries.noteSent(key, { number, lastWaiting: lastNumber });
       return false;
     }
     this.#warnOnce("redeliveries", () => redundantCopies(flow.backlog.account.name, this.describe(flow)));
-    flow.dropOldest();
-    this.drops.redundantMessages++;
-    this.#removed(flow, nextBytes);
+    this.#dropObsolete(flow);
     return true;
+  }
+
+  /** Drops the flow's oldest message if it is a pull request whose client has stopped waiting, and returns
+   *  whether it did. Like #dropRedundant(), it stops at `lastDrop`. */
+  #dropExpiredPull(flow: Flow, lastDrop: number): boolean {
+    if (this.drops.obsoleteMessages >= lastDrop) return false;
+    const { buf, at } = flow.locate("oldest");
+    this.#line.read(buf, at, this.namesAccounts);
+    const isExpired = this.#progressAt - flow.nextSince >= pullTimeoutMillis(buf, this.#line);
+    if (isExpired) this.#dropObsolete(flow);
+    return isExpired;
+  }
+
+  #dropObsolete(flow: Flow): void {
+    const { nextBytes } = flow;
+    flow.dropOldest();
+    this.drops.obsoleteMessages++;
+    this.#removed(flow, nextBytes);
   }
 
   /** Enforces the `max_pending` of each traffic class. It drops from the largest flow of the account whose

@@ -78,12 +78,15 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
   });
 
   test.each([
-    ["gateways", 0],
-    ["tunnels", "beside"],
-  ] as const)("deliver nothing to a fetch that ended during an outage, with %s", async (_system, tunnels) => {
+    ["after", "gateways"],
+    ["after", "tunnels"],
+    ["in the silence before", "gateways"],
+    ["in the silence before", "tunnels"],
+  ] as const)("deliver nothing to a fetch that ended %s a reset, with %s", async (when, system) => {
     await using cluster = await SuperCluster.up({
       servers: (region) => (region === "east" ? 3 : 1),
-      tunnels,
+      tunnels: system === "tunnels" ? "beside" : 0,
+      isSecure: true,
       isTapped: true,
       jetstream: true,
     });
@@ -100,13 +103,18 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
     await jetstream(east).publish("jobs", "x");
     expect(await fetched()).toBe(1);
     const cables = cluster.taps().map((tap) => [tap] as const);
+    const logs = cluster.tunnels("west").map((tunnel) => tunnel.logFromNow());
     const fetchInVain = async (): Promise<void> => {
-      // The pause lets both regions notice the reset.
+      // Wait until the outage has been noticed. A request that is already in flight would be resent.
       await Bun.sleep(1_000);
+      for (const log of logs)
+        await until("the tunnel holds messages", () => log().includes("buffering messages"), WITHIN_MILLIS);
       for (let i = 0; i < 2; i++) await jetstream(east).publish("jobs", "x");
       expect(await fetchOne(1_000)).toBeUndefined();
     };
-    await during(cut("sever", cables), fetchInVain());
+    cut(when === "after" ? "sever" : "unplug", cables);
+    await fetchInVain();
+    await during(cut("sever", cables), 1_000);
     await cluster.linked();
     await Promise.all([reaches(east, west, WITHIN_MILLIS), reaches(west, east, WITHIN_MILLIS)]);
     expect(await fetched()).toBe(2);
