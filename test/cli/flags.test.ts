@@ -99,6 +99,7 @@ describe("mistakes", () => {
   test.each([
     ["check isthmus.yaml", 'unexpected argument "isthmus.yaml"; use isthmus check -c FILE'],
     ["check -p 1", "unknown flag -p; see --help"],
+    ["status --ulr x", "unknown flag --ulr; did you mean --url?"],
     ["status --jsno", "unknown flag --jsno; did you mean --json?"],
     ["import", "missing <nats.conf>; see --help"],
     ["explain a", "missing <subject>; see --help"],

@@ -4,7 +4,8 @@
 const LENGTH_MAX = 64;
 
 /** Returns the first candidate that begins with `word` and an underscore, such as cert_file for cert.
- *  Otherwise returns the candidate with the smallest edit distance, or null if none is close enough. */
+ *  Otherwise returns the candidate with the smallest edit distance, or null if none is close enough. In a
+ *  tie, a candidate with the same letters wins, because swapped letters are a common mistake. */
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   if (word.length > LENGTH_MAX) return null;
   let best: string | null = null;
@@ -12,12 +13,17 @@ export function nearest(word: string, candidates: Iterable<string>): string | nu
   for (const candidate of candidates) {
     if (candidate.startsWith(`${word}_`)) return candidate;
     const edits = editDistance(word, candidate);
-    if (edits < bestEdits && edits < candidate.length) {
+    const winsTie = best !== null && edits === bestEdits && lettersOf(candidate) === lettersOf(word);
+    if ((edits < bestEdits || winsTie) && edits < candidate.length) {
       best = candidate;
       bestEdits = edits;
     }
   }
   return best;
+}
+
+function lettersOf(word: string): string {
+  return [...word].sort().join("");
 }
 
 /** Levenshtein distance: single-character insertions, deletions and replacements. */
