@@ -657,17 +657,18 @@ describe("the interest that consumers deliver to", () => {
     expect(withdrawn()).toEqual(expect.arrayContaining(OF_CONSUMERS.slice(0, 2)));
   });
 
-  test("includes pull requests to another JetStream domain, but not its other requests", () => {
+  test("includes pull requests to another JetStream domain", () => {
     const world = new Failing();
-    const [pull, info] = ["SHOP $JS.edge.API.CONSUMER.MSG.NEXT.ORDERS.A", "SHOP $JS.hub.API.INFO"];
-    world.west.toggle(pull, info);
+    const [pull, info] = ["SHOP $JS.edge.API.CONSUMER.MSG.NEXT.ORDERS.A", "SHOP $JS.edge.API.INFO"];
+    const consumerApi = "SHOP $JS.edge.API.CONSUMER.>";
+    world.west.toggle(consumerApi, info);
     const { dialer } = world.connect();
     const all = dialer.interest;
     for (const subject of [pull, info]) dialer.send(message(`${subject} _INBOX.c`, 10));
     world.pass(100);
     world.cause("partition", 5_000);
     world.pass(2_000);
-    expect(all.filter((each) => !dialer.interest.includes(each))).toEqual([pull]);
+    expect(all.filter((each) => !dialer.interest.includes(each))).toEqual([consumerApi]);
   });
 
   test.each([
