@@ -210,7 +210,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "returned messages are not sent again",
     file: "src/tunnel/failover/sent-messages.ts",
-    from: "this.queue.keepReturned(copyOfMessage(frame));",
+    from: "this.queue.keepReturned(message);",
     to: "",
     tests: [FAILOVER, "in seed [1-7]$"],
   },

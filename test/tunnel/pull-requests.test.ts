@@ -53,6 +53,33 @@ describe("a request that waits for 12 s after a connection reset", () => {
   });
 });
 
+test.each([
+  [1, []],
+  [30, [PULL]],
+])("the 8 s at a frozen server count for a returned request that expires after %d s", (seconds, expected) => {
+  const world = new Pulling();
+  const arrived = world.start();
+  world.pass(40_000);
+  world.cause("freeze", 60_000);
+  // These messages fill the server's socket, so that the request stays in the remote tunnel.
+  world.publish(100, 20_000);
+  world.request(JSON.stringify({ expires: seconds * SECOND }));
+  world.pass(8_000);
+  world.cause("kill", 5_000);
+  world.pass(5_000);
+  expect([arrived, world.history("moved").length]).toEqual([expected, 1]);
+});
+
+test.each([10_000, 12_000, 14_000])("a planned failover after %d idle ms keeps a new request", (millis) => {
+  const world = new Pulling();
+  const arrived = world.start();
+  world.pass(millis);
+  world.cause("stop", 5_000);
+  world.request(BRIEF);
+  world.pass(1_000);
+  expect([arrived, world.history("moved").length, world.countedLost]).toEqual([[PULL], 1, 0]);
+});
+
 describe("an expired pull request", () => {
   test.each([
     ["dropped if a gateway's write deadline would have passed", 60_000, []],

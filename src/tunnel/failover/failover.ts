@@ -108,7 +108,7 @@ export class TunnelFailover implements SocketFailover {
     private readonly relay: Relay,
     private readonly queue: FlowQueue,
   ) {
-    this.sent = new SentMessages(session, queue);
+    this.sent = new SentMessages(session, queue, relay.toAcceptor);
     this.#plainGateway = new PlainGateway(session);
     this.#firstGreeting = session.greeting;
     this.#heartbeatAt = session.core.now();

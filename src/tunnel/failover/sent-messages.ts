@@ -5,7 +5,10 @@
 import type { Frame } from "../../protocol/frame.ts";
 import { memoryOf } from "../../wan/queueing/backlog-bound.ts";
 import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
+import { pullTimeoutMillis } from "../../wan/queueing/pull-request.ts";
+import { WrittenLine } from "../../wan/queueing/written-line.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
+import type { Pings } from "../relay/pings.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
 /** The memory limit for undelivered messages that the remote tunnel returns. It is far more than a link can
@@ -24,10 +27,12 @@ export class SentMessages {
   #returnedBytes = 0;
   /** Whether all returned messages so far have fit into RETURNED_BYTES_MAX. */
   #hasRoom = true;
+  readonly #line = new WrittenLine();
 
   constructor(
     private readonly session: DialedSession,
     private readonly queue: FlowQueue,
+    private readonly pings: Pings,
   ) {}
 
   /** The bytes that are queued or sent, and that no PONG has confirmed. */
@@ -67,9 +72,21 @@ export class SentMessages {
     if (isTooMany || isTooMuch) return false;
     this.#hasRoom = memoryOf(this.#returnedBytes, this.#returnedMessages) <= RETURNED_BYTES_MAX;
     if (!this.#hasRoom) return true;
-    this.#returnedMessages++;
-    this.queue.keepReturned(copyOfMessage(frame));
+    const message = copyOfMessage(frame);
+    if (this.#isExpiredPull(message)) this.queue.drops.obsoleteMessages++;
+    else {
+      this.#returnedMessages++;
+      this.queue.keepReturned(message);
+    }
     return true;
+  }
+
+  /** Whether a returned message is a pull request that probably expired while it waited for a frozen server.
+   *  Its age is unknown, so we assume that it has waited since the server stopped answering. A gateway would
+   *  have lost the request in any case. */
+  #isExpiredPull(message: Uint8Array): boolean {
+    this.#line.read(message, 0, true);
+    return this.session.core.now() - this.pings.unansweredSince >= pullTimeoutMillis(message, this.#line);
   }
 
   /** Call it when the transport is abandoned. It puts the unsent and returned messages back into the queue,
