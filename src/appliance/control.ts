@@ -127,7 +127,7 @@ export class Control {
   /** Handles an INFO from the tunnel's nats-server. If that server has restarted, applies the edits of
    *  nats.conf that were waiting for its restart. */
   onServerInfo(info: LocalServerInfo): void {
-    this.predecessors?.update(info);
+    this.predecessors?.update(info, performance.now());
     if (this.snapshot?.onServerId(info.id, this.server.log)) void this.reloadSecrets();
   }
 

@@ -111,14 +111,28 @@ describe("the snapshot", () => {
 
 test("the predecessors are sorted and well-formed, and are written only when they change", () => {
   const clusterAddresses = ["e3:7222", "e2:7222", "e1:7223", "e1:7222", "[fd00::1]:7222", "-x:1", "a b:1"];
-  const update = (address: string) => new Predecessors(path).update({ id: "ONE", address, clusterAddresses });
+  const update = (address: string) =>
+    new Predecessors(path).update({ id: "ONE", address, clusterAddresses }, 0);
   update("e2:7222");
   expect(readFileSync(path, "utf8")).toBe("fd00::1 7222\ne1 7222\ne1 7223\n");
   const { ino } = statSync(path);
   update("e2:7222");
   expect(statSync(path).ino).toBe(ino);
+  rmSync(path);
   update("[fd00::1]:7222");
   expect(readFileSync(path, "utf8")).toBe("");
+});
+
+test("a predecessor is forgotten once it has been absent for three minutes without a break", () => {
+  const predecessors = new Predecessors(path);
+  const listedAt = (seconds: number, ...clusterAddresses: string[]): string => {
+    predecessors.update({ id: "ONE", address: "e2:7222", clusterAddresses }, seconds * 1_000);
+    return readFileSync(path, "utf8");
+  };
+  listedAt(0, "e1:7222");
+  expect(listedAt(1_000)).toBe("e1 7222\n");
+  listedAt(1_100, "e1:7222");
+  expect([listedAt(1_200), listedAt(1_379), listedAt(1_380)]).toEqual(["e1 7222\n", "e1 7222\n", ""]);
 });
 
 testUnless(

@@ -13,6 +13,15 @@ import { whyNoTunnels, withGateway } from "./checks.ts";
 setDefaultTimeout(120_000);
 guardProcesses();
 
+const portOf = ({ server }: HostTunnel): string => `${server.ports.gateway}`;
+const predecessorsIn = ({ world }: SuperCluster) => Bun.file(`${world.dir}/predecessors`).text();
+
+/** Returns the three hosts of east in the order of their gateway addresses. */
+function inOrder(cluster: SuperCluster) {
+  const hosts = cluster.hosts("east").toSorted((one, other) => (portOf(one) < portOf(other) ? -1 : 1));
+  return hosts as [HostTunnel, HostTunnel, HostTunnel];
+}
+
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
   test("starts again with its server's password, unless that server has restarted meanwhile", async () => {
     await using cluster = new SuperCluster({ tunnels: 0, isSecure: true });
@@ -40,14 +49,27 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
 
   test("leaves the addresses of the servers that come before its own", async () => {
     await using cluster = new SuperCluster({ regions: ["east"], servers: 3, tunnels: 0 });
-    const portOf = ({ server }: HostTunnel): string => `${server.ports.gateway}`;
-    const hosts = cluster.hosts("east").toSorted((one, other) => (portOf(one) < portOf(other) ? -1 : 1));
-    const [first, second, third] = hosts as [HostTunnel, HostTunnel, HostTunnel];
+    const [first, second, third] = inOrder(cluster);
     await cluster.world.startAll([first.server, third.server]);
     await second.enable();
-    const read = () => Bun.file(`${cluster.world.dir}/predecessors`).text();
-    await until("the tunnel knows its cluster", async () => (await read()) !== "", 30_000);
+    await until("the tunnel knows its cluster", async () => (await predecessorsIn(cluster)) !== "", 30_000);
     await second.tunnel.stop();
-    expect(await read()).toBe(`127.0.0.1 ${portOf(first)}\n`);
+    expect(await predecessorsIn(cluster)).toBe(`127.0.0.1 ${portOf(first)}\n`);
+  });
+
+  test("keeps the address of a server that has left the cluster to restart", async () => {
+    await using cluster = new SuperCluster({ regions: ["east"], servers: 3, tunnels: 0 });
+    const [first, second, third] = inOrder(cluster);
+    const lists = async (host: HostTunnel) => (await predecessorsIn(cluster)).includes(portOf(host));
+    await first.server.start();
+    await third.enable();
+    await until("the tunnel knows the first server", () => lists(first), 30_000);
+    await third.tunnel.kill();
+    await first.server.stop();
+    // The new server shows when the restarted tunnel has rewritten the file.
+    await second.server.start();
+    await third.tunnel.start();
+    await until("the tunnel knows the second server", () => lists(second), 30_000);
+    expect(await lists(first)).toBe(true);
   });
 });
