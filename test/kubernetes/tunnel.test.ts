@@ -60,7 +60,8 @@ async function upgrade(region: RegionName, ...flags: string[]): Promise<void> {
 async function keepsOrder(act: () => Promise<unknown>): Promise<number> {
   try {
     const ends = [[clients[0]!, clients[1]!]] as const;
-    const total = totalOf(await underTraffic(ends, act, { count: 100, withinMillis: WAIT_MILLIS }));
+    const options = { count: 100, withinMillis: WAIT_MILLIS, changesServers: true };
+    const total = totalOf(await underTraffic(ends, act, options));
     expect(total).toMatchObject({ duplicated: 0, reordered: 0 });
     expect(total.longestGapMillis).toBeLessThan(GAP_MILLIS_MAX);
     await jetStream("ORDERS", {});

@@ -28,3 +28,9 @@ test("an age is that of the arrived messages, and there is none without them", (
   ]);
   expect(ageMillis(fatesOf(5, []), 50)).toBeNull();
 });
+
+test("messages are reordered only relative to those that were published at the same server", () => {
+  const at = (server: string, arrivedAt: number) => ({ since: 0, sentAt: 0, server, arrivedAt, copies: 1 });
+  expect(deliveryOf([at("A", 2), at("B", 1)]).reordered).toBe(0);
+  expect(deliveryOf([at("A", 2), at("B", 4), at("B", 3)]).reordered).toBe(1);
+});

@@ -5,6 +5,8 @@ export interface Fate {
   /** When its subscription was made, if it has one of its own; else `sentAt`. */
   readonly since: number;
   readonly sentAt: number;
+  /** The ID of the publisher's server, if order is expected only among the messages through one server. */
+  readonly server?: string | undefined;
   /** Of its first copy. Infinity: it has not arrived. */
   arrivedAt: number;
   copies: number;
@@ -25,7 +27,8 @@ export interface Delivery {
 export function deliveryOf(fates: readonly Fate[]): Delivery {
   const arrivals = fates.flatMap(({ copies, arrivedAt }) => (copies > 0 ? [arrivedAt] : []));
   const gaps = arrivals.sort((a, b) => a - b).map((at, i) => at - (arrivals[i - 1] ?? at));
-  const lags = lagsOf(fates).filter((millis) => millis > 0);
+  const byServer = [...Map.groupBy(fates, ({ server }) => server).values()];
+  const lags = byServer.flatMap(lagsOf).filter((millis) => millis > 0);
   return {
     sent: fates.length,
     lost: fates.length - arrivals.length,

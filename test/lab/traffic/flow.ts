@@ -17,6 +17,9 @@ export interface FlowOptions {
   /** `start` sends so many messages at once, at this interval. By default one every 5 ms. */
   readonly batch?: number;
   readonly everyMillis?: number;
+  /** Whether the publisher may reconnect to another server. Its messages through the new server can then
+   *  overtake those through the old one, even with plain gateways, which does not count as reordering. */
+  readonly changesServers?: boolean;
 }
 
 /** A subscription is made so many messages before its own. */
@@ -60,8 +63,8 @@ export class Flow {
   }
 
   /** Starts at once, so the first messages are lost while the interest propagates; `stop` ignores them. */
-  static steady(from: NatsConnection, to: NatsConnection): Flow {
-    const flow = new Flow(from, [to]);
+  static steady(from: NatsConnection, to: NatsConnection, options?: FlowOptions): Flow {
+    const flow = new Flow(from, [to], options);
     // Most clusters want their own messages too.
     from.subscribe(flow.#subject, { callback: () => {} });
     return flow.start();
@@ -101,7 +104,8 @@ export class Flow {
       this.#subscribe(from, reply);
       from.publish(subject, payload, { reply });
     } else from.publish(subject, payload);
-    this.fates.push({ since, sentAt, arrivedAt: Number.POSITIVE_INFINITY, copies: 0 });
+    const server = this.options.changesServers ? from.info?.server_id : undefined;
+    this.fates.push({ since, sentAt, server, arrivedAt: Number.POSITIVE_INFINITY, copies: 0 });
     this.sizes.push(payload.length);
   }
 
@@ -174,9 +178,10 @@ export class Flow {
 export async function underTraffic(
   ends: readonly (readonly [NatsConnection, NatsConnection])[],
   act: () => Promise<unknown>,
-  { count = 10, withinMillis = DEADLINE_MILLIS } = {},
+  { count = 10, withinMillis = DEADLINE_MILLIS, changesServers = false } = {},
 ): Promise<Delivery[]> {
-  const flows = ends.flatMap(([a, b]) => [Flow.steady(a, b), Flow.steady(b, a)]);
+  const options = { changesServers };
+  const flows = ends.flatMap(([a, b]) => [Flow.steady(a, b, options), Flow.steady(b, a, options)]);
   const allFlow = () => Promise.all(flows.map((flow) => flow.flows(count, withinMillis)));
   try {
     await allFlow();
