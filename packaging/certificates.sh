@@ -8,7 +8,7 @@
 #
 # The first run also creates the certificate authority, FOLDER/ca.crt and FOLDER/ca.key, and the gateways' password,
 # FOLDER/password. All regions must use the same authority. Do not copy ca.key to servers: anyone with this key can create
-# a certificate and join as a region.
+# a certificate and join as a region. Let the first run finish before you start others in parallel.
 #
 # With --region, an intermediate authority of that region signs the certificates, and FOLDER/NAME also gets its region.crt.
 # A server that trusts ca.crt accepts all regions; one that trusts region.crt accepts only its own. Keep

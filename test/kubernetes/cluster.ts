@@ -53,6 +53,8 @@ export class Cluster {
   }
 
   async start(): Promise<void> {
+    // Create the CA now, because the regions get their certificates at the same time.
+    await $`${REPO_ROOT}/packaging/certificates.sh ${this.dir}/tls`;
     const debian = await debianRoot(NODE_PACKAGES);
     await writeImages(this.dir, join(debian, "usr/bin/busybox"));
     const lines = Object.entries(this.hosts).map(([name, address]) => `${address} ${name}\n`);
