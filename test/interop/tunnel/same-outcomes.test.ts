@@ -52,7 +52,10 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways d
         isSecure: true,
         tunnels: count,
         top: () => ({ write_deadline: "1s" }),
-        tunnelTop: { max_backlog: "8MB" },
+        // A tunnel keeps its server paused only if the link can send the backlog within the tunnel's own
+        // `write_deadline`. Otherwise it soon drops messages instead, and the server may never give up.
+        // congested-link.test.ts covers that case.
+        tunnelTop: { max_backlog: "8MB", write_deadline: "1m" },
       };
       await using twins = new Twins(layout, 1_000_000);
       if (count !== "beside") await twins.inBoth(separatePaths);
