@@ -139,10 +139,9 @@ export function summaryOf(results: readonly CaseResult[]): Section {
   return { title: "Mode transition to interest-only", rows };
 }
 
-function moveRow(subjects: number, [millis, bytes]: readonly Ratio[]): SummaryRow {
+function moveRow(subjects: number, [millis]: readonly Ratio[]): SummaryRow {
   const perSecond = both((system) => millis![system] && (subjects * 1_000) / millis![system]);
-  const [time, size] = [millis!, bytes!].map(({ isthmus }) => figureText(isthmus));
-  const note = `A tunnel applies the difference after ${time} ms, and caches ${size} bytes beside each subject.`;
+  const note = `A tunnel applies the difference after ${figureText(millis!.isthmus)} ms.`;
   const name = `another remote server, ${grouped(subjects)} lines`;
   return { name, hasTls: true, perSecond, ratio: millis!.ratio, note };
 }
