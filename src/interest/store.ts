@@ -175,6 +175,14 @@ export class InterestStore extends InterestRecords {
     return this.memory.code.find(key.account, length, keyOf(key), key.owner);
   }
 
+  /** Returns one of the owner's rows in a group. Returns 0 if there is none, if `group` is 0, or if the group
+   *  belongs to another kind of holder. */
+  rowIn(group: number, holder: number, owner: number): number {
+    let row = group !== 0 && this.groupClass(group) === holder ? this.groupFirstRow(group) : 0;
+    while (row !== 0 && this.rowOwner(row) !== owner) row = this.nextRow(row);
+    return row;
+  }
+
   /** Returns the node with exactly this pattern, or 0 if there is none. */
   node(account: number, buf: Uint8Array, from: number, to: number): number {
     return this.memory.code.node(account, this.#copyLookup(buf, from, to));

@@ -99,7 +99,7 @@ export interface SharedInterest {
   /** Removes a row. Set `isSilent` if another member of the same queue group is removed next: only that later
    *  removal then advertises the new weight. */
   remove(row: number, isSilent?: boolean): void;
-  /** Changes the number of queue group members behind this row. */
+  /** Changes the number of subscribers behind this row. A row with a weight of 0 is not advertised. */
   changeWeight(row: number, weight: number): void;
 }
 

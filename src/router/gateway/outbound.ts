@@ -23,6 +23,7 @@ import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
+import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import type { GatewayHost } from "./host.ts";
 import type { OutboundAccount, OutboundAccounts } from "./outbound-account.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
@@ -63,6 +64,7 @@ export class GatewayOutbound extends ProtocolSession {
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
   readonly memory: OutboundMemory;
+  readonly pausedConsumers: PausedConsumers;
   readonly #interest: RemoteInterest;
   /** The limits that have already been logged for this connection. */
   readonly #warned = new Set<string>();
@@ -88,6 +90,7 @@ export class GatewayOutbound extends ProtocolSession {
     const rules = rulesOf(options, gateway, core);
     this.memory = new OutboundMemory(this, host.budgets.of(gateway));
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));
+    this.pausedConsumers = new PausedConsumers(this, this.#interest.rows);
   }
 
   /** The interest received for each account. */
@@ -317,6 +320,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   override linkPaused(why: string, now: Millis): void {
     super.linkPaused(why, now);
+    this.pausedConsumers.linkPaused(why, now);
     this.host.outboundPaused(this, why, now);
   }
 
@@ -345,6 +349,7 @@ export class GatewayOutbound extends ProtocolSession {
   override linkResumed(now: Millis): void {
     this.host.outboundResumed(this, now);
     super.linkResumed(now);
+    this.pausedConsumers.linkResumed(now);
     if (this.isUnreachable) this.#setReachable(true);
   }
 

@@ -237,14 +237,14 @@ export class RemoteRows {
     const { store } = this.core;
     const lines: Interest[] = [];
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
-      const row = store.groupClass(group) === InterestKind.Gateway ? this.#rowIn(group) : 0;
+      const row = this.rowIn(group);
       if (row !== 0 && (store.rowTag(row) & ONLY_PART) === 0)
         lines.push(this.#lineOf(state, this.#patternOf(node), store.groupQueue(group)));
     }
     return lines;
   }
 
-  #lineOf({ account }: OutboundAccount, pattern: Uint8Array, queue: number): Interest {
+  #lineOf({ account }: Pick<OutboundAccount, "account">, pattern: Uint8Array, queue: number): Interest {
     return partOf({ ...this.#interest, account, queue }, pattern);
   }
 
@@ -285,7 +285,7 @@ export class RemoteRows {
     using cursor = store.cursor(state.account);
     for (; state.plainRows > 0 && !cursor.isDone; yield) {
       const node = cursor.next();
-      const row = this.#rowIn(store.groupOf(node, 0, InterestKind.Gateway));
+      const row = this.rowIn(store.groupOf(node, 0, InterestKind.Gateway));
       if (row === 0) continue;
       this.#release(this.#lineOf(state, this.#patternOf(node), 0));
       interest.remove(row);
@@ -301,11 +301,26 @@ export class RemoteRows {
   }
 
   /** Returns this gateway's row in a group, or 0 if there is no such row or group. */
-  #rowIn(group: number): number {
-    const { store } = this.core;
-    let row = group === 0 ? 0 : store.groupFirstRow(group);
-    while (row !== 0 && store.rowOwner(row) !== this.owner) row = store.nextRow(row);
-    return row;
+  rowIn(group: number): number {
+    return this.core.store.rowIn(group, InterestKind.Gateway, this.owner);
+  }
+
+  /** Stops advertising a row to leaf nodes, and returns a function that advertises it again. The row stays in
+   *  the store with a weight of 0, so that new rules and the remote's RS- still apply to it. */
+  withdraw(row: number): () => void {
+    const { store, interest } = this.core;
+    const group = store.rowGroup(row);
+    const node = store.groupNode(group);
+    const line = this.#lineOf(
+      { account: store.nodeAccount(node) },
+      this.#patternOf(node),
+      store.groupQueue(group),
+    );
+    interest.changeWeight(row, 0);
+    return () => {
+      const current = store.find(line);
+      if (current !== 0) interest.changeWeight(current, 1);
+    };
   }
 
   /** @hot Lets the batch reader apply the account's next lines without a queue group. It does nothing if the

@@ -63,6 +63,19 @@ export function removeStored(session: LeafSession, frame: LeafInterestLine): voi
   session.rows.remove(interestOf(session, frame, queue));
 }
 
+/** Removes one of the peer's rows from the store, and returns a function that adds it again. If there is no
+ *  longer room for the row, that function closes the connection, so that the peer sends its interest anew. */
+export function withdrawStored(session: LeafSession, row: number): () => void {
+  const line = storedLine(session, row);
+  removeStored(session, line);
+  return () => {
+    if (session.closing !== null) return;
+    const { ignoredInterestCount } = session;
+    storeInterest(session, line);
+    if (session.ignoredInterestCount > ignoredInterestCount) session.close("Maximum Subscriptions Exceeded");
+  };
+}
+
 /** Reconstructs the LS+ line that added this row to the store. */
 export function storedLine({ core: { store, queues } }: LeafSession, row: number): LeafInterestLine {
   const group = store.rowGroup(row);

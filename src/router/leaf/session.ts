@@ -27,13 +27,14 @@ import { LEAF } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { OwnedRows } from "../inter-server/owned-rows.ts";
+import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafLimits } from "./options.ts";
 import { PayloadLimit } from "./payload-limit.ts";
 import type { RefusedInterest } from "./refused-interest.ts";
-import { addInterest, type LeafInterestLine, removeInterest } from "./remote-interest.ts";
+import { addInterest, type LeafInterestLine, removeInterest, withdrawStored } from "./remote-interest.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -83,6 +84,7 @@ export abstract class LeafSession extends CompressibleSession {
   readonly rows: OwnedRows;
   readonly #replyInterest: ReplyInterest;
   readonly #disconnectedQueues: DisconnectedQueues;
+  readonly pausedConsumers: PausedConsumers;
   readonly interestSender: LeafInterestSender;
 
   constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
@@ -101,6 +103,10 @@ export abstract class LeafSession extends CompressibleSession {
       },
     );
     this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
+    this.pausedConsumers = new PausedConsumers(this, {
+      rowIn: (group) => core.store.rowIn(group, this.holder, this.id),
+      withdraw: (row) => withdrawStored(this, row),
+    });
   }
 
   /** Whether this server dialed the connection. */
@@ -131,6 +137,7 @@ export abstract class LeafSession extends CompressibleSession {
     counters[Count.InBytes]! += size;
     // A standby advertises no interest, so it drops any message that arrives.
     if (!this.ready) return;
+    if (this.isUnreachable) this.#restoreInterest(now);
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
     // headers before it sends a message.
@@ -160,6 +167,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   protected onLine(op: Op, now: Millis): void {
     if (this.handshake.takes(op, now)) return;
+    if (this.isUnreachable && (op === Op.Subscribe || op === Op.Unsubscribe)) this.#restoreInterest(now);
     switch (op) {
       case Op.Subscribe:
         return addInterest(this);
@@ -280,6 +288,7 @@ export abstract class LeafSession extends CompressibleSession {
     super.linkPaused(why, now);
     if (this.ready && this.closing === null) {
       this.#disconnectedQueues.paused(this.disconnectedAt);
+      this.pausedConsumers.linkPaused(why, now);
       return this.host.leafPaused(this, why, now);
     }
     this.close("Client Closed");
@@ -289,8 +298,18 @@ export abstract class LeafSession extends CompressibleSession {
 
   override linkResumed(now: Millis): void {
     this.#disconnectedQueues.resumed();
+    this.pausedConsumers.linkResumed(now);
     this.host.leafResumed(this, now);
     super.linkResumed(now);
+  }
+
+  /** Restores the peer's suspended interest before a line changes it or a request needs it, because the first
+   *  lines on a new connection can arrive before linkResumed(). If the line is a late one from the old
+   *  connection instead, the interest is suspended again after a second. */
+  #restoreInterest(now: Millis): void {
+    this.#disconnectedQueues.resumed();
+    this.#disconnectedQueues.paused(now);
+    this.pausedConsumers.restore();
   }
 
   // ---- common steps of the handshakes ----
@@ -371,7 +390,7 @@ class DisconnectedQueues {
 
   constructor(
     private readonly core: SessionCore,
-    /** The peer's interest, which does not change while it is disconnected. */
+    /** The peer's interest. Its queue groups must not change until resumed() has been called. */
     private readonly rows: OwnedRows,
   ) {}
 

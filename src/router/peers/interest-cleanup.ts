@@ -156,8 +156,7 @@ export class InterestCleanup {
     while (group !== 0) {
       work += VISIT_WORK;
       const next = store.nextGroup(group);
-      let row = store.groupClass(group) === InterestKind.Gateway ? store.groupFirstRow(group) : 0;
-      while (row !== 0 && store.rowOwner(row) !== owner) row = store.nextRow(row);
+      const row = store.rowIn(group, InterestKind.Gateway, owner);
       if (row !== 0) {
         this.interest.remove(row);
         work += ROW_WORK;

@@ -53,14 +53,12 @@ export class SubscriberCount {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
       this.#present |= 1 << kind;
-      // Each client and each region counts once, and so does a leaf node outside of queue groups.
-      const isRegion = kind === InterestKind.Gateway;
+      // Each client counts once, and so does a leaf node outside of queue groups.
       const isPlainLeaf = queue === 0 && hasHolder(WITH_ORIGIN, kind);
-      if (kind === InterestKind.Client || isPlainLeaf || (isRegion && !isLoopSubject))
-        this.#weights[kind] = store.groupCount(group);
+      if (kind === InterestKind.Client || isPlainLeaf) this.#weights[kind] = store.groupCount(group);
       else {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
-          this.#add(kind, store.rowOwner(row), isRegion ? 1 : store.rowWeight(row));
+          this.#add(kind, store.rowOwner(row), store.rowWeight(row));
       }
     }
   }

@@ -63,6 +63,7 @@ export class MessageWriter {
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
     const { session, chosenBy, chosenBytes, plain } = target;
     const { counters } = session;
+    if (session.isUnreachable) session.pausedConsumers.queued(session.account, frame, view);
     if (!session.egress.refuses && !session.payload.accepts(frame.size)) {
       counters[Count.Dropped]!++;
       counters[Count.TooLarge]!++;
@@ -88,6 +89,7 @@ export class MessageWriter {
     queuesBytes: number,
   ): void {
     const { session, state, account, plain } = target;
+    if (session.isUnreachable) session.pausedConsumers.queued(state.account, frame, view);
     // Allocates only under an allow list.
     if (state.out.tag !== null) [view, prefix] = leaving(frame, view, prefix, state.out);
     const { counters } = session;

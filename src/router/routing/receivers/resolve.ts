@@ -218,7 +218,9 @@ export class Resolver {
       else if (holder !== InterestKind.Gateway)
         this.#addLeaf(work, store.rowOwner(row), queue, store.rowWeight(row));
       else if (queue === 0) work.plainRegions.add(store.rowOwner(row));
-      else upsert(work.regionGroups, store.rowOwner(row), () => new Set()).add(queue);
+      // A withdrawn queue group leaves its messages to the next region; see RemoteRows.withdraw().
+      else if (store.rowWeight(row) > 0)
+        upsert(work.regionGroups, store.rowOwner(row), () => new Set()).add(queue);
     }
   }
 
