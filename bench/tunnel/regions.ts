@@ -1,6 +1,6 @@
 // The super-cluster of the tunnel suite: two regions with mutual TLS between them, and a WAN of its own.
 
-import { StorageType } from "@nats-io/jetstream";
+import { jetstreamManager, StorageType } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { narrow } from "../../test/lab/faults/packet-faults.ts";
 import type { Member } from "../../test/lab/member.ts";
@@ -92,7 +92,17 @@ export async function startJetStream(
   // A new leader ignores calls until its first entry is committed.
   const client = await regions.cluster.client("west");
   await until("the meta leader answers", () => client.request("$JS.API.STREAM.NAMES", "", { timeout: 250 }));
+  await Promise.all(regions.cluster.servers().map(({ name }) => canPlaceOn(name, client)));
   return { ...regions, leader };
+}
+
+/** Waits until the meta leader can place a stream on this server. The leader learns a server's tags from its
+ *  periodic statistics, which may arrive after the election. */
+async function canPlaceOn(server: string, client: NatsConnection): Promise<void> {
+  const { streams } = await jetstreamManager(client, { checkAPI: false });
+  const probe = { name: `PROBE_${server}`, ...placedOn(server) };
+  await until(`the meta leader knows ${server}`, () => streams.add(probe), ELECTION_MILLIS);
+  await streams.delete(probe.name);
 }
 
 export async function leaderAt(server: Member): Promise<string> {
