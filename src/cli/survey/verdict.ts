@@ -8,9 +8,9 @@ import type { Survey, SurveyLink, SurveyVerdict } from "./shape.ts";
 import { listOf } from "./signs.ts";
 import { linkName, money, savingOf } from "./tables.ts";
 
-/** The resource use of one tunnel on a 2.0 GHz Xeon. At low rates, each message wakes the process and costs
- *  `singleCoreSeconds`. Once the load reaches `wakeUpCores`, one wake-up handles several messages. Source:
- *  docs/how-to/tunnels.md ("Capacity") and docs/develop/benchmarks-tunnel.md. */
+/** The resource use of one tunnel on a 2.0 GHz Xeon, a slow processor that keeps the estimate cautious. At
+ *  low rates, each message wakes the process and costs `singleCoreSeconds`. Once the load reaches
+ *  `wakeUpCores`, one wake-up handles several messages. Source: the benchmarks `throughput` and `tunnel`. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
   restCores: 0.01,

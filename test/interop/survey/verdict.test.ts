@@ -1,5 +1,5 @@
-// The verdict for traffic that the laboratory cannot produce. docs/how-to/tunnels.md gives the
-// ceiling of one tunnel.
+// The verdict for traffic that the laboratory cannot produce. The survey assumes a slow processor, which
+// reaches about half of the rates in docs/how-to/tunnels.md.
 
 import { expect, test } from "bun:test";
 import { verdictOf } from "../../../src/cli/survey/verdict.ts";
