@@ -78,7 +78,7 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
     return verdict("expensive", "Tunnels would save money.", congestion, saving, needs);
   }
   if (unstable.length > 0) {
-    const change = "They resume a connection after a network outage of up to about 30 s, without loss.";
+    const change = "They resume a connection after a network outage of up to about 30 s.";
     return verdict("unstable", `Tunnels would help: ${subjectOf(unstable)} unstable.`, change, saving, needs);
   }
   if (blindSpot !== "") return verdict("unclear", "The survey cannot tell.", blindSpot);

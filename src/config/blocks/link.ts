@@ -126,7 +126,7 @@ const RESUMABLE_KEYS = {
   compression: key(compression(), "Compression between two Isthmus servers (default: auto)."),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
-    "Resumable links: two Isthmus servers reconnect without losing messages.",
+    "Lets two Isthmus servers resume their link after a short outage, and send the messages that waited.",
   ),
 };
 

@@ -120,7 +120,7 @@ const GATEWAYS = {
   isthmus_gateway_reconnects_total: counter("gateway region", "Reconnections to the remote cluster."),
   isthmus_gateway_resumptions_total: counter(
     "gateway region",
-    "Times that the link to the remote cluster was resumed without loss.",
+    "Times that the link to the remote cluster was resumed after an outage.",
   ),
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
   isthmus_gateway_closed_total: counter(
@@ -318,7 +318,7 @@ const LEAFS = {
   isthmus_leaf_remote_reconnects_total: counter(LEAF_REMOTE, "Reconnections to the hub."),
   isthmus_leaf_remote_resumptions_total: counter(
     LEAF_REMOTE,
-    "Times that the link to the hub was resumed without loss.",
+    "Times that the link to the hub was resumed after an outage.",
   ),
 } as const;
 
