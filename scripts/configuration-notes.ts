@@ -6,42 +6,49 @@ export const NOTES: Readonly<Record<string, string>> = {
 - Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then finds its own name
   by comparing its certificate with the URLs that \`gateways\` lists for \`east\`. The sidecar that matches
   the first URL becomes \`east/1\`, and the other one becomes \`east/2\`.
-- \`max_pending\` is capped at a quarter of \`budget.memory\`.
-- In a tunnel, the top-level key [\`max_backlog\`](#the-process) decides when the nats-server is paused,
-  and \`max_pending\` does not.
+- A link's queue holds at most a quarter of \`budget.memory\`, even if you set \`max_pending\` higher.
+- A tunnel does not use \`max_pending\` to decide when to pause its nats-server. It uses the top-level key
+  [\`max_backlog\`](#the-process) instead.
 - \`interest_only_threshold\` applies to nats-servers before 2.9, which start in optimistic mode. With 0,
   Isthmus switches them to interest-only mode as soon as they connect.
 `,
   "gateway.link": `
-- On a sidecar or box, \`max_rate\` applies to each connection. The tunnels of a region
-  [share the rate](../explanation/congested-links.md#limit-the-rate).
+- On a sidecar or box, \`max_rate\` limits each outbound gateway connection separately. With tunnels, it
+  [limits the total](../explanation/congested-links.md#limit-the-rate) that all tunnels in this region send to
+  one remote region.
 - In a tunnel, \`fair_queue\` is false by default if the nats-server has
   [an untested version](../explanation/tunnel-differences.md#untested-versions-of-nats-server).
 - \`compression: auto\` compresses a link if its round trip exceeds 5 ms, or if \`price_per_gb\` is set.
 `,
   "gateway.budget": `
-The default of \`memory\` grows to 16 × \`max_pending\` if that is more than 1GB. A region with an \`allow\`
-list is treated as untrusted, and gets [smaller defaults](../how-to/sidecars.md#the-budget-of-a-region):
-128MB for \`memory\` and 512MB for \`interest\`.
+By default, \`memory\` is 1GB or 16 × \`gateway.max_pending\`, whichever is larger. The exception is a region
+whose subjects you restrict with an \`allow\` list. Isthmus treats such a region as untrusted, and gives it
+[smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
+\`interest\`.
 
 Regions that have no entry in \`gateway.gateways\` do not get a budget each, but share one.
 `,
   "leafnodes.remotes[]": `
 - If a URL has a user but no password, as in \`nats://s3cret@host:7422\`, the user is sent as a token.
-- With \`hub: true\`, add a separate remote for each server of the other cluster.
-- **Do not set \`request_isolation\` in a pair of sidecars.** Isolation hides the two sidecars from each
-  other, so both become active, and messages loop between them.
+- If you set \`hub: true\`, add a separate remote for each server of the other cluster. Those servers then act
+  as spokes, and a spoke advertises only its own subscriptions, not those of the rest of its cluster.
+- **Do not set \`request_isolation\` in a pair of sidecars.** Isolation keeps the two sidecars from seeing
+  each other through the cluster. If their direct link also fails, both can become active, and messages then
+  loop between them.
 `,
   "accounts.<name>": `
-The account \`$G\` may use JetStream on other servers if the only other account is the system account.
+An account normally needs \`jetstream: true\` to use JetStream on other servers. The default account \`$G\`
+does not, provided that the only other account is the system account, and that this server has a gateway or is
+part of a cluster.
 `,
   "The process": `
 - \`admin: auto\` uses \`/run/isthmus/admin.sock\` if possible, and otherwise \`~/.isthmus.sock\`.
 - When a single link has used 80% of \`max_backlog\`, Isthmus either pauses that link's senders or
   [drops messages](limits.md#senders-that-cannot-be-paused).
-- Wildcard patterns and queue groups add to an account's
-  [match cost](../develop/decisions/0051-match-cost.md). Isthmus refuses a subscription that would raise the
-  cost above \`max_match_cost\`. A single region may use half of this limit.
+- An account's [match cost](../develop/decisions/0051-match-cost.md) estimates the work of matching one
+  message against its subscriptions, and grows with its wildcard patterns and queue groups. Isthmus refuses a
+  subscription that would raise the cost above \`max_match_cost\`. To leave room for other regions, one
+  region's subscriptions may use at most half of this limit.
 - Without \`state_dir\` or \`$STATE_DIRECTORY\`, \`isthmus tunnel run --write FILE\` keeps its totals in the
   directory \`FILE.state\`.
 `,

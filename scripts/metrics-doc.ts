@@ -24,9 +24,11 @@ This page lists the metrics of tunnels, sidecars and gateway boxes, for people w
 text format. If your dashboards use the \`gnatsd_*\` metrics, point prometheus-nats-exporter at the same port,
 as you would for a nats-server.
 
-Counters keep their values when a peer reconnects. They start at 0 when the process starts, except for the
-three loss counters under [Tunnels](#tunnels), which survive a restart. A configured remote has metrics even
-while it is down.
+Counters start at 0 when the process starts, except for the three loss counters under [Tunnels](#tunnels),
+which survive a restart.
+
+The metrics of a configured gateway or hub are exported even while its connection is down, and counters keep
+their values when a peer reconnects.
 
 These labels appear on many metrics:
 
@@ -37,9 +39,10 @@ These labels appear on many metrics:
 | \`from\`, \`to\` | The sending region and the receiving region. |
 | \`reason\` | For a connection, [why it was closed or failed](../how-to/troubleshooting.md#reasons). |
 
-Each tunnel exports only its own share of the \`isthmus_link_*\` metrics. To get the total for a link, add up
-the bytes, costs or losses of all tunnels. No byte is counted twice: the sending tunnel counts it, or the
-receiving tunnel does if the sender has no tunnel.
+In the \`isthmus_link_*\` metrics, each tunnel reports only the traffic that passes through it. To get the
+total for a link between two regions, add up the bytes, costs or losses of all tunnels. The sum contains no
+byte twice, because a tunnel counts the bytes that it receives only if the sending server has no tunnel to
+count them.
 
 In \`isthmus_problems\`, a tunnel counts only its own problems, while a sidecar also counts those that other
 servers report to it.
@@ -47,11 +50,13 @@ servers report to it.
 Only a sidecar that is named as part of a pair, such as \`east/1\`, exports \`isthmus_region_standbys\` and
 \`isthmus_region_changes_total\`.
 
-Isthmus exports metrics for at most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes.
-\`isthmus_metrics_left_out\` counts the rest.
+Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 accounts. An account counts
+toward its limit once for each gateway and direction, so an account that uses two gateways in both directions
+counts four times. \`isthmus_metrics_left_out\` shows how many gateways, leaf nodes and accounts were omitted.
 
 Scrapes share [a limited amount of CPU time](limits.md#monitoring) with other monitoring requests, and get
-status 503 if too many requests are waiting. \`/livez\`, \`/readyz\` and \`/healthz\` are always answered.
+status 503 if too many requests are waiting. The health checks \`/livez\`, \`/readyz\` and \`/healthz\` are
+exempt from this limit, and are always answered.
 `;
 
 export function metricsPage(): string {

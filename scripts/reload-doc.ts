@@ -51,9 +51,10 @@ role to the standby before it applies such a change. This keeps
 [the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects any clients that are
 connected directly to the active server.
 
-**Reload the standby first**, because the active server hands over only to a standby that already has the new
-rules. The active server waits up to 3 seconds for such a standby. After that, it reconnects without a
-handover, and the reload succeeds with a warning.
+**Reload the standby first.** If the reload also changes the rules for what may cross between regions, the
+active server hands over only to a standby that already has the new rules. If no standby is ready within 3
+seconds, the active server applies the change without a handover. The reload then succeeds, but warns that it
+interrupts traffic.
 
 ## Rules
 
@@ -64,9 +65,9 @@ which the region reconnects.
 A stricter rule is in force when \`isthmus reload\` returns. It also applies to messages that are queued for a
 congested link, which are then counted as denied. Only the following messages can still arrive:
 
-- Messages that have already left the queue. These are the bytes in the socket and on the wire, plus at most
-  64 KiB and one message. If the link is down, they can arrive as late as \`resume.max_time\` into the outage,
-  when the link resumes.
+- Messages that have already left the queue. These are in the socket or on the wire, or belong to the block
+  that Isthmus has begun to send (at most 64 KiB plus one message). If the link is down, they arrive when it
+  resumes, which can be up to \`resume.max_time\` after the outage began.
 - Messages that have already arrived from the remote region, and are waiting for a local receiver.
 
 When an account gets its first \`allow\` list or loses its last one, requests that are in flight get no
