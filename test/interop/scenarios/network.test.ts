@@ -2,10 +2,11 @@
 
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
+import { narrow } from "../../lab/faults/packet-faults.ts";
 import { delayLine, type Network, proxy } from "../../lab/network.ts";
 import { freePort } from "../../lab/ports.ts";
 import { testUnless } from "../../lab/skip.ts";
-import { whyNoWan } from "../../lab/wan/wan.ts";
+import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
 
 const missing = whyNoWan();
 
@@ -44,6 +45,23 @@ testUnless(
       await network.close();
     }
     expect(existsSync(network.enter[1]!.replace("--net=", ""))).toBe(false);
+  },
+  30_000,
+);
+
+testUnless(
+  missing,
+  "a packet that is still leaving its site takes no room in the receiver's buffer",
+  async () => {
+    await using wan = await Wan.open(ROUND_TRIP_MILLIS, "east", "west", "north");
+    const { east, west, north } = wan.sites;
+    narrow(east, 1e6, 100);
+    // At this rate, north needs ten minutes to send the first packet of a connection.
+    narrow(north, 0.1, 100);
+    const dial = (seconds: number) =>
+      `LC_ALL=C timeout ${seconds} bash -c '</dev/tcp/${east.hostName}/1' 2>&1 || true`;
+    expect(north.run("sh", "-c", dial(1))).toBe("");
+    expect(west.run("sh", "-c", dial(10))).toContain("Connection refused");
   },
   30_000,
 );

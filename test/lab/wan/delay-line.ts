@@ -30,7 +30,9 @@ interface Site {
   readonly namespace: number;
   readonly device: number;
   readonly uplink: Uplink;
-  /** The packets under way to this site, in the order of their times. */
+  /** The packets that have yet to reach this site's inbound buffer, in the order of their times. */
+  readonly approaching: Packet[];
+  /** The packets that are on the rest of their way to this site, in the order of their times. */
   readonly arriving: Packet[];
 }
 
@@ -56,12 +58,16 @@ function openSite(index: number): Site {
   // Linux's default. Some kernels have BBR instead, which hides the effects of loss and of large buffers.
   ip(`route add ${PREFIX}.0.0/16 dev ${DEVICE} congctl cubic`);
   const namespace = openSync("/proc/thread-self/ns/net", "r");
-  return { index, namespace, device, uplink: new Uplink(), arriving: [] };
+  return { index, namespace, device, uplink: new Uplink(), approaching: [], arriving: [] };
 }
 
 function ip(command: string): void {
   const run = Bun.spawnSync(["ip", ...command.split(" ")], { stderr: "pipe" });
   if (!run.success) throw new Error(`ip ${command}: ${run.stderr}`);
+}
+
+function insertByTime(queue: Packet[], packet: Packet): void {
+  queue.splice(queue.findLastIndex(({ dueMillis }) => dueMillis <= packet.dueMillis) + 1, 0, packet);
 }
 
 class DelayLine {
@@ -84,7 +90,7 @@ class DelayLine {
     for (;;) {
       let waitMillis = 999;
       for (const site of sites) this.#receive(site);
-      for (const site of sites) waitMillis = Math.min(waitMillis, this.#deliver(site));
+      for (const site of sites) waitMillis = Math.min(waitMillis, this.#admit(site), this.#deliver(site));
       timeout[1] = BigInt(Math.round(waitMillis * 1e6));
       libc.ppoll(polled, this.#underWayCount < PACKET_COUNT_MAX ? 1 + sites.length : 1, timeout, null);
       if (polled[1]! >> 16 !== 0 && !this.#readChanges()) return;
@@ -102,8 +108,7 @@ class DelayLine {
         continue;
       }
       packet.dueMillis += this.delayMillis;
-      const before = to.arriving.findLastIndex(({ dueMillis }) => dueMillis <= packet.dueMillis);
-      to.arriving.splice(before + 1, 0, packet);
+      insertByTime(to === site || to.uplink.conditions.rate === null ? to.arriving : to.approaching, packet);
       this.#underWayCount++;
     }
   }
@@ -116,6 +121,7 @@ class DelayLine {
     if (to !== from) {
       if (to?.uplink.conditions.host !== toHost) return undefined;
       let verdict = from.uplink.pass(packet, "out");
+      if (verdict === "pass") verdict = from.uplink.buffer(packet, "out");
       if (verdict === "pass") verdict = to.uplink.pass(packet, "in");
       if (verdict === "drop") return undefined;
       if (verdict === "pass") {
@@ -128,6 +134,19 @@ class DelayLine {
     return from;
   }
 
+  /** Puts a packet into the site's inbound buffer once no packet from another site can get there first, which
+   *  is one network delay before it is due. Returns the milliseconds until the next packet's turn. */
+  #admit({ uplink, approaching, arriving }: Site): number {
+    while (approaching.length > 0) {
+      const waitMillis = approaching[0]!.dueMillis - this.delayMillis - performance.now();
+      if (waitMillis > 0) return waitMillis;
+      const packet = approaching.shift()!;
+      if (uplink.buffer(packet, "in") === "pass") insertByTime(arriving, packet);
+      else this.#release(packet);
+    }
+    return Number.POSITIVE_INFINITY;
+  }
+
   /** Returns the milliseconds until the next packet is due. */
   #deliver({ device, arriving }: Site): number {
     while (arriving.length > 0) {
@@ -135,10 +154,14 @@ class DelayLine {
       if (waitMillis > 0) return waitMillis;
       const packet = arriving.shift()!;
       libc.write(device, packet.bytes, packet.length);
-      this.#spare.push(packet);
-      this.#underWayCount--;
+      this.#release(packet);
     }
     return Number.POSITIVE_INFINITY;
+  }
+
+  #release(packet: Packet): void {
+    this.#spare.push(packet);
+    this.#underWayCount--;
   }
 
   /** False at the end of the input. */

@@ -56,9 +56,9 @@ export class Uplink {
     return loss > 0 || rate !== null || mtuBytes !== null;
   }
 
-  /** Adds the packet's wait in the buffer to its time. */
+  /** Applies all conditions except the rate, and adds the line's delay to the packet's time. */
   pass(packet: Packet, direction: Direction): "pass" | "drop" | "reset" {
-    const { loss, rate, mtuBytes, forgotten, dialsOnly, mute, delayMillis } = this.conditions;
+    const { loss, mtuBytes, forgotten, dialsOnly, mute, delayMillis } = this.conditions;
     if (direction === mute) return "drop";
     packet.dueMillis += delayMillis;
     if (mtuBytes !== null && packet.ipBytes > mtuBytes) return "drop";
@@ -68,6 +68,13 @@ export class Uplink {
       this.#connections.add(packet.ports);
     } else if (forgotten !== null && !this.#connections.has(packet.ports))
       return packet.isReset ? "drop" : forgotten;
+    return "pass";
+  }
+
+  /** Adds the packet's wait in the buffer to its time, or drops the packet if the buffer is full. Packets
+   *  must be given in the order of their times, or an earlier one would wait behind a later one. */
+  buffer(packet: Packet, direction: Direction): "pass" | "drop" {
+    const { rate } = this.conditions;
     if (rate === null) return "pass";
     const bytesPerMilli = rate.bytesPerSecond / 1_000;
     const waitMillis = Math.max(0, this.#idleMillis[direction] - packet.dueMillis);
