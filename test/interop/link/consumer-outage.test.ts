@@ -2,13 +2,13 @@
 // show what to expect: no stored message is skipped.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { AckPolicy, type JsMsg, jetstream, jetstreamManager } from "@nats-io/jetstream";
-import { nanos } from "@nats-io/transport-node";
+import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type Cable, cut, during, gatewayCables, hubCables } from "../../lab/faults/faults.ts";
 import { type Kind, whyAbsent } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { consumersSkipNothing, SHORT_MAX_TIME } from "../../lab/scenarios/consumer-outage.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { ownerOfPort } from "../../lab/sockets.ts";
@@ -21,10 +21,6 @@ setDefaultTimeout(180_000);
 guardProcesses();
 
 const WITHIN_MILLIS = 60_000;
-const ACK_WAIT_MILLIS = 2_000;
-const MAX_DELIVER = 3;
-const OUTAGE_MILLIS = (MAX_DELIVER + 2) * ACK_WAIT_MILLIS;
-const MESSAGES = 50;
 const LOGIN = { account: "APP" };
 
 /** Starts the clusters EAST and WEST, and the servers between them, whose link can resume for `maxTime`. */
@@ -101,55 +97,15 @@ async function pass(world: World, millis: number): Promise<void> {
   await Bun.sleep(millis);
 }
 
-async function skipsNothing(world: World, wan: Cable[]): Promise<void> {
-  const { consumers, remote, publish } = await orders(world);
-  const limits = {
-    ack_policy: AckPolicy.Explicit,
-    ack_wait: nanos(ACK_WAIT_MILLIS),
-    max_deliver: MAX_DELIVER,
-  };
-  await consumers.add("ORDERS", { ...limits, durable_name: "PULL" });
-  await consumers.add("ORDERS", { ...limits, durable_name: "PUSH", deliver_subject: "shipping" });
-  const [pulled, pushed] = [new Set<number>(), new Set<number>()];
-  const into = (received: Set<number>) => (message: JsMsg) => {
-    received.add(message.seq);
-    message.ack();
-  };
-  const pull = await until("WEST finds the consumer", () => remote.get("ORDERS", "PULL"), WITHIN_MILLIS);
-  const push = await remote.getPushConsumer("ORDERS", "PUSH");
-  const subscriptions = [
-    await pull.consume({ callback: into(pulled), expires: 20_000, idle_heartbeat: 2_000 }),
-    await push.consume({ callback: into(pushed) }),
-  ];
-  const haveReceived = (count: number) => {
-    const check = (): boolean => {
-      expect({ pulled: pulled.size, pushed: pushed.size }).toEqual({ pulled: count, pushed: count });
-      return true;
-    };
-    return until("both consumers have all messages", check, WITHIN_MILLIS);
-  };
-  try {
-    await publish();
-    await haveReceived(1);
-    const repair = cut("sever", wan);
-    for (let i = 0; i < MESSAGES; i++, await Bun.sleep(OUTAGE_MILLIS / MESSAGES)) await publish();
-    expect([pulled.size, pushed.size]).toEqual([1, 1]);
-    repair();
-    await haveReceived(1 + MESSAGES);
-  } finally {
-    for (const subscription of subscriptions) subscription.stop();
-  }
-}
-
 for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
   describeUnless(whyAbsent("2.15") ?? whyNoCertificates() ?? whyNoLinux(), `consumers behind ${name}`, () => {
     test.each([
-      ["longer", `${OUTAGE_MILLIS - ACK_WAIT_MILLIS}ms`],
+      ["longer", SHORT_MAX_TIME],
       ["shorter", "2m"],
     ])("skip no message in an outage that is %s than a link can wait", async (_, maxTime) => {
       const deployed = await deploy(maxTime);
       await using world = deployed.world;
-      await skipsNothing(world, deployed.wan);
+      await consumersSkipNothing(await orders(world), deployed.wan);
     });
 
     test("deliver nothing to a fetch that ended during the outage", async () => {

@@ -2,10 +2,10 @@
 // plain gateways the server stops delivering, so that no stored message is skipped.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { AckPolicy, type JsMsg, jetstream, jetstreamManager, type Placement } from "@nats-io/jetstream";
-import { nanos } from "@nats-io/transport-node";
+import { AckPolicy, jetstream, jetstreamManager, type Placement } from "@nats-io/jetstream";
 import { cut, during } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { consumersSkipNothing, SHORT_MAX_TIME } from "../../lab/scenarios/consumer-outage.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -16,65 +16,25 @@ setDefaultTimeout(180_000);
 guardProcesses();
 
 const WITHIN_MILLIS = 60_000;
-const ACK_WAIT_MILLIS = 2_000;
-const MAX_DELIVER = 3;
-const MESSAGES = 50;
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in another region", () => {
   test("skip no message when the link is reset for longer than it can be resumed", async () => {
-    const outageMillis = (MAX_DELIVER + 2) * ACK_WAIT_MILLIS;
     await using cluster = await SuperCluster.up({
       servers: (region) => (region === "east" ? 3 : 1),
       tunnels: "beside",
       isSecure: true,
       isTapped: true,
       jetstream: true,
-      gateway: { link: { resume: { max_time: `${outageMillis - ACK_WAIT_MILLIS}ms` } } },
+      gateway: { link: { resume: { max_time: SHORT_MAX_TIME } } },
     });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     const { streams } = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
     const stream = { name: "ORDERS", subjects: ["orders"], placement: { cluster: "east" } as Placement };
     await until("the stream exists", () => streams.add(stream), WITHIN_MILLIS);
     const { consumers } = await jetstreamManager(east, { checkAPI: false, timeout: WITHIN_MILLIS });
-    const limits = {
-      ack_policy: AckPolicy.Explicit,
-      ack_wait: nanos(ACK_WAIT_MILLIS),
-      max_deliver: MAX_DELIVER,
-    };
-    await consumers.add("ORDERS", { ...limits, durable_name: "PULL" });
-    await consumers.add("ORDERS", { ...limits, durable_name: "PUSH", deliver_subject: "shipping" });
-
-    const [pulled, pushed] = [new Set<number>(), new Set<number>()];
-    const into = (received: Set<number>) => (message: JsMsg) => {
-      received.add(message.seq);
-      message.ack();
-    };
-    const remote = jetstream(west).consumers;
-    const pull = await until("west finds the consumer", () => remote.get("ORDERS", "PULL"), WITHIN_MILLIS);
-    const push = await remote.getPushConsumer("ORDERS", "PUSH");
-    const subscriptions = [
-      await pull.consume({ callback: into(pulled), expires: 20_000, idle_heartbeat: 5_000 }),
-      await push.consume({ callback: into(pushed) }),
-    ];
-    const publish = async (count: number): Promise<void> => {
-      for (let i = 0; i < count; i++, await Bun.sleep(outageMillis / MESSAGES))
-        await jetstream(east).publish("orders", "x");
-    };
-    const haveReceived = (count: number) =>
-      until(
-        `both have ${count} messages`,
-        () => pulled.size === count && pushed.size === count,
-        WITHIN_MILLIS,
-      );
-    try {
-      await publish(1);
-      await haveReceived(1);
-      const cables = cluster.taps().map((tap) => [tap] as const);
-      await during(cut("sever", cables), publish(MESSAGES));
-      await haveReceived(1 + MESSAGES);
-    } finally {
-      for (const subscription of subscriptions) subscription.stop();
-    }
+    const publish = () => jetstream(east).publish("orders", "x");
+    const cables = cluster.taps().map((tap) => [tap] as const);
+    await consumersSkipNothing({ consumers, remote: jetstream(west).consumers, publish }, cables);
   });
 
   test.each([
