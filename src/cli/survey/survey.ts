@@ -161,7 +161,7 @@ function missingServers({ gateways, pollCount, failure, seconds }: Watch): strin
     ...(silent.length === 0 ? [] : [`no response from ${listOf(silent)}`]),
     ...(gone.length === 0 ? [] : [`no final response from ${listOf(gone)}`]),
     ...(gateways.links.some(({ hasTunnel }) => hasTunnel)
-      ? ["what your tunnels already save: see isthmus status"]
+      ? ["what your tunnels already save (see isthmus status)"]
       : []),
   ];
 }
@@ -173,13 +173,15 @@ function missingDetails(
   const wireOf = (some: readonly Part[]): number => sumOf(some, (part) => bytesOf(part).wire);
   const least = REMARK_SHARE * wireOf(parts);
   const remarks: string[] = [];
-  if (hasTooManyAccounts) remarks.push("accounts: too many to list safely");
+  if (hasTooManyAccounts) remarks.push("the traffic of each account (there are too many to list safely)");
   else if (wireOf(parts.filter(({ account }) => account === "")) > least)
     remarks.push(
-      `accounts: ${gateways.servers.every(countsAccounts) ? "a backlog hides them" : "requires nats-server 2.11 or later"}`,
+      gateways.servers.every(countsAccounts)
+        ? "the account of some traffic (the account counters do not add up to the link's total)"
+        : "the traffic of each account (this requires nats-server 2.11 or later)",
     );
   if (streams.skippedCount > 0)
-    remarks.push(`${count(streams.skippedCount)} streams and consumers: too many to list safely`);
+    remarks.push(`${count(streams.skippedCount)} streams and consumers (there are too many to list safely)`);
   for (const { account, server } of samplers.keys())
     if (account === "") remarks.push(`a sample at ${server.name}, which has not answered the system account`);
   const unsampled = parts.filter(({ sample }) => sample === undefined);
@@ -192,11 +194,11 @@ function missingDetails(
   const advice = wasTried
     ? "requests, queue groups and remote streams are not sampled"
     : `add --sample with a login${account && ` for ${account}`} in ${link.to}`;
-  remarks.push(`how ${share} % of the bytes compress: ${advice}`);
+  remarks.push(`the compression ratio of ${share} % of the traffic (${advice})`);
   const guessed = wireOf(unsampled) - sumOf(unsampled, ({ rate }) => rate.bytes);
   if (guessed > least)
     remarks.push(
-      `the subjects of small messages: ${Math.round((100 * guessed) / wireOf(parts))} % of the bytes are a guess`,
+      `the subjects of small messages (${Math.round((100 * guessed) / wireOf(parts))} % of the traffic is estimated)`,
     );
   return remarks;
 }
