@@ -29,6 +29,8 @@ This page lists every configuration key. Start Isthmus with \`isthmus -c FILE\`,
 The file is written in YAML or JSON, or in nats-server's format if its name ends in \`.conf\`. Settings that
 nats-server also has use the same keys. Keys are not case-sensitive, and an unknown key is an error.
 
+The following conventions apply to values:
+
 - **Durations** look like \`500ms\`, \`2s\` or \`1m30s\`. A number without a unit means seconds.
 - **Sizes** follow nats-server: \`64KB\`, \`64KiB\` and \`64Ki\` are 65,536 bytes, while \`64K\` is 64,000. A
   number without a unit means bytes. Counts accept the same suffixes.
@@ -49,8 +51,8 @@ The reload column of each table says how a change to the key takes effect:
   \`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`.
 - *restart* means that you must restart Isthmus. A reload that contains such a change is rejected as a whole.
 
-"Also" lists other names for the same key. In section titles, \`[]\` stands for a list entry and \`<name>\`
-for a name that you choose.
+In a key's description, "Also" introduces other names for that key. In section titles, \`[]\` stands for a
+list entry and \`<name>\` for a name that you choose.
 `;
 
 const TLS_TITLE = "TLS keys";

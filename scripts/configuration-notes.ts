@@ -3,14 +3,17 @@
 /** The text that follows a table, by the block's path or the chapter's title. */
 export const NOTES: Readonly<Record<string, string>> = {
   gateway: `
-- Both sidecars of a pair can share one file if \`name\` is \`east/*\`. Each sidecar then finds its own name
-  by comparing its certificate with the URLs that \`gateways\` lists for \`east\`. The sidecar that matches
-  the first URL becomes \`east/1\`, and the other one becomes \`east/2\`.
+- To use one configuration file for both sidecars in the region east, set \`name\` to \`east/*\`, and list
+  both sidecars' URLs in the entry for \`east\` in \`gateways\`. The sidecar at the first URL becomes
+  \`east/1\`, and the other becomes \`east/2\`. Each sidecar recognizes its own URL by the host name in its
+  gateway certificate, so that certificate must be valid for only one of the two hosts.
 - A link's queue holds at most a quarter of \`budget.memory\`, even if you set \`max_pending\` higher.
-- A tunnel does not use \`max_pending\` to decide when to pause its nats-server. It uses the top-level key
-  [\`max_backlog\`](#the-process) instead.
-- \`interest_only_threshold\` applies to nats-servers before 2.9, which start in optimistic mode. With 0,
-  Isthmus switches them to interest-only mode as soon as they connect.
+- When the queue for a congested link is full, a tunnel can stop reading from its nats-server. To change how
+  much a tunnel queues before it does so, set the top-level key [\`max_backlog\`](#the-process), not
+  \`max_pending\`.
+- \`interest_only_threshold\` affects only connections from nats-servers older than 2.9. With the default of
+  0, these connections switch to interest-only mode at once. With a higher value, they start in optimistic
+  mode.
 `,
   "gateway.link": `
 - On a sidecar or box, \`max_rate\` limits each outbound gateway connection separately. With tunnels, it
@@ -21,36 +24,44 @@ export const NOTES: Readonly<Record<string, string>> = {
 - \`compression: auto\` compresses a link if its round trip exceeds 5 ms, or if \`price_per_gb\` is set.
 `,
   "gateway.budget": `
-By default, \`memory\` is 1GB or 16 × \`gateway.max_pending\`, whichever is larger. The exception is a region
-whose subjects you restrict with an \`allow\` list. Isthmus treats such a region as untrusted, and gives it
-[smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
+A budget limits the memory that one remote region can use. By default, \`memory\` is 1GB or 16 ×
+\`gateway.max_pending\`, whichever is larger.
+
+If you restrict a region's subjects with an \`allow\` list, Isthmus treats that region as untrusted and gives
+it [smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
 \`interest\`.
 
-Regions that have no entry in \`gateway.gateways\` do not get a budget each, but share one.
+All regions that are not listed in \`gateway.gateways\` share a single budget.
 `,
   "leafnodes.remotes[]": `
-- If a URL has a user but no password, as in \`nats://s3cret@host:7422\`, the user is sent as a token.
-- If you set \`hub: true\`, add a separate remote for each server of the other cluster. Those servers then act
-  as spokes, and a spoke advertises only its own subscriptions, not those of the rest of its cluster.
-- **Do not set \`request_isolation\` in a pair of sidecars.** Isolation keeps the two sidecars from seeing
-  each other through the cluster. If their direct link also fails, both can become active, and messages then
-  loop between them.
+- To log in with a token, you can put it in the URL in place of the user and password, as in
+  \`nats://s3cret@host:7422\`.
+- With \`hub: true\`, the server that Isthmus connects to becomes a spoke. A spoke advertises only its own
+  subscriptions, not those of the rest of its cluster. To reach a whole cluster, add a separate remote for
+  each of its servers.
+- **Do not set \`request_isolation\` in a pair of sidecars.** The standby sidecar monitors the active one both
+  through your cluster and over a direct link. Isolation blocks the path through the cluster. If the direct
+  link then fails, both sidecars can become active, and messages loop between them.
 `,
   "accounts.<name>": `
-An account normally needs \`jetstream: true\` to use JetStream on other servers. The default account \`$G\`
-does not, provided that the only other account is the system account, and that this server has a gateway or is
-part of a cluster.
+To let an account use JetStream on other servers, set \`jetstream: true\`. The default account \`$G\` gets
+this access automatically if both of the following are true:
+
+- The only accounts are \`$G\` and the system account.
+- This server has a gateway or is part of a cluster.
 `,
   "The process": `
 - \`admin: auto\` uses \`/run/isthmus/admin.sock\` if possible, and otherwise \`~/.isthmus.sock\`.
-- When a single link has used 80% of \`max_backlog\`, Isthmus either pauses that link's senders or
-  [drops messages](limits.md#senders-that-cannot-be-paused).
-- An account's [match cost](../develop/decisions/0051-match-cost.md) estimates the work of matching one
-  message against its subscriptions, and grows with its wildcard patterns and queue groups. Isthmus refuses a
-  subscription that would raise the cost above \`max_match_cost\`. To leave room for other regions, one
-  region's subscriptions may use at most half of this limit.
-- Without \`state_dir\` or \`$STATE_DIRECTORY\`, \`isthmus tunnel run --write FILE\` keeps its totals in the
-  directory \`FILE.state\`.
+- The queue of one congested link can use up to 80% of \`max_backlog\`. When the queue is full, a tunnel
+  pauses its nats-server if the link is [fast](../explanation/tunnel-differences.md#when-the-backlog-is-full),
+  and drops messages if the link is slow. A sidecar or box pauses the senders, and drops messages if they
+  [cannot be paused](limits.md#senders-that-cannot-be-paused).
+- The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
+  subscribers. Isthmus estimates this work as the account's
+  [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost
+  above \`max_match_cost\`. The subscriptions from any one region may use at most half of this limit.
+- A tunnel that you start with \`isthmus tunnel run --write FILE\` saves its loss and traffic totals in the
+  directory \`FILE.state\` by default. To use another directory, set \`state_dir\` or \`$STATE_DIRECTORY\`.
 `,
 };
 

@@ -24,8 +24,8 @@ This page lists the metrics of tunnels, sidecars and gateway boxes, for people w
 text format. If your dashboards use the \`gnatsd_*\` metrics, point prometheus-nats-exporter at the same port,
 as you would for a nats-server.
 
-Counters start at 0 when the process starts, except for the three loss counters under [Tunnels](#tunnels),
-which survive a restart.
+Counters start at 0 when the process starts. The exceptions are a [tunnel's counters](#tunnels) of lost
+messages, unconfirmed messages and incidents of unknown loss, which keep their values across a restart.
 
 The metrics of a configured gateway or hub are exported even while its connection is down, and counters keep
 their values when a peer reconnects.
@@ -40,19 +40,19 @@ These labels appear on many metrics:
 | \`reason\` | For a connection, [why it was closed or failed](../how-to/troubleshooting.md#reasons). |
 
 In the \`isthmus_link_*\` metrics, each tunnel reports only the traffic that passes through it. To get the
-total for a link between two regions, add up the bytes, costs or losses of all tunnels. The sum contains no
-byte twice, because a tunnel counts the bytes that it receives only if the sending server has no tunnel to
-count them.
+total bytes, costs or losses between two regions, sum the metric over all tunnels in both regions. No byte is
+counted twice: when traffic passes through two tunnels, only the sending tunnel counts it.
 
-In \`isthmus_problems\`, a tunnel counts only its own problems, while a sidecar also counts those that other
-servers report to it.
+\`isthmus_problems\` counts the current problems. A tunnel exports only its own problems, while a sidecar also
+exports those of other Isthmus servers, including servers in remote regions.
 
-Only a sidecar that is named as part of a pair, such as \`east/1\`, exports \`isthmus_region_standbys\` and
-\`isthmus_region_changes_total\`.
+\`isthmus_region_standbys\` and \`isthmus_region_changes_total\` describe failover within a pair of sidecars.
+They are exported only if \`gateway.name\` has the form used in a pair, such as \`east/1\`.
 
-Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 accounts. An account counts
-toward its limit once for each gateway and direction, so an account that uses two gateways in both directions
-counts four times. \`isthmus_metrics_left_out\` shows how many gateways, leaf nodes and accounts were omitted.
+Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 accounts. Accounts are counted
+separately for each gateway and direction. For example, if every account uses two gateways in both directions,
+there is room for 250 accounts. \`isthmus_metrics_left_out\` shows how many gateways, leaf nodes and accounts
+were omitted.
 
 Scrapes share [a limited amount of CPU time](limits.md#monitoring) with other monitoring requests, and get
 status 503 if too many requests are waiting. The health checks \`/livez\`, \`/readyz\` and \`/healthz\` are

@@ -38,45 +38,50 @@ configuration allows them.
 
 These changes close a connection and open it again. **Messages are lost until the connection is back.**
 
-- Raising a region's [budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that region if the old
-  budget had refused some of its subscriptions. The region sends them again only on a new connection.
+- If Isthmus has refused subscriptions because a remote region exceeded its
+  [memory budget](../how-to/sidecars.md#the-budget-of-a-region), raising the budget reconnects that region, so
+  that the region sends its subscriptions again.
 - Changing an entry of \`leafnodes.remotes\` reconnects to that hub.
 - Changing \`reconnect\` or \`dial_timeout\` in \`leafnodes\` reconnects to all hubs.
-- Changing a region's \`other_operator\` reconnects that region.
+- Changing \`other_operator\` in an entry of \`gateway.gateways\` reconnects that region.
 - Changing \`permissions\`, \`compression\`, \`pool_size\` or \`accounts\` in \`cluster\` reconnects all
   routes.
 
-In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), the active server hands its
-role to the standby before it applies such a change. This keeps
-[the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects any clients that are
-connected directly to the active server.
+In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), one sidecar is active and the
+other is a standby. Before the active sidecar applies one of these changes, it hands the traffic over to the
+standby. The handover keeps [the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects
+any clients that are connected directly to the active sidecar.
 
-**Reload the standby first.** If the reload also changes the rules for what may cross between regions, the
-active server hands over only to a standby that already has the new rules. If no standby is ready within 3
-seconds, the active server applies the change without a handover. The reload then succeeds, but warns that it
-interrupts traffic.
+**Reload the standby first.** If you have also edited the rules for what may cross between regions, the
+handover is refused until the standby has loaded the new rules.
+
+If the standby cannot take over within 3 seconds, the active sidecar applies the change without a handover.
+The reload succeeds, but warns you that it interrupts traffic.
 
 ## Rules
 
-Changes to [rules](../how-to/regions.md#rules) apply to open connections, except in
-[a few rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects) in
-which the region reconnects.
+[Rules](../how-to/regions.md#rules) decide which accounts and subjects may cross between regions. A reload
+applies new rules without closing the gateway connections, except in
+[a few rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
 
-A stricter rule is in force when \`isthmus reload\` returns. It also applies to messages that are queued for a
-congested link, which are then counted as denied. Only the following messages can still arrive:
+If you make a rule stricter, it is in force by the time \`isthmus reload\` returns. Isthmus also checks the
+messages that are already queued for a congested link. It discards those that the new rule forbids, and counts
+them as denied. Only two kinds of forbidden messages can still be delivered:
 
-- Messages that have already left the queue. These are in the socket or on the wire, or belong to the block
-  that Isthmus has begun to send (at most 64 KiB plus one message). If the link is down, they arrive when it
-  resumes, which can be up to \`resume.max_time\` after the outage began.
-- Messages that have already arrived from the remote region, and are waiting for a local receiver.
+- Outgoing messages that Isthmus has already begun to send. These include everything in the socket or on the
+  wire, and up to 64 KiB plus one message inside Isthmus. During a network outage, they are held until the
+  link resumes, which can be up to \`gateway.link.resume.max_time\` after the outage began.
+- Incoming messages that Isthmus has already accepted from the remote region, but has not yet delivered
+  locally.
 
-When an account gets its first \`allow\` list or loses its last one, requests that are in flight get no
-response. This is because Isthmus rewrites reply subjects only while an \`allow\` list applies, so the
-responses come back on subjects that it no longer expects.
+If you add an \`allow\` list for an account that had none, the account's requests that are in flight between
+the regions get no response. The same happens if you remove the last \`allow\` list that applies to the
+account.
 
-After you add a rule to a tunnel, a request that the rule denies may time out instead of failing immediately
-with "no responders". The tunnel withdraws the interest of the denied queue groups, but not of ordinary
-subscriptions, so the requester's nats-server still believes that there is a responder.
+After you add a rule to a tunnel, a request on a newly denied subject may time out instead of failing
+immediately with "no responders". This happens because your nats-server is not told to forget the remote
+responder's subscription. Responders in a queue group do not cause this timeout, because the tunnel withdraws
+their subscriptions.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
