@@ -72,10 +72,15 @@ export function coreCases(_: Setup, deployment: () => Deployment): void {
     const response = await near!.request(`${subject}.ask`, "tea", { timeout: WAIT_MILLIS });
     expect(response.string()).toBe("answer to tea");
 
+    const members = deployment().cluster.world.members();
+    const logs = members.map((member) => member.logFromNow());
     await until("the stream exists", () => DistantStream.create(west, undefined, "EDGE"), WAIT_MILLIS);
     await allReach(near!, far!, west);
     await (await DistantStream.open(near!, "west", "EDGE")).publish(20);
-    expect(await (await DistantStream.open(far!, "west", "EDGE")).pull("reader", 20)).toEqual(numbers(20));
+    const remote = await DistantStream.open(far!, "west", "EDGE");
+    const pulled = await remote.pull("reader", 20).catch((error: Error) => error.stack);
+    // After a timeout, the logs show whether and when a server created the consumer.
+    expect(pulled, members.map(({ name }, at) => `${name}:\n${logs[at]!()}`).join("")).toEqual(numbers(20));
   });
 }
 
