@@ -24,8 +24,8 @@ export const NOTES: Readonly<Record<string, string>> = {
 - \`compression: auto\` compresses a link if its round trip exceeds 5 ms, or if \`price_per_gb\` is set.
 `,
   "gateway.budget": `
-A budget limits the memory that one remote region can use. By default, \`memory\` is 1GB or 16 ×
-\`gateway.max_pending\`, whichever is larger.
+These keys limit how much memory each remote region can use. The default for \`memory\` is 16 times
+\`gateway.max_pending\`, with a minimum of 1GB.
 
 If you restrict a region's subjects with an \`allow\` list, Isthmus treats that region as untrusted and gives
 it [smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
