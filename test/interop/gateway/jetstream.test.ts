@@ -48,7 +48,7 @@ describeWith("Isthmus and a region with JetStream", ["isthmus", "2.15"], () => {
       // The interest in the subjects of the stream takes another connection than the response.
       for (const home of await world.clients(["W"], login)) await reaches(client, home);
       expect(await stream.publish(COUNT)).toEqual(NUMBERS.map((number) => Number(number) + 1));
-      expect(await stream.pull("puller", COUNT)).toEqual(NUMBERS);
+      expect(await stream.pull("puller", COUNT, { probeFrom: client })).toEqual(NUMBERS);
       expect(await stream.pushed("pushed", unique("push"), COUNT)).toEqual(NUMBERS);
     });
 

@@ -49,7 +49,7 @@ describeWith("a cluster with JetStream and no gateway", ["isthmus", "2.15"], () 
     // The interest in the subjects of the stream takes another connection than the response.
     for (const home of await world.clients(["C"])) await reaches(client, home);
     expect(await stream.publish(3)).toEqual([1, 2, 3]);
-    expect(await stream.pull("puller", 3)).toEqual(["0", "1", "2"]);
+    expect(await stream.pull("puller", 3, { probeFrom: client })).toEqual(["0", "1", "2"]);
     expect(await stream.pushed("pushed", "push", 3)).toEqual(["0", "1", "2"]);
   });
 });

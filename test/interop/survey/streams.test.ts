@@ -7,6 +7,7 @@ import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/surve
 import { OLD_LINES } from "../../lab/tools/nats-server.ts";
 import { describeIfInstalled, describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { reachesConsumer } from "../../lab/traffic/jetstream.ts";
 import { until } from "../../lab/wait.ts";
 
 import { addStream, bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tapped-regions.ts";
@@ -28,6 +29,7 @@ describe("a survey of JetStream", () => {
       ["near", east, "COPY"],
     ] as const) {
       await consumers.add(filter, { durable_name: name, ack_policy: AckPolicy.None });
+      await reachesConsumer(client, filter, name);
       await (await jetstream(client).consumers.get(filter, name)).consume({
         callback: () => {},
         max_messages: 1e4,

@@ -3,19 +3,18 @@
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import type { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { gatewayOf, whyNoTunnels, withEntry } from "./checks.ts";
 import * as programs from "./same/behind-backlog.ts";
 import { WAIT_MILLIS } from "./same/deployment.ts";
+import { leadFrom } from "./same/jetstream.ts";
 import { Twins } from "./same/twins.ts";
 
 setDefaultTimeout(3 * WAIT_MILLIS);
@@ -121,19 +120,6 @@ function backlogCases(): void {
   test("an account publishes events while its mirror catches up", async () => {
     expect(await same(programs.eventsBesideMirror)).not.toBeEmpty();
   });
-}
-
-async function leadFrom(cluster: SuperCluster, region: string): Promise<void> {
-  const system = await cluster.client(region, { account: "SYS" });
-  const client = await cluster.client(region);
-  const leads = async (): Promise<boolean> => {
-    await hasMetaLeader(cluster.servers(), client);
-    const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers(region)[0]!, "jsz");
-    if (jsz.meta_cluster.leader === `${region}-1`) return true;
-    await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: region } }));
-    return false;
-  };
-  await until(`${region} has the meta leader`, leads, WAIT_MILLIS);
 }
 
 /** Gives each tunnel of east its own tunnel in west, so that no single one sees the old and the new

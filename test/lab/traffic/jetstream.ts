@@ -38,6 +38,22 @@ export async function hasMetaLeader(servers: readonly Member[], client: NatsConn
   await until("the meta leader answers", () => manager.getAccountInfo(), ELECTION_MILLIS);
 }
 
+/**
+ * Waits until the server of `client` knows a consumer's interest in pull requests.
+ *
+ * Across gateways and routes, that interest travels on another connection than the response that announces
+ * the consumer. An early pull request is lost, and nats.js repeats it only after 30 s. The probe is
+ * malformed, so the consumer rejects it and delivers nothing.
+ *
+ * A probe is repeated after "no responders", but a timeout is an error. For a reader at a leaf node, pass a
+ * client of its hub, because a hub drops a leaf node's request without a response.
+ */
+export async function reachesConsumer(client: NatsConnection, stream: string, name: string): Promise<void> {
+  const subject = `$JS.API.CONSUMER.MSG.NEXT.${stream}.${name}`;
+  const probe = () => client.request(subject, "{", { timeout: 2 * STEP_MILLIS });
+  await until(`${name} responds`, probe, STEP_MILLIS);
+}
+
 export class DistantStream {
   readonly stream: string;
   readonly #client: JetStreamClient;
@@ -79,13 +95,21 @@ export class DistantStream {
     return (await Promise.all(sent)).map(({ seq }) => seq);
   }
 
-  /** Pulls `count` messages with a durable consumer; acknowledges each and waits for the confirmation. */
-  async pull(durable: string, count: number): Promise<string[]> {
+  /**
+   * Pulls `count` messages with a new durable consumer, and waits until each acknowledgement is confirmed.
+   * With `probeFrom`, it first waits until that client reaches the consumer (see `reachesConsumer`).
+   */
+  async pull(
+    durable: string,
+    count: number,
+    { probeFrom }: { probeFrom?: NatsConnection } = {},
+  ): Promise<string[]> {
     await this.#manager.consumers.add(this.stream, {
       durable_name: durable,
       ack_policy: AckPolicy.Explicit,
       deliver_policy: DeliverPolicy.All,
     });
+    if (probeFrom !== undefined) await reachesConsumer(probeFrom, this.stream, durable);
     const consumer = await this.#client.consumers.get(this.stream, durable);
     return this.#drain(await consumer.consume({ max_messages: 50 }), count, durable);
   }

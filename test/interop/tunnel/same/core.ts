@@ -78,7 +78,8 @@ export function coreCases(_: Setup, deployment: () => Deployment): void {
     await allReach(near!, far!, west);
     await (await DistantStream.open(near!, "west", "EDGE")).publish(20);
     const remote = await DistantStream.open(far!, "west", "EDGE");
-    const pulled = await remote.pull("reader", 20).catch((error: Error) => error.stack);
+    const hub = await deployment().connect("north-1");
+    const pulled = await remote.pull("reader", 20, { probeFrom: hub }).catch((error: Error) => error.stack);
     // After a timeout, the logs show whether and when a server created the consumer.
     expect(pulled, members.map(({ name }, at) => `${name}:\n${logs[at]!()}`).join("")).toEqual(numbers(20));
   });

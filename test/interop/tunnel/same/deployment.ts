@@ -88,7 +88,13 @@ export class Deployment implements Measurable {
   async start(): Promise<void> {
     await this.cluster.start();
     await this.cluster.linked(WAIT_MILLIS);
-    await hasMetaLeader(this.cluster.servers(), await this.client("east"));
+    // A server's first API call can lose its response, as interest-races.test.ts shows. Each server
+    // therefore makes its first call here, long before a test depends on a response.
+    for (const { name } of this.cluster.servers()) {
+      const client = await until(`APP logs in at ${name}`, () => this.connect(name), WAIT_MILLIS);
+      await hasMetaLeader(this.cluster.servers(), client);
+      await client.close();
+    }
   }
 
   async close(): Promise<void> {
@@ -104,7 +110,8 @@ export class Deployment implements Measurable {
   client(region: string, account = "APP"): Promise<NatsConnection> {
     return this.#clients.getOrInsertComputed(`${region} ${account}`, () => {
       // One login after the other. With hundreds at once, this process signs its nonces too late for all.
-      const logIn = () => until(`${account} logs in`, () => this.#connect(region, account), WAIT_MILLIS);
+      const logIn = () =>
+        until(`${account} logs in`, () => this.connect(`${region}-2`, account), WAIT_MILLIS);
       const client = this.#lastLogin.then(logIn);
       this.#lastLogin = client;
       return client;
@@ -116,11 +123,12 @@ export class Deployment implements Measurable {
     return Promise.all([this.client("east"), this.client("west"), this.client("north")]);
   }
 
-  async #connect(region: string, account: string): Promise<NatsConnection> {
+  /** Connects a new client to the nats-server with this name. */
+  async connect(server: string, account = "APP"): Promise<NatsConnection> {
     const file = this.accounts.credentials.get(account);
-    if (file === undefined) return this.cluster.client(region, { account, index: 1 });
+    if (file === undefined) return this.cluster.world.client(server, { account });
     const authenticator = credsAuthenticator(await Bun.file(file).bytes());
-    return this.cluster.world.client(`${region}-2`, { more: { authenticator } });
+    return this.cluster.world.client(server, { more: { authenticator } });
   }
 
   /** Starts a nats-server that is a leaf node of APP in this region, and returns a client of it. */

@@ -4,9 +4,11 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { jetstream, jetstreamManager, type StreamConfig, type StreamInfo } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { monitor } from "../../../lab/monitoring/endpoints.ts";
 import { rows } from "../../../lab/monitoring/system.ts";
 import { seededBytes } from "../../../lab/seed.ts";
-import { DistantStream } from "../../../lab/traffic/jetstream.ts";
+import type { SuperCluster } from "../../../lab/topology/super-cluster.ts";
+import { DistantStream, hasMetaLeader } from "../../../lab/traffic/jetstream.ts";
 import { allReach, numbers } from "../../../lab/traffic/messages.ts";
 import { until } from "../../../lab/wait.ts";
 import { type Deployment, isBefore211, type Setup, WAIT_MILLIS } from "./deployment.ts";
@@ -27,7 +29,7 @@ function streamCases(setup: Setup, deployment: () => Deployment): void {
     await allReach(east, west, north);
     await (await DistantStream.open(east, undefined, "PLACED")).publish(FEW);
     const stream = await DistantStream.open(north, undefined, "PLACED");
-    expect(await stream.pull("pulling", FEW)).toEqual(numbers(FEW));
+    expect(await stream.pull("pulling", FEW, { probeFrom: north })).toEqual(numbers(FEW));
     expect(await stream.pushed("pushing", "deliver.placed", FEW)).toEqual(numbers(FEW));
     expect(await stream.owed("pulling")).toEqual({ unacknowledged: 0, pending: 0 });
     expect(serversOf(await infoOf(north, "PLACED"))).toEqual(["west-1", "west-2"]);
@@ -106,6 +108,20 @@ function storeCases(deployment: () => Deployment): void {
     expect(bytes.equals(await Bun.file(copy!).bytes())).toBe(true);
     expect((await infoOf(await deployment().client("north"), "OBJ_FILES")).cluster?.name).toBe("west");
   });
+}
+
+/** Makes the only nats-server of a region the meta leader. */
+export async function leadFrom(cluster: SuperCluster, region: string): Promise<void> {
+  const system = await cluster.client(region, { account: "SYS" });
+  const client = await cluster.client(region);
+  const leads = async (): Promise<boolean> => {
+    await hasMetaLeader(cluster.servers(), client);
+    const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers(region)[0]!, "jsz");
+    if (jsz.meta_cluster.leader === `${region}-1`) return true;
+    await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: region } }));
+    return false;
+  };
+  await until(`${region} has the meta leader`, leads, WAIT_MILLIS);
 }
 
 /** Creates a stream in a region, and waits until the client's server knows its subjects. */
