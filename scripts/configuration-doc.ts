@@ -40,7 +40,7 @@ The following conventions apply to values:
 - **Quotes** are required around a string that begins with \`$\` or \`*\`. For example, \`"$SYS"\` is the name
   of an account, but \`$SYS\` is a variable. Also quote the subject \`">"\`, and a string of digits.
 - **Secrets** can be kept in separate files: use \`password_file\` instead of \`password\`, \`token_file\`
-  instead of \`token\`, and so on. The file must contain a single line. When that file changes, Isthmus reads
+  instead of \`token\`, and so on. A secret's file must contain a single line. When it changes, Isthmus reads
   the new secret, but does not reload the rest of the configuration.
 - **File paths** are relative to the working directory of the process.
 - **Command-line flags** such as \`-p\` and \`-m\` override the file. \`isthmus --help\` lists them.

@@ -7,10 +7,10 @@ export const NOTES: Readonly<Record<string, string>> = {
   both sidecars' URLs in the entry for \`east\` in \`gateways\`. The sidecar at the first URL becomes
   \`east/1\`, and the other becomes \`east/2\`. Each sidecar recognizes its own URL by the host name in its
   gateway certificate, so that certificate must be valid for only one of the two hosts.
-- A link's queue holds at most a quarter of \`budget.memory\`, even if you set \`max_pending\` higher.
-- When the queue for a congested link is full, a tunnel can stop reading from its nats-server. To change how
-  much a tunnel queues before it does so, set the top-level key [\`max_backlog\`](#the-process), not
-  \`max_pending\`.
+- On a sidecar or box, \`max_pending\` limits the queue of each link. If you set it to more than a quarter of
+  \`budget.memory\`, Isthmus uses that quarter as the limit.
+- In a tunnel, the top-level key [\`max_backlog\`](#the-process) limits the queues, and \`max_pending\` does
+  not.
 - \`interest_only_threshold\` affects only connections from nats-servers older than 2.9. With the default of
   0, these connections switch to interest-only mode at once. With a higher value, they start in optimistic
   mode.
@@ -54,8 +54,8 @@ this access automatically if both of the following are true:
 - \`admin: auto\` uses \`/run/isthmus/admin.sock\` if possible, and otherwise \`~/.isthmus.sock\`.
 - The queue of one congested link can use up to 80% of \`max_backlog\`. When the queue is full, a tunnel
   pauses its nats-server if the link is [fast](../explanation/tunnel-differences.md#when-the-backlog-is-full),
-  and drops messages if the link is slow. A sidecar or box pauses the senders, and drops messages if they
-  [cannot be paused](limits.md#senders-that-cannot-be-paused).
+  and drops messages if the link is slow. A sidecar or box pauses the senders, and drops the messages of
+  senders that [cannot be paused](limits.md#senders-that-cannot-be-paused).
 - The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
   subscribers. Isthmus estimates this work as the account's
   [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost

@@ -39,9 +39,9 @@ These labels appear on many metrics:
 | \`from\`, \`to\` | The sending region and the receiving region. |
 | \`reason\` | For a connection, [why it was closed or failed](../how-to/troubleshooting.md#reasons). |
 
-In the \`isthmus_link_*\` metrics, each tunnel reports only the traffic that passes through it. To get the
-total bytes, costs or losses between two regions, sum the metric over all tunnels in both regions. No byte is
-counted twice: when traffic passes through two tunnels, only the sending tunnel counts it.
+To get the total bytes, costs or losses between two regions, sum the corresponding \`isthmus_link_*\` metric
+over all tunnels in both regions. The sum includes no byte twice, because traffic that passes through two
+tunnels is counted only by the sending tunnel.
 
 \`isthmus_problems\` counts the current problems. A tunnel exports only its own problems, while a sidecar also
 exports those of other Isthmus servers, including servers in remote regions.
@@ -49,10 +49,9 @@ exports those of other Isthmus servers, including servers in remote regions.
 \`isthmus_region_standbys\` and \`isthmus_region_changes_total\` describe failover within a pair of sidecars.
 They are exported only if \`gateway.name\` has the form used in a pair, such as \`east/1\`.
 
-Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 accounts. Accounts are counted
-separately for each gateway and direction. For example, if every account uses two gateways in both directions,
-there is room for 250 accounts. \`isthmus_metrics_left_out\` shows how many gateways, leaf nodes and accounts
-were omitted.
+Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 combinations of account,
+gateway and direction. For example, an account that uses two gateways in both directions takes four
+combinations, so there is room for 250 such accounts. \`isthmus_metrics_left_out\` counts what was omitted.
 
 Scrapes share [a limited amount of CPU time](limits.md#monitoring) with other monitoring requests, and get
 status 503 if too many requests are waiting. The health checks \`/livez\`, \`/readyz\` and \`/healthz\` are

@@ -52,8 +52,8 @@ other is a standby. Before the active sidecar applies one of these changes, it h
 standby. The handover keeps [the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects
 any clients that are connected directly to the active sidecar.
 
-**Reload the standby first.** If you have also edited the rules for what may cross between regions, the
-handover is refused until the standby has loaded the new rules.
+**Reload the standby first.** If the same reload also changes the [rules](#rules), the active sidecar cannot
+hand over until the standby has loaded the new rules.
 
 If the standby cannot take over within 3 seconds, the active sidecar applies the change without a handover.
 The reload succeeds, but warns you that it interrupts traffic.
@@ -79,9 +79,8 @@ the regions get no response. The same happens if you remove the last \`allow\` l
 account.
 
 After you add a rule to a tunnel, a request on a newly denied subject may time out instead of failing
-immediately with "no responders". This happens because your nats-server is not told to forget the remote
-responder's subscription. Responders in a queue group do not cause this timeout, because the tunnel withdraws
-their subscriptions.
+immediately with "no responders", because your nats-server still believes that it can reach the remote
+responder. Responders in a queue group do not cause this timeout.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
