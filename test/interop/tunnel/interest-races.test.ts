@@ -61,6 +61,7 @@ function cases(tunnels: 0 | "beside"): void {
 
   // North subscribes to the responses of the API during its first call. West can respond only if it has
   // received either that subscription or the request itself, which says where the response must go.
+  // This test must come first, because it needs that first call.
   test("only a server's first API call loses its response if Raft overtakes it", async () => {
     const [first, second] = [await createThroughEast("first"), await createThroughEast("second")];
     await second.has(1);
@@ -74,8 +75,8 @@ function cases(tunnels: 0 | "beside"): void {
     for (const { back } of interest) back.stall(true);
     const stream = await DistantStream.open(north, undefined, "ORDERS");
     const prober = await cluster.client("north");
-    const pulled = stream.pull("reader", 3, { probeFrom: prober });
-    await until("a probe is answered", () => prober.stats().inMsgs > 0);
+    const pulled = stream.pull("reader", 3, { probeFrom: prober }).catch(String);
+    await until("the probe is repeated", () => prober.stats().inMsgs > 1);
     const early = north.request("$JS.API.CONSUMER.MSG.NEXT.ORDERS.reader", "1", { timeout: WAIT_MILLIS });
     expect(await rejectionOf(early)).toMatch(/no responders/);
     for (const { back } of interest) back.stall(false);
