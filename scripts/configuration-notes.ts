@@ -3,17 +3,22 @@
 /** The text that follows a table, by the block's path or the chapter's title. */
 export const NOTES: Readonly<Record<string, string>> = {
   gateway: `
-- To use one configuration file for both sidecars in the region east, set \`name\` to \`east/*\`, and list
-  both sidecars' URLs in the entry for \`east\` in \`gateways\`. The sidecar at the first URL becomes
-  \`east/1\`, and the other becomes \`east/2\`. Each sidecar recognizes its own URL by the host name in its
-  gateway certificate, so that certificate must be valid for only one of the two hosts.
-- On a sidecar or box, \`max_pending\` limits the queue of each link. If you set it to more than a quarter of
-  \`budget.memory\`, Isthmus uses that quarter as the limit.
+- The two sidecars of a pair need different gateway names, such as \`east/1\` and \`east/2\`, but they can
+  still share one configuration file. Set \`name\` to \`east/*\`. Then give \`gateways\` an entry for \`east\`
+  itself, with the URLs of both sidecars. The sidecar at the first URL becomes \`east/1\`, and the other
+  becomes \`east/2\`. To find out which URL is its own, a sidecar compares the URLs with the host names in its
+  gateway certificate. Each sidecar therefore needs a certificate that is valid for its own host, but not for
+  the other sidecar's host.
+- On a sidecar or box, \`max_pending\` limits the queue of each link. The effective limit is at most a quarter
+  of \`budget.memory\`, which is the memory that one remote region may use. For example, with a budget of
+  128MB, raising \`max_pending\` above 32MB has no effect.
 - In a tunnel, the top-level key [\`max_backlog\`](#the-process) limits the queues, and \`max_pending\` does
   not.
 - \`interest_only_threshold\` affects only connections from nats-servers older than 2.9. With the default of
-  0, these connections switch to interest-only mode at once. With a higher value, they start in optimistic
-  mode.
+  0, Isthmus immediately tells such a server to send only messages that have a subscriber (*interest-only
+  mode*). With a higher value, the server starts by sending everything, and Isthmus rejects unwanted subjects
+  one by one (*optimistic mode*). An account switches to interest-only mode when its number of unwanted
+  subjects exceeds the threshold.
 `,
   "gateway.link": `
 - On a sidecar or box, \`max_rate\` limits each outbound gateway connection separately. With tunnels, it
@@ -36,26 +41,32 @@ All regions that are not listed in \`gateway.gateways\` share a single budget.
   "leafnodes.remotes[]": `
 - To log in with a token, you can put it in the URL in place of the user and password, as in
   \`nats://s3cret@host:7422\`.
-- With \`hub: true\`, the server that Isthmus connects to becomes a spoke. A spoke advertises only its own
-  subscriptions, not those of the rest of its cluster. To reach a whole cluster, add a separate remote for
-  each of its servers.
-- **Do not set \`request_isolation\` in a pair of sidecars.** The standby sidecar monitors the active one both
-  through your cluster and over a direct link. Isolation blocks the path through the cluster. If the direct
-  link then fails, both sidecars can become active, and messages loop between them.
+- Normally, the server that Isthmus connects to is the hub of the leaf node connection. \`hub: true\` reverses
+  the roles, and makes Isthmus the hub. The other server then tells Isthmus only about its own subscriptions,
+  and not about those on the rest of its cluster. To reach the whole cluster, add a separate entry to
+  \`remotes\` for each of its servers.
+- **Do not set \`request_isolation\` in a pair of sidecars.** The standby sidecar has two ways to check that
+  the active sidecar is alive: through your cluster, and over a direct link. \`request_isolation\` blocks the
+  path through the cluster. If the direct link then fails, the standby can conclude that the active sidecar is
+  gone, and take over. Both sidecars are then active, and messages loop between them.
 `,
   "accounts.<name>": `
-To let an account use JetStream on other servers, set \`jetstream: true\`. The default account \`$G\` gets
-this access automatically if both of the following are true:
+Isthmus stores no streams itself, but its clients can use JetStream on the nats-servers that it is connected
+to. To allow this for an account, set \`jetstream: true\`. The default account \`$G\` may use JetStream
+without that setting if both of the following are true:
 
 - The only accounts are \`$G\` and the system account.
 - This server has a gateway or is part of a cluster.
 `,
   "The process": `
 - \`admin: auto\` uses \`/run/isthmus/admin.sock\` if possible, and otherwise \`~/.isthmus.sock\`.
-- The queue of one congested link can use up to 80% of \`max_backlog\`. When the queue is full, a tunnel
-  pauses its nats-server if the link is [fast](../explanation/tunnel-differences.md#when-the-backlog-is-full),
-  and drops messages if the link is slow. A sidecar or box pauses the senders, and drops the messages of
-  senders that [cannot be paused](limits.md#senders-that-cannot-be-paused).
+- \`max_backlog\` limits the messages that are queued for all congested links together. The queue of a single
+  link can use up to 80% of this limit.
+- When a tunnel's queue is full, the result depends on the link's speed. On a
+  [fast link](../explanation/tunnel-differences.md#when-the-backlog-is-full), by default one that carries
+  about 54 Mbit/s or more, the tunnel pauses its nats-server. On a slow link, the tunnel drops messages.
+- When the queue of a sidecar or box is full, Isthmus pauses the senders. If a sender
+  [cannot be paused](limits.md#senders-that-cannot-be-paused), Isthmus drops that sender's messages instead.
 - The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
   subscribers. Isthmus estimates this work as the account's
   [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost

@@ -38,9 +38,9 @@ configuration allows them.
 
 These changes close a connection and open it again. **Messages are lost until the connection is back.**
 
-- If Isthmus has refused subscriptions because a remote region exceeded its
-  [memory budget](../how-to/sidecars.md#the-budget-of-a-region), raising the budget reconnects that region, so
-  that the region sends its subscriptions again.
+- Raising a remote region's [memory budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that
+  region if Isthmus had refused some of its subscriptions under the old budget. A region sends each
+  subscription only once per connection, so Isthmus needs a new connection to get the refused ones again.
 - Changing an entry of \`leafnodes.remotes\` reconnects to that hub.
 - Changing \`reconnect\` or \`dial_timeout\` in \`leafnodes\` reconnects to all hubs.
 - Changing \`other_operator\` in an entry of \`gateway.gateways\` reconnects that region.
@@ -52,8 +52,10 @@ other is a standby. Before the active sidecar applies one of these changes, it h
 standby. The handover keeps [the interruption](../how-to/sidecars.md#planned-failovers) short, but disconnects
 any clients that are connected directly to the active sidecar.
 
-**Reload the standby first.** If the same reload also changes the [rules](#rules), the active sidecar cannot
-hand over until the standby has loaded the new rules.
+**Reload the standby first.** The active sidecar hands over only to a standby that already has the
+[rules](#rules) of the new configuration. Suppose that you change both a rule and an entry of
+\`leafnodes.remotes\`. If you reload the active sidecar first, the standby still has the old rule, so there is
+no handover.
 
 If the standby cannot take over within 3 seconds, the active sidecar applies the change without a handover.
 The reload succeeds, but warns you that it interrupts traffic.
@@ -69,18 +71,25 @@ messages that are already queued for a congested link. It discards those that th
 them as denied. Only two kinds of forbidden messages can still be delivered:
 
 - Outgoing messages that Isthmus has already begun to send. These include everything in the socket or on the
-  wire, and up to 64 KiB plus one message inside Isthmus. During a network outage, they are held until the
-  link resumes, which can be up to \`gateway.link.resume.max_time\` after the outage began.
+  wire, and up to 64 KiB plus one message inside Isthmus. If you reload during a network outage, Isthmus still
+  sends these messages when the link resumes, so they can arrive well after the reload.
+  \`gateway.link.resume.max_time\` sets the longest outage after which a link resumes.
 - Incoming messages that Isthmus has already accepted from the remote region, but has not yet delivered
   locally.
 
-If you add an \`allow\` list for an account that had none, the account's requests that are in flight between
-the regions get no response. The same happens if you remove the last \`allow\` list that applies to the
-account.
+When you give an account its first \`allow\` list, that account's requests that are in flight between the
+regions get no response. Under an \`allow\` list, Isthmus adds a tag to the reply subject of each request, and
+uses the tag to let the response through. A request that crossed before the reload has no tag, so its response
+is lost.
 
-After you add a rule to a tunnel, a request on a newly denied subject may time out instead of failing
-immediately with "no responders", because your nats-server still believes that it can reach the remote
-responder. Responders in a queue group do not cause this timeout.
+Responses are also lost when you remove the last \`allow\` list that applies to an account. The requests in
+flight then have tags that Isthmus no longer recognizes.
+
+With tunnels, a request on a newly denied subject may time out instead of failing immediately with
+"no responders". Suppose that a service in west subscribes to \`stock.check\`, and that you deny that subject
+in east's tunnels. East's nats-servers already know of the subscription, and the tunnels do not withdraw it.
+The nats-servers therefore keep sending requests toward west, and the tunnels discard them. A service that
+subscribes in a queue group does not cause this timeout, because tunnels do withdraw queue subscriptions.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
