@@ -9,6 +9,7 @@ import type { JsonObject } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
+  ACCOUNT,
   addConsumer,
   addStream,
   BOTH,
@@ -19,7 +20,7 @@ import {
   TRUSTING,
 } from "../../lab/scenarios/stream-recipe.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { allReach, collect } from "../../lab/traffic/messages.ts";
+import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
@@ -78,6 +79,9 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
         stream,
         JSON.parse(domain === "east" ? fileOf(file) : exchanged(fileOf(file))),
       );
+    // The stream's interest takes another route than the API's responses.
+    for (const server of world.members().filter(({ name }) => RegExp(`^${domain}-\\d`).test(name)))
+      await reaches(owner, await world.client(server.name, { account: ACCOUNT }));
     const publish = (text: string, more = {}) => jetstream(owner).publish(`${subject}.new`, text, more);
     const expected = { "Nats-Expected-Last-Subject-Sequence": "0", [QUERY]: "elsewhere.*" };
     await publish("first", withHeaders({ "Nats-Rollup": "all", ...expected }));

@@ -4,6 +4,7 @@
 import type { NatsConnection } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import type { JsonObject } from "../member.ts";
+import { routesLinked } from "../monitoring/routez.ts";
 import { blocksOf, readPage, sectionOf } from "../page.ts";
 import { loopback as at, freePort } from "../ports.ts";
 import { loginOf } from "../topology/description.ts";
@@ -70,6 +71,7 @@ export async function runRegion(
     }),
   );
   await world.startAll(members);
+  await routesLinked(members);
   const entry = { name: other.name, urls: [`nats://${at(other.port)}`], accounts: { [ACCOUNT]: rules } };
   await world.run(`${name}-sidecar`, "isthmus", {
     accounts: [ACCOUNT],

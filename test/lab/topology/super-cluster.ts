@@ -10,6 +10,7 @@ import { Authority } from "../certificates.ts";
 import { LinkTap } from "../faults/link-tap.ts";
 import { commandFor, type JsonObject, type Kind, type Member } from "../member.ts";
 import { gatewaysLinked, loginsAnswered } from "../monitoring/gatewayz.ts";
+import { routesLinked } from "../monitoring/routez.ts";
 import type { Network } from "../network.ts";
 import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
 import type { Site } from "../wan/wan.ts";
@@ -127,10 +128,13 @@ export class SuperCluster {
         members.flatMap(({ ports }) => [ports.client, ports.monitor]),
       );
     }
-    if (this.layout.tunnels === "beside")
-      return void (await this.world.orClose(Promise.all(this.hosts().map((host) => host.enable()))));
-    await this.world.startAll(this.servers());
-    await this.world.startAll(this.tunnels());
+    if (this.layout.tunnels === "beside") {
+      await this.world.orClose(Promise.all(this.hosts().map((host) => host.enable())));
+    } else {
+      await this.world.startAll(this.servers());
+      await this.world.startAll(this.tunnels());
+    }
+    if (this.layout.jetstream) for (const region of this.regions) await routesLinked(this.servers(region));
   }
 
   /** Waits until every running nats-server has logged in to every other region. */

@@ -9,6 +9,7 @@ import type { LinkTap } from "../faults/link-tap.ts";
 import { commandFor, type Json, type JsonObject, type Kind, Member } from "../member.ts";
 import { gatewaysLinked } from "../monitoring/gatewayz.ts";
 import { leafsLinked } from "../monitoring/leafz.ts";
+import { routesLinked } from "../monitoring/routez.ts";
 import { freePorts, loopback, type Ports } from "../ports.ts";
 import { within } from "../wait.ts";
 import { type Description, kindsOf, type LeafLink, loginOf } from "./description.ts";
@@ -54,6 +55,8 @@ export class World {
   /** Starts every server and waits until all links are up. */
   static async up(description: Described): Promise<World> {
     const world = await World.start(description);
+    for (const { name, jetstream } of world.#description.clusters)
+      if (jetstream === true) await world.orClose(routesLinked(world.members(name)));
     return world.orClose(world.linked());
   }
 
