@@ -38,7 +38,7 @@ configuration allows them.
 
 These changes close a connection and open it again. **Messages are lost until the connection is back.**
 
-- Raising a remote region's [memory budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that
+- Raising a remote region's [interest budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that
   region if Isthmus had refused some of its subscriptions under the old budget. A region sends each
   subscription only once per connection, so Isthmus needs a new connection to get the refused ones again.
 - Changing an entry of \`leafnodes.remotes\` reconnects to that hub.
@@ -86,10 +86,8 @@ Responses are also lost when you remove the last \`allow\` list that applies to 
 flight then have tags that Isthmus no longer recognizes.
 
 With tunnels, a request on a newly denied subject may time out instead of failing immediately with
-"no responders". Suppose that a service in west subscribes to \`stock.check\`, and that you deny that subject
-in east's tunnels. East's nats-servers already know of the subscription, and the tunnels do not withdraw it.
-The nats-servers therefore keep sending requests toward west, and the tunnels discard them. A service that
-subscribes in a queue group does not cause this timeout, because tunnels do withdraw queue subscriptions.
+"no responders". Your nats-servers still know of the remote service's subscription, so they keep sending
+requests, which the tunnels discard. This does not happen if the service subscribes in a queue group.
 `;
 
 /** Renders the page. `all` pairs each key with its result from `strongestEffectOf`, in schema order. */
