@@ -150,7 +150,7 @@ class Page {
     const sentences = [
       reference(block, base),
       ...(needsRestart ? ["Changing any of them requires a restart."] : []),
-      ...(own.length > 0 ? ["These keys have a meaning that is specific to this block:\n"] : []),
+      ...(own.length > 0 ? ["The keys below have a meaning specific to this block:\n"] : []),
     ];
     const rest = { ...block, keys: Object.fromEntries(own), unsupported: Object.fromEntries(unsupported) };
     return `${sentences.join(" ")}\n${this.#table(rest)}`;
