@@ -30,7 +30,7 @@ jobs:
       - name: Build
         run: |
           sudo apt-get update && sudo apt-get install --yes debian-archive-keyring mmdebstrap rpm
-          npx -y bun@1.4.5 install --frozen-lockfile
+          npx -y bun@1.5.0 install --frozen-lockfile
           npm run build
           ls dist/*.deb dist/*.rpm dist/*-image.tar # the build only warns if a tool is missing
       - uses: actions/upload-artifact@v4

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: npx -y bun@1.4.5 install --frozen-lockfile
+      - run: npx -y bun@1.5.0 install --frozen-lockfile
       - run: npm test sim
 
   compare:
@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: npx -y bun@1.4.5 install --frozen-lockfile
+      - run: npx -y bun@1.5.0 install --frozen-lockfile
       - name: Build the newest nats-server
         run: GOTOOLCHAIN=auto GOBIN="$RUNNER_TEMP" go install github.com/nats-io/nats-server/v2@latest
       # Each region is a network namespace, which needs root.

@@ -16,7 +16,7 @@ export function isTestedNats(version: string): boolean {
 }
 
 /** The one version of Bun with which all tests have run. */
-export const BUN_VERSION = "1.4.5";
+export const BUN_VERSION = "1.5.0";
 
 /** Throws an Error that says what to do, unless `running` is BUN_VERSION. This check is needed because Bun
  *  ignores `engines` in package.json. */
