@@ -53,6 +53,7 @@ export function coreOptions(
     },
     credentialsFiles: credentials.statuses,
     traffic: configuration.traffic,
+    isStandalone: configuration.clusterName === null && credentials.remotes.length === 0,
     client: {
       ...client,
       ...self,

@@ -126,7 +126,7 @@ describe("a system request that each account may send", () => {
       "$SYS.REQ.ACCOUNT.ACC.STATZ",
     ]);
     expect(asked[0]!.join()).not.toContain('"user"');
-    expect(asked[1]!.join()).toMatch(/^\$SYS\.REQ\.USER\.ACC\.INFO\|_R_\..*"user":"a".*"acc":"ACC"/s);
+    expect(asked[1]!.join()).toMatch(/^\$SYS\.REQ\.USER\.ACC\.INFO\|_R_\..*"acc":"ACC".*"user":"a"/s);
   });
 
   test.each([

@@ -11,7 +11,6 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
 import { ClientSession } from "../../router/client/session.ts";
 import { LeafSession } from "../../router/leaf/session.ts";
-import { LeafSolicited } from "../../router/leaf/solicited.ts";
 import type { Core } from "../../server/router-core.ts";
 import { EndedSession, type ShownIdentity } from "../../server/statistics/ended.ts";
 import type { Client, Connz } from "../api/shapes/clients.ts";
@@ -188,12 +187,9 @@ function userOf(session: Listed["session"]): string {
   return "user" in session ? session.user : "";
 }
 
-/**
- * Returns the identity with which the peer logged in. A solicited leaf node has none: its `identity` field
- * holds our own.
- */
+/** Returns the identity with which the peer logged in. */
 function identityOf(session: Listed["session"]): ShownIdentity | null {
-  return "identity" in session && !(session instanceof LeafSolicited) ? session.identity : null;
+  return "identity" in session ? session.identity : null;
 }
 
 function* openEntries(core: Core, isListed: (entry: Listed) => boolean): Sliced<Listed[]> {

@@ -7,7 +7,6 @@ import { Kind } from "../../connection/session/kind.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
-import { LeafAccepted } from "../../router/leaf/accepted.ts";
 import type { LeafRemote } from "../../router/leaf/remotes.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import { LeafSolicited } from "../../router/leaf/solicited.ts";
@@ -182,7 +181,7 @@ function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
       version: link.remoteVersion,
       remote_cluster: link.cluster,
       remote_account: link.remoteAccount,
-      authorized_user: link instanceof LeafAccepted ? link.user : "",
+      authorized_user: link.user,
     }),
   };
 }

@@ -9,7 +9,6 @@ import { Count } from "../../lib/counters.ts";
 import { nanosOf, timeText } from "../../lib/go-time.ts";
 import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
 import { ClientSession } from "../../router/client/session.ts";
-import { LeafAccepted } from "../../router/leaf/accepted.ts";
 import { LeafSession } from "../../router/leaf/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { AccountStat } from "../api/shapes/clients.ts";
@@ -233,8 +232,7 @@ function userFields(session: ClientOrLeaf): JsonObject {
     const { user, clientName: name, lang, version: ver, identity } = session;
     return { user, name, lang, ver, ...identityFields(identity) };
   }
-  const accepted = session instanceof LeafAccepted ? session : null;
-  return { user: accepted?.user, name: session.remoteName, ...identityFields(accepted?.identity ?? null) };
+  return { user: session.user, name: session.remoteName, ...identityFields(session.identity) };
 }
 
 function kindOf(session: ClientOrLeaf): JsonObject {

@@ -1,13 +1,7 @@
 // A leaf node connection that this server has accepted. It applies the permissions and limits of the leaf
 // node's login. Source: leafnode.md §2, §7, §8.
 
-import {
-  ACCOUNT_FULL,
-  type ConnectionLimits,
-  endOf,
-  type Identity,
-  type Login,
-} from "../../access/accounts/login.ts";
+import { ACCOUNT_FULL, type ConnectionLimits, endOf, type Login } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
@@ -37,14 +31,11 @@ const ENDINGS: ReadonlySet<CloseReason> = new Set(["Loop Detected", "Maximum Mes
 
 export class LeafAccepted extends LeafSession {
   readonly solicited = false;
-  user = "";
   /** The text that the leaf node signs. */
   readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
   readonly own: LeafIdentity;
   protected readonly handshake: AcceptedHandshake;
   certificate: CertificateNames | null;
-  /** The user's identity in operator mode; null for any other user. */
-  identity: Identity | null = null;
   readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
 
   constructor(

@@ -41,7 +41,7 @@ export const Echo = {
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
-  readonly identity: LeafIdentity;
+  readonly own: LeafIdentity;
   /** The session's entry in `leafnodes.remotes`. */
   readonly entry: LeafRemote;
   readonly options: LeafRemoteOptions;
@@ -73,7 +73,7 @@ export abstract class HubSession extends LeafSession {
 
   constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
     super(connection, context, remote.options.hub);
-    this.identity = context.identity;
+    this.own = context.identity;
     this.entry = remote;
     this.options = remote.options;
     this.url = url;
@@ -82,11 +82,11 @@ export abstract class HubSession extends LeafSession {
 
   /** The cluster name in our CONNECT. */
   get loginCluster(): string {
-    return this.identity.loginCluster ?? this.identity.cluster;
+    return this.own.loginCluster ?? this.own.cluster;
   }
 
   get seat(): HubIdentity {
-    return { name: this.identity.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
+    return { name: this.own.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
   }
 
   get #isSidecar(): boolean {
@@ -240,7 +240,7 @@ export abstract class HubSession extends LeafSession {
    *  that it came from would see a loop and disconnect from its own cluster. Loops through this server are
    *  still detected, by our own loop detection subject. */
   #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
-    return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);
+    return isLoopSubject(buf, from, to) && namesServer(this.own.cluster);
   }
 
   #keeps(line: LeafInterestLine): boolean {

@@ -2,6 +2,7 @@
 // LeafAccepted extends it for connections that we accept, and HubSession and LeafSolicited for connections
 // that we dial. Source: leafnode.md §3–§8.
 
+import type { Identity } from "../../access/accounts/login.ts";
 import { allowsNamedSubjects } from "../../access/permissions/named-subjects.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import type { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
@@ -55,6 +56,10 @@ export abstract class LeafSession extends CompressibleSession {
   /** The name of the peer's cluster. It is the origin of the peer's messages. */
   cluster = "";
   remoteAccount = "";
+  /** The user as whom the peer has logged in, and that user's identity in operator mode. A server that we
+   *  dialed has neither. */
+  user = "";
+  identity: Identity | null = null;
   /** The peer accepts HMSG. */
   headers = false;
   /** The subject prefix of the JetStream API in the peer's domain; empty if the peer has no domain. */

@@ -105,7 +105,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const agreed = session.agreeOn(isOff ? "off" : compression.mode, info.compression ?? "");
     if (agreed === null) return;
     if (agreed === "off") return this.on("Plain", now);
-    session.egress.text(leafCompressionInfoLine(info.clientId, agreed, session.identity.maxPayload));
+    session.egress.text(leafCompressionInfoLine(info.clientId, agreed, session.own.maxPayload));
     session.compress(compression, agreed, now);
     this.#waitUntil(
       now + firstInfoTimeoutMillis,
@@ -130,7 +130,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
 
   connect(now: Millis): void {
     const { session } = this;
-    const { identity, options, url } = session;
+    const { own, options, url } = session;
     const info = this.#info!;
     this.#identify(info);
     if (session.closing !== null) return;
@@ -143,9 +143,9 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     if (beginsResumable) session.compression = nameOf(session.host.resumableOptions);
     session.egress.text(
       leafConnectLine({
-        version: identity.version,
-        serverId: identity.serverId,
-        name: identity.serverName,
+        version: own.version,
+        serverId: own.serverId,
+        name: own.serverName,
         cluster: session.loginCluster,
         user: url.user,
         pass: url.password,
@@ -176,8 +176,8 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   /** Stores the hub's properties from its INFO, or closes the connection if it leads to the wrong server. */
   #identify(info: LeafInfo): void {
     const { session } = this;
-    const { identity } = session;
-    if (info.serverId === identity.serverId) {
+    const { own } = session;
+    if (info.serverId === own.serverId) {
       session.delayMillis = LOOP_DELAY_MILLIS;
       const text = `Loop detected: ${session.address} is this server`;
       return session.refuse("Loop Detected", text);
@@ -225,7 +225,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     // Check for equal cluster names only after CONNECT. That gives the hub the chance to refuse the
     // connection first, which it normally does, so that the reason appears in the hub's log too.
-    if (session.cluster !== "" && session.cluster === session.identity.cluster) {
+    if (session.cluster !== "" && session.cluster === session.own.cluster) {
       session.delayMillis = LOOP_DELAY_MILLIS;
       const text = "remote leafnode has same cluster name";
       return session.refuse("Cluster Names Identical", `${text} "${session.cluster}"`, text);

@@ -15,8 +15,12 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "./delivery/message-view.ts";
 import { rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
-import type { ServiceImport } from "./imports/imports.ts";
-import { type Requester, type ServerLocation, withRequestInfo } from "./imports/request-info.ts";
+import {
+  type ImportedRequest,
+  type Requester,
+  requestInfoFor,
+  withRequestInfo,
+} from "./imports/request-info.ts";
 import { type PendingResponse, ServiceResponses } from "./imports/service-responses.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { type Origin, originBehindService } from "./receivers/origin.ts";
@@ -42,7 +46,7 @@ export class ImportRouter {
   /** The frame in which publish() builds the messages that this server itself sends. */
   readonly #own = new Frame();
   /** The stack of imports that the current message has passed through. */
-  readonly #through: (ServiceImport | null)[] = [];
+  readonly #through: (ImportedRequest | null)[] = [];
 
   constructor(
     private readonly host: RoutingHost,
@@ -93,10 +97,10 @@ export class ImportRouter {
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
   }
 
-  /** Runs `forward` with `service` pushed on the stack of imports that the message has passed. A null
-   *  `service` adds only a nesting level. */
-  #pass<T>(service: ServiceImport | null, forward: () => T): T {
-    this.#through.push(service);
+  /** Runs `forward` with `request` pushed on the stack of imports that the message has passed. A null
+   *  `request` adds only a nesting level. */
+  #pass<T>(request: ImportedRequest | null, forward: () => T): T {
+    this.#through.push(request);
     try {
       return forward();
     } finally {
@@ -140,7 +144,7 @@ export class ImportRouter {
     from: Requester,
     now: Millis,
   ): number {
-    if (this.#through.length >= IMPORT_DEPTH_MAX || this.#through.includes(service)) {
+    if (this.#through.length >= IMPORT_DEPTH_MAX || this.#through.some((each) => each?.service === service)) {
       this.counts.looped++;
       return 0;
     }
@@ -153,20 +157,13 @@ export class ImportRouter {
     const isKept = originalReply.length === 0 || isJetStreamAck(originalReply, 0, originalReply.length);
     const awaited = { exporter, importer, reply: originalReply, response, thresholdMillis };
     const reply = isKept ? originalReply : this.answers.open(awaited, now);
-    const isFirst = this.#through.length === 0;
-    const header = isFirst
-      ? withRequestInfo(frame, this.host.accounts.text(importer), from, service.share ? this.#place() : null)
-      : null;
-    const sent = this.#write(frame, exporter, to, reply, header);
+    const previous = this.#through.at(-1) ?? null;
+    const info = requestInfoFor({ frame, from, service, subject: to, previous }, this.host);
+    const sent = this.#write(frame, exporter, to, reply, withRequestInfo(frame, info));
     const except = originBehindService(from);
-    const reached = this.#pass(service, () => this.#publish(sent, except, from, !isKept, now));
+    const reached = this.#pass({ service, info }, () => this.#publish(sent, except, from, !isKept, now));
     if (reached === 0 && !isKept) this.answers.close(reply);
     return reached;
-  }
-
-  #place(): ServerLocation {
-    const { traffic, outbounds } = this.host;
-    return { cluster: traffic.cluster, alternates: outbounds.map(({ gateway }) => gateway) };
   }
 
   /** Forwards a response to the account that sent the request. */

@@ -1,39 +1,84 @@
-// The `Nats-Request-Info` header, which identifies a requester to the exporting account. A header that the
-// requester set itself is removed, because it could claim any identity. Source: client-and-auth.md §2;
-// nats-server 2.15, processServiceImport.
+// The `Nats-Request-Info` header, which identifies a requester to the exporting account. JetStream acts on
+// its fields, so each one is written exactly when nats-server writes it. The header is always built from the
+// requester's login. A header that the requester set itself is removed, because it could claim any identity.
+// Source: rewrites.md §3.
 
 import { Kind } from "../../../connection/session/kind.ts";
+import { bytesOf, startsWith, textOf } from "../../../lib/bytes.ts";
+import { nanosOf, timeText } from "../../../lib/go-time.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { headerValue, withHeader } from "../../../protocol/headers.ts";
+import { isJetStreamAck } from "../../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
+import type { RoutingHost } from "../receivers/host.ts";
+import type { ServiceImport } from "./imports.ts";
 
 const REQUEST_INFO = "Nats-Request-Info";
-const NANOS = 1_000_000;
+const PULL_REQUEST = bytesOf("$JS.API.CONSUMER.MSG.NEXT.");
+/** The body of an acknowledgement that also requests the next message. */
+const ACK_NEXT = bytesOf("+NXT");
+/** The end of the reply subject of a message in a fast batch. */
+const FAST_BATCH = bytesOf(".$FI");
+const USER_NKEY = /^U[A-Z2-7]{55}$/;
 
 /** The session that sent a request. */
 export type Requester = ClientSession | LeafSession;
 
-/** This server's cluster and the alternatives to it. JetStream places a new stream in the first of these
- *  clusters that has suitable servers. */
-export interface ServerLocation {
-  readonly cluster: string;
-  /** Other clusters, nearest first. */
-  readonly alternates: readonly string[];
+/** The header's JSON. Fields that are undefined are left out. Source: ClientInfo in events.go. */
+export interface RequestInfo {
+  /** The requester's account. */
+  readonly acc: string;
+  /** The account that passed the request on, if it went through several imports. JetStream acts on the
+   *  streams of this account, and on those of `acc` only if this field is absent. */
+  readonly svc?: string;
+  /** The round-trip time to the requester, in whole nanoseconds. */
+  readonly rtt: number;
+  /** The other clusters, nearest first. JetStream places a new stream in the first of them that has suitable
+   *  servers, if the requester's own cluster has none. */
+  readonly alts?: readonly string[] | undefined;
+  /** The requester's own reply subject. It lets a consumer notice that a worker has left. */
+  readonly reply?: string | undefined;
 }
 
-/** Returns the header block for an imported request. It reports the requester's account and round-trip time.
- *  Unless `share` is null, it also reports details about the requester and its location. */
-export function withRequestInfo(
-  frame: Frame,
-  account: string,
-  requester: Requester,
-  share: ServerLocation | null,
-): Uint8Array {
-  // nats-server parses whole nanoseconds only, and rejects the whole request otherwise.
-  const rtt = Math.round(requester.keepalive.rttMillis * NANOS);
-  const info = { ...(share === null ? {} : detailsOf(requester, share)), acc: account, rtt };
-  const { buf, payloadFrom, headerBytes } = frame;
+/** A request that has passed through a service import. */
+export interface ImportedRequest {
+  readonly service: ServiceImport;
+  readonly info: RequestInfo;
+}
+
+/** A request that is about to pass through a service import. */
+export interface ImportStep {
+  /** The request in the importing account. */
+  readonly frame: Frame;
+  readonly from: Requester;
+  readonly service: ServiceImport;
+  /** The request's subject in the exporting account. */
+  readonly subject: Uint8Array;
+  /** The previous import, or null if this is the request's first. */
+  readonly previous: ImportedRequest | null;
+}
+
+type Host = Pick<RoutingHost, "accounts" | "isSystem" | "options" | "outbounds" | "traffic">;
+
+/**
+ * Returns what the exporting account learns about the requester. The first import decides whether a client's
+ * details are shared. A leaf node is described anew at each step, by the `share` of the import before it.
+ * The system account always learns where the requester is, because it places streams accordingly.
+ */
+export function requestInfoFor(step: ImportStep, host: Host): RequestInfo {
+  const { from, service, previous } = step;
+  const isShared = (previous?.service ?? service).share;
+  const who = previous !== null && from.kind === Kind.Client ? previous.info : describe(from, isShared, host);
+  const info =
+    previous === null
+      ? { ...who, reply: replyToReport(step) }
+      : { ...who, svc: host.accounts.text(service.importer), reply: previous.info.reply };
+  return !isShared && (service.share || host.isSystem(service.exporter)) ? located(info, from, host) : info;
+}
+
+/** Returns the frame's header block with `info` in place of any earlier `Nats-Request-Info`. */
+export function withRequestInfo({ buf, payloadFrom, headerBytes }: Frame, info: object): Uint8Array {
   const end = payloadFrom + Math.max(0, headerBytes);
   return withHeader(buf, payloadFrom, end, REQUEST_INFO, JSON.stringify(info));
 }
@@ -43,18 +88,54 @@ export function requestInfo(headers: Uint8Array): string | undefined {
   return headerValue(headers, REQUEST_INFO);
 }
 
-function detailsOf(requester: Requester, { cluster, alternates: alts }: ServerLocation): object {
-  const { id, remote } = requester;
-  const place = { cluster, ...(alts.length === 0 ? {} : { alts }) };
-  if (requester.kind === Kind.Leaf) return { host: remote.ip, id, name: requester.remoteName, ...place };
-  const { user, clientName, lang, version } = requester;
-  return {
-    host: remote.ip,
-    id,
-    ...(user === "" ? {} : { user }),
-    ...(clientName === "" ? {} : { name: clientName }),
-    ...(lang === "" ? {} : { lang }),
-    ...(version === "" ? {} : { ver: version }),
-    ...place,
-  };
+function describe(from: Requester, isShared: boolean, host: Host): RequestInfo {
+  const info = { acc: host.accounts.text(from.account), rtt: nanosOf(from.keepalive.rttMillis) };
+  if (!isShared) return info;
+  const connection = { start: timeText(from.log.clock, from.startedAt), host: from.remote.ip, id: from.id };
+  return located({ ...connection, ...info, ...loginOf(from, info.acc), ...programOf(from) }, from, host);
+}
+
+function loginOf({ user, identity }: Requester, account: string): object {
+  if (identity === null) return { user: some(user), issuer_key: USER_NKEY.test(user) ? account : undefined };
+  const { issuer, name, tags } = identity.user;
+  return { user, jwt: identity.jwt, issuer_key: issuer, name_tag: some(name), tags: some(tags) };
+}
+
+/** Returns what the peer has said about itself in its CONNECT. A hub that we dialed sends no CONNECT. */
+function programOf(from: Requester): object {
+  if (from.kind === Kind.Leaf) {
+    const { solicited, remoteName, remoteVersion } = from;
+    return { ...(solicited ? {} : { name: some(remoteName), ver: some(remoteVersion) }), kind: "Leafnode" };
+  }
+  const { clientName, lang, version, webSocket } = from;
+  const client_type = webSocket ? "websocket" : "nats";
+  return { name: some(clientName), lang: some(lang), ver: some(version), kind: "Client", client_type };
+}
+
+function located(info: RequestInfo, from: Requester, { options, outbounds, traffic }: Host): RequestInfo {
+  const server = from.kind === Kind.Leaf ? from.remoteName : options.client.serverName;
+  const alts = [...(info.alts ?? []), ...outbounds.map(({ gateway }) => gateway)];
+  const cluster = options.isStandalone === true ? undefined : traffic.cluster;
+  const location = { server: some(server), cluster, alts: some(alts) };
+  return { ...info, ...location };
+}
+
+/** Returns the requester's reply subject if JetStream needs it, which is for fast batches and pull requests.
+ *  A pull request that a leaf node has already imported is an exception, because its reply is not the
+ *  worker's. */
+function replyToReport({ frame, from, subject }: ImportStep): string | undefined {
+  const { buf, replyFrom, replyTo, payloadFrom, headerBytes, size } = frame;
+  const isBatch = startsWith(buf, Math.max(replyFrom, replyTo - FAST_BATCH.length), replyTo, FAST_BATCH);
+  if (isBatch) return textOf(buf, replyFrom, replyTo);
+  const bodyFrom = payloadFrom + Math.max(0, headerBytes);
+  const isPull = isJetStreamAck(subject, 0, subject.length)
+    ? startsWith(buf, bodyFrom, payloadFrom + size, ACK_NEXT)
+    : startsWith(subject, 0, subject.length, PULL_REQUEST);
+  if (!isPull || (from.kind === Kind.Leaf && requestInfo(buf.subarray(payloadFrom, bodyFrom)))) return;
+  return some(textOf(buf, replyFrom, replyTo));
+}
+
+/** Returns undefined for an empty value, so that the JSON leaves it out. */
+function some<T extends string | readonly string[]>(value: T): T | undefined {
+  return value.length > 0 ? value : undefined;
 }

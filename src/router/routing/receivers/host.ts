@@ -13,7 +13,10 @@ import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
 
 export interface RoutingHost extends SessionCore {
-  readonly options: MatchBudgetHost["options"];
+  readonly options: MatchBudgetHost["options"] & {
+    readonly client: { readonly serverName: string };
+    readonly isStandalone?: boolean;
+  };
   readonly interest: SessionCore["interest"] & { readonly matchBudget: MatchBudget };
   readonly subscriptions: SubscriptionTable;
   readonly inbounds: Iterable<GatewayInbound>;
