@@ -6,6 +6,7 @@ import type { Session } from "../../../src/connection/session/session.ts";
 import type { Peer } from "../../support/peer.ts";
 import { leastProcessorMillis } from "../../support/processor-time.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
+import { service, traffic } from "../../support/traffic.ts";
 
 interface Event {
   readonly type: string;
@@ -280,4 +281,23 @@ test("a region's rules also apply to the destination of a trace", () => {
     region.send(message("HMSG ACC orders.new", { ...ONLY, "Nats-Trace-Dest": to }));
   const subjects = client.received().flatMap((line) => /^H?MSG (\S+)/.exec(line)?.[1] ?? []);
   expect(subjects).toEqual(["orders.trace"]);
+});
+
+test("a trace reveals no subscriber of another account, and ends at that account's leaf nodes", () => {
+  const streams = [{ account: "ACC", subject: "foo", to: "foo" }];
+  const imports = [traffic("ACC2", { streams }), traffic("ACC", { services: [service("$G", "foo", "foo")] })];
+  const isthmus = new TestServer({ leaf: { listen: {} }, traffic: imports });
+  speaking(isthmus);
+  const B = { user: "b", pass: "b" };
+  const [client, importer, exporter] = [isthmus.client(A), isthmus.client(B), isthmus.client()];
+  const leaf = isthmus.spoke("edge", { ...B, protocol: 3 });
+  for (const subscriber of [importer, exporter]) subscriber.send("SUB foo 1");
+  leaf.send("LS+ foo");
+  leaf.received();
+  client.send("SUB told 1", message("HPUB foo", ONLY));
+  expect([importer.received(), exporter.received(), leaf.received()]).toEqual([[], [], []]);
+  client.send(message("HPUB foo", { "Nats-Trace-Dest": "told" }));
+  expect([importer.received().at(-1), exporter.received().at(-1)]).toEqual(["x", "x"]);
+  expect(leaf.received()).toContain("Nats-Trace-Dest: trace disabled");
+  expect(told(client).map(({ type }) => type)).toEqual(["in", "in"]);
 });

@@ -17,7 +17,6 @@ import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type
 const NUMBERED_BYTES_MAX = 16_384;
 
 export interface TraceNames {
-  accountName(account: number): string;
   queueName(queue: number): string;
   subscriptionSubject(subscription: Subscription): string;
 }
@@ -39,7 +38,8 @@ export class TraceWriter extends MessageWriter {
   override toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
     const { session, queue } = subscription;
     const error = session.egress.full ? "Not delivered because client is closed" : "";
-    this.#note(session, session.account, "", error, this.names.subscriptionSubject(subscription), queue);
+    if (session.account === this.trace.account)
+      this.#note(session, "", error, this.names.subscriptionSubject(subscription), queue);
     if (!this.trace.only) super.toClient(frame, view, subscription);
   }
 
@@ -90,28 +90,28 @@ export class TraceWriter extends MessageWriter {
     sizeMax = Number.POSITIVE_INFINITY,
   ): Frame | null {
     const { trace } = this;
-    // A trace must not be visible from another account.
-    if (frame.account !== trace.account) {
+    // A trace must not be visible from another account, and must reveal nothing about that account.
+    if (account !== trace.account) {
+      if (trace.only) return null;
       const disabled = this.#untraced.with(frame, TRACE_DISABLED);
       return disabled.size <= sizeMax ? disabled : this.#untraced.with(frame, "");
     }
     const tracesToo = session.proto >= TRACE_PROTO;
     if (trace.only && !tracesToo) {
-      this.#note(session, account, "", NOT_SENT);
+      this.#note(session, "", NOT_SENT);
       return null;
     }
     const hop = trace.nextHop();
-    this.#note(session, account, hop, tracesToo ? "" : NOT_TRACED_THERE);
+    this.#note(session, hop, tracesToo ? "" : NOT_TRACED_THERE);
     const numbered = frame.size > NUMBERED_BYTES_MAX ? frame : this.#hops.with(frame, hop);
     return numbered.size <= sizeMax ? numbered : frame;
   }
 
-  #note(session: Session, account: number, hop: string, error: string, subject = "", queue = 0): void {
+  #note(session: Session, hop: string, error: string, subject = "", queue = 0): void {
     this.trace.left({
       session,
       name: nameOf(session),
       hop,
-      account: account === this.trace.account ? "" : this.names.accountName(account),
       subject,
       queue: queue === 0 ? "" : this.names.queueName(queue),
       error,

@@ -50,8 +50,6 @@ export interface TracedEgress {
   readonly name: string;
   /** The hop number of a server that reports its own part of the trace, or "" for other targets. */
   readonly hop: string;
-  /** The target's account, or "" if it is the account in which the message arrived. */
-  readonly account: string;
   /** The subject and queue group of a client's subscription, or "" for other targets. */
   readonly subject: string;
   readonly queue: string;
@@ -125,14 +123,13 @@ export class Trace {
     this.#events.push({ type: "sm", to: subject });
   }
 
-  left({ session, name, hop, account, subject, queue, error }: TracedEgress): void {
+  left({ session, name, hop, subject, queue, error }: TracedEgress): void {
     this.#events.push({
       type: "eg",
       kind: KINDS[session.kind],
       cid: session.id,
       ...(name === "" ? {} : { name }),
       ...(hop === "" ? {} : { hop }),
-      ...(account === "" ? {} : { acc: account }),
       ...(subject === "" ? {} : { sub: subject }),
       ...(queue === "" ? {} : { queue }),
       ...(error === "" ? {} : { error }),

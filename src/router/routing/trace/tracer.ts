@@ -31,7 +31,6 @@ export class Tracer {
     if (trace.isOff) return deliver(null);
     if (!trace.isValid) return trace.only ? undefined : deliver(null);
     const names = {
-      accountName: (account: number) => host.accounts.text(account),
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
