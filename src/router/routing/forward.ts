@@ -11,7 +11,7 @@ import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { SeededRandom } from "../../lib/random.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { inboxPrefixBytes, isServiceReply, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { inboxPrefixBytes, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../client/session.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
 import type { LeafSession } from "../leaf/session.ts";
@@ -22,6 +22,7 @@ import {
   type MessageView,
   type MessageViews,
   newView,
+  newViews,
   stripReply,
   viewOf,
   viewsOf,
@@ -32,6 +33,7 @@ import { FastPath } from "./fast-path/fast-path.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
 import type { RoutingHost } from "./receivers/host.ts";
+import type { Origin } from "./receivers/origin.ts";
 import { isForAny } from "./receivers/queue-list.ts";
 import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
@@ -67,7 +69,7 @@ export class Forwarder {
    *  connected. */
   lostResponses = 0;
   /** The current message as its receivers get it. */
-  readonly #views: MessageViews = { forServers: newView(), forClients: newView(), replyPath: null };
+  readonly #views = newViews();
   readonly #responseView = newView();
 
   constructor(
@@ -89,7 +91,7 @@ export class Forwarder {
     );
     this.fastPath =
       fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
-    this.importRouter = new ImportRouter(host, this, this.#resolver, host.interest);
+    this.importRouter = new ImportRouter(host, this, this.#resolver);
     this.replyRouter = new ReplyRouter(host, cluster, serverId);
     this.#border = new Border(this.replyRouter, host);
   }
@@ -162,56 +164,71 @@ export class Forwarder {
 
   // ---- messages that follow interest ----
 
-  /** @hot Delivers a client's message: within this region, then to other regions, then to other accounts. The
-   *  regions are chosen before any delivery, because a delivery may end a subscription. Other accounts come
-   *  last, because imports may publish further messages. */
+  /** @hot Delivers a client's message, and reports "no responders" to the client if nobody gets a request. */
   #publish(from: ClientSession, frame: Frame, now: Millis): void {
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
-    const views = viewsOf(this.#views, frame, frame.subjectFrom);
     const set = this.#targets(from, Source.Local, frame);
-    countOmitted(set, 1);
-    meterWithheld(this.host.meter, set, frame.account, frame);
-    const gateways =
-      set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from, false);
-    // Do not queue a request for disconnected links: it would arrive after the client has given up.
-    const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
-    const isDisconnected = wantsStatus && set.imports === null && gateways.every(isUnreachable);
-    if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
-    let reached = this.delivery.fanOut(frame, set, views, from, false, now);
-    if (gateways.length > 0 && (!isDisconnected || reached > 0)) {
-      const prefixes = this.replyRouter.prefixesFor(frame, now);
-      reached += this.delivery.toGateways(frame, views.forServers, gateways, prefixes, false);
-    }
-    if (set.imports !== null) reached += this.importRouter.toImports(frame, views, set.imports, from, now);
-    if (wantsStatus && reached === 0) sendNoResponders(this.#resolver, frame, from);
+    const views = viewsOf(this.#views, frame, frame.subjectFrom);
+    const reached = this.deliver(frame, set, views, from, from, false, now);
+    if (reached === 0 && wantsStatus(from, frame)) sendNoResponders(this.#resolver, frame, from);
   }
 
   /** @hot With `listed`, the message is only for the queue groups that its line names. */
   #forward(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, source, frame, listed, now);
-    else this.#deliver(from, source, frame, listed, now);
+    else this.#relay(from, source, frame, listed, now);
   }
 
-  /** @hot Delivers the message of a region, leaf node or route, in the same order as #publish(). */
-  #deliver(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
-    const { kind } = from;
-    const isLeaf = kind === Kind.Leaf;
+  /** @hot Delivers the message of a region, leaf node or route. */
+  #relay(from: PeerSender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const set = this.#targets(from, source, frame);
-    if (kind === Kind.GatewayInbound && set.clash?.blocks(from.gateway) === true) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
-    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host, now);
-    if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
+    if (from.kind !== Kind.GatewayInbound)
+      return void this.deliver(frame, set, views, from, from, listed, now);
+    if (set.clash?.blocks(from.gateway) === true) return;
+    views.forServers.gateway = from.gateway;
+    this.deliver(frame, set, views, from, null, listed, now);
+    if (set.plain.length === 0) reportIfUnwanted(frame, set, from);
+  }
+
+  /**
+   * @hot Delivers a message to `set`, and returns the number of receivers. Every message that follows
+   * interest takes these steps, whether it arrived in this account, came through a service import, or is this
+   * server's own.
+   *
+   * The message goes to this region, then to other regions, and then to service imports. The regions are
+   * chosen before any delivery, because a delivery may end a subscription. Service imports come last, because
+   * they deliver further messages, which may overwrite `views`.
+   *
+   * `from` is the connection on which the message arrived, or null if there is none. `origin` says who must
+   * not get it back. With `listed`, it is only for the queue groups that its line names.
+   */
+  deliver(
+    frame: Frame,
+    set: TargetSet,
+    views: MessageViews,
+    from: Sender | null,
+    origin: Origin | null,
+    listed: boolean,
+    now: Millis,
+  ): number {
+    const { forServers } = views;
+    const leaf = from?.kind === Kind.Leaf ? from.id : 0;
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, leaf, this.host, now);
     countOmitted(set, 1);
     meterWithheld(this.host.meter, set, frame.account, frame);
     const gateways =
-      isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
-    this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
-    if (gateways.length > 0) {
+      set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, origin, listed);
+    // Do not queue a request for disconnected links: it would arrive after the client has given up.
+    const isDisconnected = wantsStatus(from, frame) && set.imports === null && gateways.every(isUnreachable);
+    if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return 0;
+    let reached = this.delivery.fanOut(frame, set, views, origin, listed, now);
+    if (gateways.length > 0 && (!isDisconnected || reached > 0)) {
       const prefixes = this.replyRouter.prefixesFor(frame, now);
-      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed);
+      reached += this.delivery.toGateways(frame, forServers, gateways, prefixes, listed);
     }
-    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
-    if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
+    if (set.imports === null) return reached;
+    return reached + this.importRouter.toServices(frame, forServers.subjectFrom, set.imports, from, now);
   }
 
   /** Delivers the message and records each target in its trace. */
@@ -221,7 +238,7 @@ export class Forwarder {
       this.delivery = by ?? usual;
       try {
         if (from.kind === Kind.Client) this.#publish(from, frame, now);
-        else this.#deliver(from, source, frame, listed, now);
+        else this.#relay(from, source, frame, listed, now);
       } finally {
         this.delivery = usual;
       }
@@ -309,12 +326,7 @@ export class Forwarder {
     const start = frame.subjectFrom + prefixBytesOf(frame);
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
-    const views = viewsOf(this.#views, frame, start);
-    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
-    this.delivery.fanOut(frame, set, views, null, false, now);
-    if (!isServiceReply(buf, start, subjectTo))
-      this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);
-    if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, null, now);
+    this.deliver(frame, set, viewsOf(this.#views, frame, start), null, null, false, now);
   }
 
   // ---- cached receivers ----
@@ -393,6 +405,11 @@ class SubjectMapper {
     const reply = buf.subarray(replyFrom, replyTo);
     return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.host.seed);
   }
+}
+
+/** @hot Reports whether the message is a request of a client that wants to know if there is no responder. */
+function wantsStatus(from: Sender | null, { replyFrom, replyTo }: Frame): boolean {
+  return replyTo > replyFrom && from?.kind === Kind.Client && from.noResponders;
 }
 
 /** Sends the 503 "no responders" status to the client's own subscription to the reply. The status does not

@@ -1,19 +1,17 @@
-// Forwards messages to other accounts, for stream imports, service requests and their responses. A changed
-// message is rewritten once, and then handled like any message in the other account.
-// Source: gateway.md §7.5; nats-server 2.15, processServiceImport.
+// Passes requests and responses through service imports, and publishes this server's own messages. Such a
+// message is rewritten once, and then takes the same steps as any other: see Forwarder.deliver().
+// Source: rewrites.md §2.
 
-import type { SharedInterest } from "../../connection/session/core.ts";
 import { Kind, Source } from "../../connection/session/kind.ts";
-import type { Session } from "../../connection/session/session.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { afterPrefixes, isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
-import { type MessageView, type MessageViews, newView, viewAs, viewOf } from "./delivery/message-view.ts";
-import { rewrite } from "./delivery/rewrite.ts";
+import { newViews, viewsOf } from "./delivery/message-view.ts";
+import { type Rewritten, rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
 import {
   type ImportedRequest,
@@ -21,18 +19,21 @@ import {
   requestInfoFor,
   withRequestInfo,
 } from "./imports/request-info.ts";
-import { type PendingResponse, ServiceResponses } from "./imports/service-responses.ts";
+import { type ResponsePath, ServiceResponses } from "./imports/service-responses.ts";
 import type { RoutingHost } from "./receivers/host.ts";
-import { type Origin, originBehindService } from "./receivers/origin.ts";
+import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
-import { countOmitted, type ImportTargets, type Sender, type ServiceRoute } from "./receivers/targets.ts";
+import type { ImportTargets, Sender, ServiceRoute } from "./receivers/targets.ts";
 
 export interface ImportCounts {
   /** The number of messages dropped because they passed through too many accounts, or through one import
    *  twice. */
   looped: number;
 }
+
+/** How a message came into an account, if it did not arrive there on a connection. */
+type Passage = ImportedRequest | "response" | "own";
 
 /** The largest buffer, in bytes, that publish() retains for the next message. Larger messages are rare. */
 const KEPT_BYTES_MAX = 65_536;
@@ -41,41 +42,40 @@ const NOTHING = new Uint8Array(0);
 export class ImportRouter {
   readonly answers: ServiceResponses;
   readonly counts: ImportCounts = { looped: 0 };
-  /** One frame for each level of nested imports, because the frames of outer levels are still in use. */
+  /** The passages of the current message, outermost first. It is empty for a message as it has arrived. */
+  readonly #passages: Passage[] = [];
+  /** One frame for each passage, because the frames of the outer passages are still in use. */
   readonly #frames: Frame[] = [];
-  /** The frame in which publish() builds the messages that this server itself sends. */
+  /** The frame that holds the payload of a message that this server itself sends. */
   readonly #own = new Frame();
-  /** The stack of imports that the current message has passed through. */
-  readonly #through: (ImportedRequest | null)[] = [];
 
   constructor(
     private readonly host: RoutingHost,
     private readonly forwarder: Forwarder,
     private readonly resolver: Resolver,
-    interest: SharedInterest,
   ) {
-    this.answers = new ServiceResponses(host.random, interest);
+    this.answers = new ServiceResponses(host);
   }
 
-  /** Delivers to the receivers in other accounts and to internal subscriptions. Returns how many there were.
-   *  `from` is null for responses from other regions. */
-  toImports(
+  /** Passes the message to service imports and internal subscriptions, and returns how many receivers it
+   *  reached. Its subject begins at `subjectFrom`, after any routing prefix. `from` is null if the sender is
+   *  unknown or is this server. */
+  toServices(
     frame: Frame,
-    { forServers, forClients }: MessageViews,
-    set: ImportTargets,
+    subjectFrom: number,
+    targets: ImportTargets,
     from: Sender | null,
     now: Millis,
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
-    // Copy the views, because the calls below may overwrite the caller's objects.
-    const own = { ...forServers };
-    let reached = this.#toImporters(frame, { ...forClients }, own, set, from, now);
-    if (set.answers && this.#answer(frame, own, now)) reached++;
-    // Requests from gateways and routes have already passed the service imports of the server where they were
-    // published.
-    if (from?.kind === Kind.Client || from?.kind === Kind.Leaf)
-      for (const route of set.services) reached += this.#request(frame, own, route, from, now);
-    return reached + toHandlers(frame, own, set.handlers, from);
+    const passage = this.#passages.at(-1);
+    let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;
+    // A request from a gateway or route has already passed the imports of the server where it was published.
+    if ((from?.kind === Kind.Client || from?.kind === Kind.Leaf) && typeof passage !== "string") {
+      for (const route of targets.services)
+        reached += this.#request(frame, route, from, passage ?? null, now);
+    }
+    return passage === "own" ? reached : reached + toHandlers(frame, subjectFrom, targets.handlers, from);
   }
 
   /** Publishes a message from this server itself, which its own internal subscriptions do not get. The
@@ -87,25 +87,10 @@ export class ImportRouter {
     const own = this.#own;
     own.buf = payload;
     own.size = payload.length;
-    const frame = this.#write(own, account, subject, reply, null);
+    const frame = this.#rewrite(own, { account, subject, reply, header: null });
     own.buf = NOTHING;
-    const prefixBytes = routingPrefixBytes(frame.buf, frame.subjectFrom, frame.subjectTo);
-    this.#pass(null, () => {
-      if (prefixBytes > 0) this.forwarder.routeByPrefix(frame, Source.Local, null, now);
-      else this.#publish(frame, null, null, false, now, true);
-    });
+    this.#deliver(frame, "own", null, now);
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
-  }
-
-  /** Runs `forward` with `request` pushed on the stack of imports that the message has passed. A null
-   *  `request` adds only a nesting level. */
-  #pass<T>(request: ImportedRequest | null, forward: () => T): T {
-    this.#through.push(request);
-    try {
-      return forward();
-    } finally {
-      this.#through.pop();
-    }
   }
 
   /** Reports whether a message from this server would have any receiver besides internal subscriptions. */
@@ -118,142 +103,92 @@ export class ImportRouter {
     return imports !== null && (imports.answers || imports.clients.length + imports.leafs.length > 0);
   }
 
-  #toImporters(
-    frame: Frame,
-    shown: MessageView,
-    sent: MessageView,
-    { clients, leafs }: ImportTargets,
-    from: Session | null,
-    now: Millis,
-  ): number {
-    for (const { subscription, subject } of clients) {
-      this.forwarder.delivery.writer.toClient(frame, viewAs(shown, subject), subscription);
-    }
-    let reached = clients.length;
-    const sender = from?.kind === Kind.GatewayInbound ? null : from;
-    for (const { target, subject } of leafs)
-      reached += this.forwarder.delivery.toLeafs(frame, viewAs(sent, subject), [target], sender, now);
-    return reached;
-  }
-
-  /** Forwards a request to the exporting account. */
+  /** Passes a request to the exporting account. */
   #request(
     frame: Frame,
-    view: MessageView,
-    { service, subject }: ServiceRoute,
+    { service, subject: unmapped }: ServiceRoute,
     from: Requester,
+    previous: ImportedRequest | null,
     now: Millis,
   ): number {
-    if (this.#through.length >= IMPORT_DEPTH_MAX || this.#through.some((each) => each?.service === service)) {
+    const isLoop = this.#passages.some((each) => typeof each !== "string" && each.service === service);
+    if (isLoop || this.#passages.length >= IMPORT_DEPTH_MAX) {
       this.counts.looped++;
       return 0;
     }
-    const { exporter, importer, response, thresholdMillis } = service;
-    const mapping = this.host.traffic.mappingOf(exporter, subject, 0, subject.length);
-    const to = mapping === undefined ? subject : mapping.pick(subject, 0, subject.length, this.host.random);
-    if (to === null) return 0;
-    const { replyFrom, replyTo } = view;
-    const originalReply = frame.buf.slice(replyFrom, replyTo);
-    const isKept = originalReply.length === 0 || isJetStreamAck(originalReply, 0, originalReply.length);
-    const awaited = { exporter, importer, reply: originalReply, response, thresholdMillis };
-    const reply = isKept ? originalReply : this.answers.open(awaited, now);
-    const previous = this.#through.at(-1) ?? null;
-    const info = requestInfoFor({ frame, from, service, subject: to, previous }, this.host);
-    const sent = this.#write(frame, exporter, to, reply, withRequestInfo(frame, info));
-    const except = originBehindService(from);
-    const reached = this.#pass({ service, info }, () => this.#publish(sent, except, from, !isKept, now));
+    const { traffic, random } = this.host;
+    const mapping = traffic.mappingOf(service.exporter, unmapped, 0, unmapped.length);
+    const subject = mapping === undefined ? unmapped : mapping.pick(unmapped, 0, unmapped.length, random);
+    if (subject === null) return 0;
+    const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);
+    return this.#cross(frame, service, subject, { service, info }, from, now);
+  }
+
+  /** Passes a response to the account that sent the request. */
+  #respond(frame: Frame, subjectFrom: number, from: Sender | null, now: Millis): number {
+    const pending = this.answers.find(frame.account, frame.buf, subjectFrom, frame.subjectTo, now);
+    if (pending === undefined || this.#passages.length >= IMPORT_DEPTH_MAX) return 0;
+    // A response may have a reply of its own, and messages to that reply go the opposite way.
+    const back = { ...pending, exporter: pending.importer, importer: pending.exporter };
+    const key = frame.buf.slice(subjectFrom, frame.subjectTo);
+    const reached = this.#cross(frame, back, pending.reply, "response", from, now);
+    if (pending.response === "single" || frame.size === 0 || reached === 0) this.answers.close(key);
+    else this.answers.refresh(key, now);
+    return reached;
+  }
+
+  /** Delivers the message on `subject` in the account `path.exporter`. Its reply is replaced by a subject
+   *  that leads back to `path.importer`. An acknowledgement subject is kept instead, because clients read a
+   *  stored message's metadata from it. It loses any routing prefix, which is valid only in its own
+   *  account. */
+  #cross(
+    frame: Frame,
+    path: ResponsePath,
+    subject: Uint8Array,
+    passage: ImportedRequest | "response",
+    from: Sender | null,
+    now: Millis,
+  ): number {
+    const { buf, replyFrom, replyTo } = frame;
+    const start = afterPrefixes(buf, replyFrom, replyTo);
+    const isKept = replyTo === replyFrom || isJetStreamAck(buf, start, replyTo);
+    const reply = isKept
+      ? buf.subarray(start, replyTo)
+      : this.answers.open(path, buf.slice(replyFrom, replyTo), now);
+    const header = passage === "response" ? null : withRequestInfo(frame, passage.info);
+    const crossed = this.#rewrite(frame, { account: path.exporter, subject, reply, header });
+    const reached = this.#deliver(crossed, passage, from, now);
     if (reached === 0 && !isKept) this.answers.close(reply);
     return reached;
   }
 
-  /** Forwards a response to the account that sent the request. */
-  #answer(frame: Frame, view: MessageView, now: Millis): boolean {
-    const { subjectBuf, subjectFrom, subjectTo } = view;
-    const awaited = this.answers.find(frame.account, subjectBuf, subjectFrom, subjectTo, now);
-    if (awaited === undefined || this.#through.length >= IMPORT_DEPTH_MAX) return false;
-    const key = subjectBuf.slice(subjectFrom, subjectTo);
-    const sent = this.#write(
-      frame,
-      awaited.importer,
-      awaited.reply,
-      this.#replyTo(frame, view, awaited, now),
-      null,
-    );
-    const prefixBytes = routingPrefixBytes(sent.buf, sent.subjectFrom, sent.subjectTo);
-    const reached = this.#pass(null, () => {
-      if (prefixBytes === 0) return this.#publish(sent, null, null, false, now);
-      this.forwarder.routeByPrefix(sent, Source.Local, null, now);
-      return 1;
-    });
-    const isOver = awaited.response === "single" || frame.size === 0 || reached === 0;
-    if (isOver) this.answers.close(key);
-    else this.answers.refresh(key, now);
-    return reached > 0;
-  }
-
-  /** Returns the reply subject for a response that is passed to the requester's account. A response may have
-   *  a reply of its own, and messages to that reply must go back to the responder's account. */
-  #replyTo(
-    frame: Frame,
-    { replyFrom, replyTo }: MessageView,
-    awaited: PendingResponse,
-    now: Millis,
-  ): Uint8Array {
-    const reply = frame.buf.slice(replyFrom, replyTo);
-    if (reply.length === 0 || isJetStreamAck(reply, 0, reply.length)) return reply;
-    const { exporter, importer, response, thresholdMillis } = awaited;
-    return this.answers.open(
-      { exporter: importer, importer: exporter, reply, response, thresholdMillis },
-      now,
-    );
-  }
-
-  /** Delivers a message as if it had been published in its account, to all subscribers and to one member of
-   *  each queue group. With `maps`, the reply always gets a routing prefix on gateways. `isOwn` is true if
-   *  this server published the message itself, and false if it came through a service import. Stream imports
-   *  forward only the server's own messages. */
-  #publish(
-    frame: Frame,
-    except: Origin | null,
-    from: Requester | null,
-    maps: boolean,
-    now: Millis,
-    isOwn = false,
-  ): number {
-    const view = viewOf(newView(), frame, frame.subjectFrom);
-    const { subjectFrom, subjectTo, buf } = frame;
-    const all = this.forwarder.lookup(frame.account, Source.Local, frame.hash, buf, subjectFrom, subjectTo);
-    countOmitted(all, 1);
-    const set = isOwn
-      ? all
-      : this.resolver.withoutStreamImports(all, frame.account, buf, subjectFrom, subjectTo);
-    const { delivery, replyRouter } = this.forwarder;
-    const views = { forServers: view, forClients: view, replyPath: null };
-    let reached = delivery.fanOut(frame, set, views, except, false, now);
-    const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
-    reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);
-    const { imports } = set;
-    if (imports === null) return reached;
-    reached += this.#toImporters(frame, view, view, imports, null, now);
-    if (imports.answers && this.#answer(frame, view, now)) reached++;
-    if (from !== null) {
-      for (const route of imports.services) reached += this.#request(frame, view, route, from, now);
+  /** Delivers a rewritten message as if it had been published in its account, and returns the number of its
+   *  receivers. Stream imports pass on only this server's own messages. */
+  #deliver(frame: Frame, passage: Passage, from: Sender | null, now: Millis): number {
+    const { forwarder, resolver } = this;
+    const { account, hash, buf, subjectFrom, subjectTo } = frame;
+    this.#passages.push(passage);
+    try {
+      if (typeof passage === "string" && routingPrefixBytes(buf, subjectFrom, subjectTo) > 0) {
+        forwarder.routeByPrefix(frame, Source.Local, null, now);
+        return 1;
+      }
+      const all = forwarder.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo);
+      const set =
+        passage === "own" ? all : resolver.withoutStreamImports(all, account, buf, subjectFrom, subjectTo);
+      // The views are new, because this server may publish an event in the middle of another delivery.
+      const views = viewsOf(newViews(), frame, subjectFrom);
+      return forwarder.deliver(frame, set, views, from, originBehindService(from), false, now);
+    } finally {
+      this.#passages.pop();
     }
-    return isOwn ? reached : reached + toHandlers(frame, view, imports.handlers, from);
   }
 
-  /** Writes the message into a frame of its own, with another account, subject and reply. */
-  #write(
-    from: Frame,
-    account: number,
-    subject: Uint8Array,
-    reply: Uint8Array,
-    header: Uint8Array | null,
-  ): Frame {
-    const depth = this.#through.length;
-    const frame = this.#frames[depth] ?? new Frame();
-    this.#frames[depth] = frame;
-    return rewrite(frame, from, { account, subject, reply, header }, this.host.seed);
+  /** Writes the message into the frame for its next passage. */
+  #rewrite(from: Frame, changed: Rewritten): Frame {
+    const depth = this.#passages.length;
+    this.#frames[depth] ??= new Frame();
+    return rewrite(this.#frames[depth], from, changed, this.host.seed);
   }
 }
 
@@ -261,15 +196,15 @@ export class ImportRouter {
  *  been reused. */
 function toHandlers(
   frame: Frame,
-  sent: MessageView,
+  subjectFrom: number,
   handlers: readonly Handler[],
   from: Sender | null,
 ): number {
-  const { buf, replyFrom, replyTo, payloadFrom, size } = frame;
+  const { buf, subjectTo, replyFrom, replyTo, payloadFrom, size } = frame;
   const bodyFrom = payloadFrom + Math.max(0, frame.headerBytes);
   for (const handler of handlers) {
     handler({
-      subject: textOf(sent.subjectBuf, sent.subjectFrom, sent.subjectTo),
+      subject: textOf(buf, subjectFrom, subjectTo),
       reply: buf.slice(replyFrom, replyTo),
       headers: buf.slice(payloadFrom, bodyFrom),
       payload: buf.slice(bodyFrom, payloadFrom + size),

@@ -100,6 +100,33 @@ for (const kind of ["isthmus", "2.15"] as const) {
       expect(left).toEqual({ APP: 5, PAY: 0 });
     });
 
+    test("a message of an imported pull consumer has its stored subject, and can be acknowledged", async () => {
+      await fill(clients.westPay, "JOBS", 1);
+      const info = await addConsumer("JOBS");
+      const consumer = await jetstream(clients.app, { apiPrefix: "PAY.API" }).consumers.get("JOBS", "worker");
+      const message = await consumer.next();
+      expect(message).toMatchObject({ subject: "JOBS.eu.new", seq: 1 });
+      expect(await message!.ackAck()).toBe(true);
+      await until(
+        "the consumer has the acknowledgement",
+        async () => (await info()).ack_floor.stream_seq === 1,
+      );
+    });
+
+    test.each([undefined, "workers"])(
+      "a push consumer's message keeps its stored subject in a stream import, with the queue group %p",
+      async (queue) => {
+        const stream = `PUSHED${queue ?? ""}`;
+        await fill(clients.westPay, stream, 1);
+        const received = await collect(clients.app, `pay.push.${stream}`, queue);
+        await addConsumer(stream, { deliver_subject: `push.${stream}`, deliver_group: queue });
+        await received.has(1);
+        const { subject, reply } = received.messages[0]!;
+        expect(subject).toBe(`${stream}.eu.new`);
+        expect(reply).toMatch(/^\$JS\.ACK\.[^@]+$/);
+      },
+    );
+
     test("a consumer drops the imported pull request of a worker that has left", async () => {
       const { app, westPay } = clients;
       await fill(westPay, "TASKS", 0);

@@ -190,10 +190,13 @@ describe("responses", () => {
       remove: () => {},
       changeWeight: () => {},
     };
-    const answers = new ServiceResponses(new SeededRandom(1), interest, 3);
+    const answers = new ServiceResponses(
+      { random: new SeededRandom(1), interest, recentInterest: () => {} },
+      3,
+    );
     const response = "single";
     const open = (importer: number, now = 0) =>
-      answers.open({ exporter: 1, importer, reply: new Uint8Array(1), response, thresholdMillis: 9 }, now);
+      answers.open({ exporter: 1, importer, response, thresholdMillis: 9 }, new Uint8Array(1), now);
     const other = open(3);
     const [first] = [open(2), open(2), open(2), open(2)];
     expect([answers.size, answers.counts.displaced, rows.length]).toEqual([4, 1, 1]);
@@ -212,10 +215,13 @@ describe("responses", () => {
       remove: () => {},
       changeWeight: () => {},
     };
-    const answers = new ServiceResponses(new SeededRandom(1), interest, 100);
+    const answers = new ServiceResponses(
+      { random: new SeededRandom(1), interest, recentInterest: () => {} },
+      100,
+    );
     const rest = { exporter: 1, response: "single", thresholdMillis: 9 } as const;
-    answers.open({ ...rest, importer: 3, reply: new Uint8Array(20) }, 0);
-    for (let i = 0; i < 100; i++) answers.open({ ...rest, importer: 2, reply: new Uint8Array(2_560) }, 0);
+    answers.open({ ...rest, importer: 3 }, new Uint8Array(20), 0);
+    for (let i = 0; i < 100; i++) answers.open({ ...rest, importer: 2 }, new Uint8Array(2_560), 0);
     expect([answers.size, answers.counts.displaced]).toEqual([11, 90]);
   });
 });
@@ -386,4 +392,32 @@ test.each(["hub", "spoke"] as const)("an isolated leaf node serves the imported 
   responder.received();
   server[kind]("h1", kind === "spoke" ? B : {}).send("LMSG my.a 2\r\nhi");
   expect(responder.received().at(-1)).toBe("hi");
+});
+
+describe("a consumer's message that answers an imported pull request", () => {
+  const ACK = "$JS.ACK.JOBS.worker.1.1.1.1700000000000000000.0";
+  const login = { ...A, remote_account: "ACC" };
+
+  test.each([
+    ["a spoke", (server: TestServer) => server.spoke("edge", login), ""],
+    ["a hub", (server: TestServer) => server.hub("hub"), ""],
+    [
+      "a leaf node, with a routing prefix",
+      (server: TestServer) => server.spoke("edge", login),
+      "_GR_.abcdef.ghijkl.",
+    ],
+  ])(
+    "has its stored subject and a plain acknowledgement subject if it comes from %s",
+    (_, connect, prefix) => {
+      const leaf = { listen: {}, remotes: [{ account: "ACC" }] };
+      const server = new TestServer({ traffic: [SERVICES], gateway: null, leaf });
+      const jetStream = connect(server);
+      jetStream.send("LS+ many");
+      const client = server.client(B);
+      client.send("SUB inbox 1", "PUB many inbox 0\r\n");
+      const request = jetStream.received().find((line) => line.startsWith("HMSG many "))!;
+      jetStream.send(`LMSG ${request.split(" ")[2]} ${prefix}${ACK}@jobs.eu.new 2\r\nhi`);
+      expect(client.received()).toEqual([`MSG jobs.eu.new 1 ${ACK} 2`, "hi"]);
+    },
+  );
 });

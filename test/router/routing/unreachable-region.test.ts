@@ -5,6 +5,7 @@ import { ResumableState } from "../../../src/connection/session/resumable-state.
 import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
+import { service, traffic } from "../../support/traffic.ts";
 
 const STATUS = "NATS/1.0 503";
 
@@ -53,4 +54,19 @@ test("another region serves a queue group that both have", () => {
   near.session.linkPaused("", server.now);
   server.wait(1_100);
   expect(served()).toEqual([0, 4]);
+});
+
+test("a request through a service import fails at once too", () => {
+  const server = new TestServer({
+    traffic: [traffic("ACC", { services: [service("$G", "service", "my")] })],
+  });
+  const region = regionWith(server, "B", "service");
+  const client = server.client({ user: "a", pass: "a" });
+  region.session.resumable ??= new ResumableState();
+  region.session.linkPaused("", server.now);
+  server.wait(1_100);
+  region.received();
+  client.send("SUB inbox 1", "PUB my inbox 2\r\nhi");
+  expect(client.received()).toContain(STATUS);
+  expect(region.received()).toEqual([]);
 });

@@ -23,13 +23,14 @@ import type { ReplyPrefixes } from "../receivers/reply-router.ts";
 import type {
   GatewayTarget,
   ImportedSubscription,
+  ImportTargets,
   LeafTarget,
   QueueTarget,
   RouteTarget,
   ServerMember,
   TargetSet,
 } from "../receivers/targets.ts";
-import { type MessageView, type MessageViews, viewAs } from "./message-view.ts";
+import { type MessageView, type MessageViews, viewAs, viewForImporter } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
 
 /** A sender that is not a gateway. */
@@ -52,17 +53,19 @@ export class Deliverer {
   ) {}
 
   /** @hot Delivers to all clients, leaf nodes and routes with interest, and to one member of each queue
-   *  group. Returns the number of receivers. `from` is the sender, or null for a gateway. With `listed`, only
-   *  the queue groups that the frame names get the message. */
+   *  group, including those in accounts that import the subject as a stream. Returns the number of receivers.
+   *  `from` is the sender, or null for a gateway. With `listed`, only the queue groups that the frame names
+   *  get the message. */
   fanOut(
     frame: Frame,
     { plain, queues, leafs, routes, imports }: TargetSet,
-    { forServers, forClients, replyPath }: MessageViews,
+    views: MessageViews,
     from: Origin | null,
     listed: boolean,
     now: Millis,
   ): number {
-    const except = from?.kind === Kind.Client && (from as ClientSession).echo ? null : from;
+    const { forServers, forClients, replyPath } = views;
+    const except = from?.echo === true ? null : from;
     let reached = 0;
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
@@ -77,14 +80,31 @@ export class Deliverer {
         const queue = queues[i]!;
         if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
         const imported = imports === null ? undefined : imports.groups.get(queue);
-        if (this.#toQueueGroup(frame, forClients, queue, except, imported)) reached++;
+        if (this.#toQueueGroup(frame, views, queue, except, imported)) reached++;
         if (replyPath !== null) this.#chosen?.prefixed.remember(replyPath);
       }
     }
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
-    return leafs.length === 0
-      ? reached
-      : reached + this.toLeafs(frame, forServers, leafs, from, now, replyPath);
+    if (leafs.length > 0) reached += this.toLeafs(frame, forServers, leafs, from, now, replyPath);
+    return imports === null ? reached : reached + this.#toImporters(frame, views, imports, from, now);
+  }
+
+  /** Delivers to the subscribers in accounts that import the subject, and returns how many there were. They
+   *  do not remember the reply's routing prefix, because a response would be published in their own
+   *  account. */
+  #toImporters(
+    frame: Frame,
+    views: MessageViews,
+    { clients, leafs }: ImportTargets,
+    from: Origin | null,
+    now: Millis,
+  ): number {
+    for (const { subscription, subject } of clients)
+      this.writer.toClient(frame, viewForImporter(views, subject), subscription);
+    let reached = clients.length;
+    for (const { target, subject } of leafs)
+      reached += this.toLeafs(frame, viewAs(views.forServers, subject), [target], from, now);
+    return reached;
   }
 
   /** Delivers to one member of the queue group, preferring clients to leaf nodes. Clients of this server, of
@@ -93,7 +113,7 @@ export class Deliverer {
    *  node cluster. */
   #toQueueGroup(
     frame: Frame,
-    forClients: MessageView,
+    views: MessageViews,
     queue: QueueTarget,
     except: Origin | null,
     imported: readonly ImportedSubscription[] | undefined,
@@ -110,7 +130,8 @@ export class Deliverer {
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
       if (other === null) this.#chosen = member.session;
-      this.writer.toClient(frame, other === null ? forClients : viewAs(forClients, other.subject), member);
+      const view = other === null ? views.forClients : viewForImporter(views, other.subject);
+      this.writer.toClient(frame, view, member);
       return true;
     }
     const { name, leafs } = queue;

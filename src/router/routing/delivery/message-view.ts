@@ -41,6 +41,12 @@ export const newView = (): MessageView => ({
   gateway: "",
 });
 
+export const newViews = (): MessageViews => ({
+  forServers: newView(),
+  forClients: newView(),
+  replyPath: null,
+});
+
 /** @hot Points the view at the frame's own reply, and at the frame's subject from `subjectFrom` on. */
 export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): MessageView {
   view.subjectBuf = frame.buf;
@@ -92,4 +98,11 @@ export function stripReply(
 /** Returns a copy of the view with another subject. */
 export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
   return { ...view, subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length };
+}
+
+/** Returns the view for a client that gets the message through a stream import, which names it `subject`. A
+ *  consumer's message keeps its stored subject instead. Source: rewrites.md §5. */
+export function viewForImporter({ forServers, forClients }: MessageViews, subject: Uint8Array): MessageView {
+  const hasStoredSubject = forClients.replyTo < forServers.replyTo;
+  return hasStoredSubject ? forClients : viewAs(forClients, subject);
 }

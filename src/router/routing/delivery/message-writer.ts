@@ -23,7 +23,7 @@ export type WriterHost = Pick<SessionCore, "backpressure" | "meter">;
 
 /** trace/trace-writer.ts extends this class to record each receiver of a traced message. */
 export class MessageWriter {
-  /** True for a trace-only message, which other accounts and internal subscriptions must not get. */
+  /** True for a trace-only message, which service imports and internal subscriptions must not get. */
   traceOnly = false;
 
   constructor(readonly host: WriterHost) {}

@@ -3,25 +3,29 @@
 // parts are six random characters. Each exporting account has one subscription that covers all its replies.
 // Source: client-and-auth.md §2, gateway.md §7.5.
 
-import type { SharedInterest } from "../../../connection/session/core.ts";
+import type { SessionCore, SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { AgedMap } from "../../../lib/aged-map.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { ANSWERS_MAX } from "../../../lib/limits.ts";
-import { base62, type Random } from "../../../lib/random.ts";
+import { base62 } from "../../../lib/random.ts";
 import { internalInterest, RESPONSES_TAG } from "./internal-interest.ts";
 import type { ResponseType } from "./options.ts";
 
-/** Where the responses to one request go. */
-export interface PendingResponse {
+/** The way back for the responses to a request. */
+export interface ResponsePath {
   /** The account that responds, and the account that sent the request. */
   readonly exporter: number;
   readonly importer: number;
-  /** The requester's own reply subject. */
-  readonly reply: Uint8Array;
   readonly response: ResponseType;
   readonly thresholdMillis: Millis;
+}
+
+/** A request that waits for responses. */
+export interface PendingResponse extends ResponsePath {
+  /** The requester's own reply subject. */
+  readonly reply: Uint8Array;
   until: Millis;
 }
 
@@ -47,8 +51,9 @@ export class ServiceResponses {
   #sweepAt = 0;
 
   constructor(
-    private readonly random: Random,
-    private readonly interest: SharedInterest,
+    private readonly core: Pick<SessionCore, "random" | "recentInterest"> & {
+      readonly interest: SharedInterest;
+    },
     private readonly max = ANSWERS_MAX,
   ) {}
 
@@ -62,17 +67,21 @@ export class ServiceResponses {
   }
 
   /** Adds a pending request and returns its new reply subject in the exporting account. */
-  open(awaited: Omit<PendingResponse, "until">, now: Millis): Uint8Array {
+  open(
+    { exporter, importer, response, thresholdMillis }: ResponsePath,
+    reply: Uint8Array,
+    now: Millis,
+  ): Uint8Array {
     if (now >= this.#sweepAt) this.#sweep(now);
-    const requests = this.#pendingOf(awaited.importer);
+    const requests = this.#pendingOf(importer);
     requests.dropWhile((_, oldest) => {
-      if (requests.hasRoom(awaited.reply.length)) return false;
+      if (requests.hasRoom(reply.length)) return false;
       this.counts.displaced++;
       this.#pending.delete(oldest);
       return true;
     });
-    const subject = this.#prefixOf(awaited.exporter) + base62(this.random, TOKEN_CHARACTERS);
-    const entry = { ...awaited, until: now + awaited.thresholdMillis };
+    const subject = this.#prefixOf(exporter, now) + base62(this.core.random, TOKEN_CHARACTERS);
+    const entry = { exporter, importer, response, thresholdMillis, reply, until: now + thresholdMillis };
     this.#pending.set(subject, entry);
     requests.set(subject, entry);
     return bytesOf(subject);
@@ -125,13 +134,14 @@ export class ServiceResponses {
 
   /** Returns the reply prefix of an exporting account. The first call for an account also subscribes to the
    *  responses under that prefix. */
-  #prefixOf(exporter: number): string {
+  #prefixOf(exporter: number, now: Millis): string {
     let prefix = this.#prefixes.get(exporter);
     if (prefix === undefined) {
-      prefix = `_R_.${base62(this.random, TOKEN_CHARACTERS)}.`;
+      prefix = `_R_.${base62(this.core.random, TOKEN_CHARACTERS)}.`;
       this.#prefixes.set(exporter, prefix);
       const pattern = bytesOf(`${prefix}>`);
-      this.interest.add(internalInterest(exporter, pattern, InterestKind.Internal, RESPONSES_TAG));
+      this.core.interest.add(internalInterest(exporter, pattern, InterestKind.Internal, RESPONSES_TAG));
+      this.core.recentInterest(exporter, pattern, 0, pattern.length, now);
     }
     return prefix;
   }

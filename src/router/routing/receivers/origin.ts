@@ -4,9 +4,8 @@
 // because the hub is the cluster that this server belongs to. Source: leafnode.md §12, §18.
 
 import { Kind } from "../../../connection/session/kind.ts";
-import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
-import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
+import type { LeafTarget, RouteTarget, Sender, ServerMember } from "./targets.ts";
 
 /** The sender of a message. Every session implements this interface. */
 export interface Origin {
@@ -14,9 +13,11 @@ export interface Origin {
   /** The cluster of the leaf node that sent the message, directly or through a route. It is "" for other
    *  senders. */
   readonly originKey: string;
-  /** True for a request that a service import brought into this account. Leaf node isolation does not apply
+  /** True if the sender is a client that wants to receive its own messages. */
+  readonly echo?: boolean;
+  /** True for a message that a service import brought into this account. Leaf node isolation does not apply
    *  to it. */
-  readonly isServiceRequest?: boolean;
+  readonly isBehindService?: boolean;
 }
 
 /** @hot Whether the leaf node must not get a message from this sender. Through a stream import, a spoke's
@@ -25,7 +26,7 @@ export interface Origin {
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
   const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
-  if (session.isolated && from.isServiceRequest !== true && !(isFromHub && session.isHub)) return true;
+  if (session.isolated && from.isBehindService !== true && !(isFromHub && session.isHub)) return true;
   if (session.originKey !== from.originKey) return false;
   return !isImported || (!session.isHub && isFromHub);
 }
@@ -43,9 +44,11 @@ export function isWanted({ origins }: RouteTarget, from: string): boolean {
   return false;
 }
 
-/** Returns the origin to skip when a request is delivered in the exporting account, or null if there is none.
- *  A spoke may get its own request back, but a hub must not, because it would apply the import again. */
-export function originBehindService(from: ClientSession | LeafSession): Origin | null {
-  const { kind, originKey } = from;
-  return kind === Kind.Leaf && !from.isHub ? { kind, originKey, isServiceRequest: true } : null;
+/** Returns the origin to skip when a service import brings a message into another account, or null if there
+ *  is none. A spoke may get its own message back, but a hub must not, because it would apply the import
+ *  again. */
+export function originBehindService(from: Sender | null): Origin | null {
+  if (from?.kind === Kind.Client) return from;
+  if (from?.kind !== Kind.Leaf || from.isHub) return null;
+  return { kind: from.kind, originKey: from.originKey, isBehindService: true };
 }

@@ -3,6 +3,7 @@
 import { Crossing } from "../../../access/border/traffic-meter.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import { regionOf } from "../../../lib/region-name.ts";
+import { isServiceReply } from "../../../protocol/subject/reserved.ts";
 import type { OutboundAccount } from "../../gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
 import {
@@ -62,6 +63,15 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
   set.suppressed = suppressed;
   set.refused = refused;
   if (withheld.length > 0) set.withheld = oncePerRegion(withheld, gateways);
+}
+
+/** Like addRegions(), for a response whose routing prefix has brought it to this region. Other regions get a
+ *  copy if they have interest, unless it is the response to a service import. The response has already
+ *  reached its requester, so it does not count as withheld from the rest. Source: gateway.md §4.5. */
+export function addRegionsOfResponse(host: RoutingHost, match: SubjectMatch): void {
+  if (check(match, isServiceReply)) return;
+  addRegions(host, match);
+  match.set.suppressed = match.set.refused = match.set.withheld = NONE;
 }
 
 /** Returns one entry of `withheld` for each region that gets the message through none of its gateways. This

@@ -4,7 +4,6 @@
 // delivery.ts then skips.
 
 import { InterestKind, Kind, Source } from "../../../connection/session/kind.ts";
-import type { Session } from "../../../connection/session/session.ts";
 import { MatchList } from "../../../interest/store.ts";
 import { MATCH_UNIT_BYTES } from "../../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
@@ -13,14 +12,13 @@ import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../pr
 import type { ClientSession } from "../../client/session.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
-import type { LeafSession } from "../../leaf/session.ts";
 import type { RouteSession } from "../../route/session.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { IMPORTERS } from "../imports/shadows.ts";
 import type { RoutingHost } from "./host.ts";
-import { isMemberSkipped, isSkipped } from "./origin.ts";
+import { isMemberSkipped, isSkipped, type Origin } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
-import { addRegions, type SubjectMatch } from "./region-targets.ts";
+import { addRegions, addRegionsOfResponse, type SubjectMatch } from "./region-targets.ts";
 import { SharedSets } from "./shared-sets.ts";
 import {
   check,
@@ -46,7 +44,7 @@ interface Work extends SubjectMatch {
   /** The holders (kinds of subscribers) that may get the message. */
   readonly receivers: Holders;
   /** This session, and all others of the same origin, are excluded from queue groups. */
-  readonly except: Session | null;
+  readonly except: Origin | null;
 }
 
 export class Resolver {
@@ -77,7 +75,7 @@ export class Resolver {
     buf: Uint8Array,
     from: number,
     to: number,
-    except: Session | null = null,
+    except: Origin | null = null,
   ): TargetSet {
     this.host.store.match(account, buf, from, to, this.#matched);
     // Reserved subjects ($…, possibly after routing prefixes) share no set, because their rules depend on the
@@ -107,14 +105,9 @@ export class Resolver {
   /** Returns the regions that get the frame's message, which are normally the set's gateways. A further
    *  region may be needed for a queue group whose only local members are the sender or its leaf node cluster,
    *  because these must be skipped. With `listed`, the message is only for the groups that its line names. */
-  gatewaysFor(
-    frame: Frame,
-    set: TargetSet,
-    from: ClientSession | LeafSession,
-    listed: boolean,
-  ): readonly GatewayTarget[] {
+  gatewaysFor(frame: Frame, set: TargetSet, from: Origin | null, listed: boolean): readonly GatewayTarget[] {
     const { queues, gateways, imports } = set;
-    if (from.kind === Kind.Client && from.echo) return gateways;
+    if (from === null || from.kind === Kind.Route || from.echo === true) return gateways;
     const long = listed ? longListOf(frame) : null;
     const isOnlyOwn = (queue: QueueTarget): boolean => {
       const { name, members, routes, leafs } = queue;
@@ -157,7 +150,7 @@ export class Resolver {
     buf: Uint8Array,
     from: number,
     to: number,
-    except: Session | null,
+    except: Origin | null,
     omitted: Holders = 0,
   ): TargetSet {
     const set = new TargetSet();
@@ -186,7 +179,10 @@ export class Resolver {
     if (leafs.size > 0) set.leafs = [...leafs.values()].filter((target) => target !== null);
     if (routes.size > 0) set.routes = [...routes.values()];
     // Regions in optimistic mode get messages without any matching row.
-    if (hasHolder(work.receivers, InterestKind.Gateway)) addRegions(this.host, work);
+    if (hasHolder(work.receivers, InterestKind.Gateway)) {
+      if (source === Source.PrefixedResponse) addRegionsOfResponse(this.host, work);
+      else addRegions(this.host, work);
+    }
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
     const nameBytes = set.gateways.reduce((sum, { queues }) => sum + (queues?.length ?? 0), 0);
     set.weight = Math.max(0, this.#matched.length + Math.floor(nameBytes / MATCH_UNIT_BYTES) - USUAL_WEIGHT);
