@@ -27,6 +27,7 @@ interface ServerIdentity {
   readonly serverName: string;
   readonly version: string;
   readonly cluster: string;
+  readonly domain: string | undefined;
   readonly maxPayload: number;
 }
 
@@ -43,7 +44,15 @@ export function coreOptions(
   const { hasListener: _, listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
   const cluster = configuration.clusterName ?? serverName;
-  const self = { serverId, serverName, version: NATS_VERSION, cluster, maxPayload: client.maxPayload };
+  const domain = configuration.jetStreamDomain || undefined;
+  const self = {
+    serverId,
+    serverName,
+    version: NATS_VERSION,
+    cluster,
+    domain,
+    maxPayload: client.maxPayload,
+  };
   const gateway = gatewayOptions(configuration, self);
   const tunnel = gateway && tunnelOptions(configuration.gateway!, gateway);
   return {

@@ -38,12 +38,15 @@ function jsonOfBlock({ keys, unsupported }: BlockKind, at: string): Json {
   const properties: Json = {};
   const patterns: Json = {};
   for (const [name, { off, isIgnored }] of Object.entries(unsupported)) {
+    if (Object.hasOwn(keys, name) && keys[name]!.onlyIfDisabled === true) continue;
     if (isIgnored) patterns[`^${name}$`] = {};
     else if (off !== undefined) patterns[`^${name}$`] = { enum: off };
   }
   for (const [name, key] of Object.entries(keys)) {
     const here = `${at}/properties/${name}`;
     properties[name] = jsonOfKey(key, here);
+    if (key.onlyIfDisabled === true)
+      properties[name] = { anyOf: [jsonOfKey(key, `${here}/anyOf/0`), { enum: unsupported[name]!.off }] };
     if (key.kind.secret === true)
       properties[`${name}_file`] = { type: "string", description: `Name of a file that holds ${name}.` };
     if (key.aliases !== undefined) patterns[`^(${key.aliases.join("|")})$`] = { $ref: here };

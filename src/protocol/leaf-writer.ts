@@ -15,6 +15,8 @@ export interface LeafServerInfo {
   readonly maxPayload: number;
   /** "" omits the field. */
   readonly cluster: string;
+  /** The JetStream domain; NO_JETSTREAM if it is absent. */
+  readonly domain?: string | undefined;
   /** The connection's id. It must be above 0, or the solicitor concludes that this is not a leaf node
    *  port. */
   readonly clientId: number;
@@ -44,11 +46,12 @@ export interface LeafBinding {
 }
 
 /**
- * The JetStream domain that this server announces. No real domain can equal it, because nats-server allows no
- * dot in a JetStream domain. This server needs a domain of its own for the following reason. When both ends
- * of a connection in the system account have the same domain, or both have none, nats-server treats them as
- * one JetStream: it sends its Raft messages to this server, and a cluster that dialed this server waits
- * forever for a leader here. Source: addLeafNodeConnection in leafnode.go of nats-server.
+ * The JetStream domain that this server announces if none is configured. No real domain can equal it, because
+ * nats-server allows no dot in a JetStream domain. This server needs a domain of its own for the following
+ * reason. When both ends of a connection in the system account have the same domain, or both have none,
+ * nats-server treats them as one JetStream: it sends its Raft messages to this server, and a cluster that
+ * dialed this server waits forever for a leader here. Source: addLeafNodeConnection in leafnode.go of
+ * nats-server.
  */
 export const NO_JETSTREAM = "no.jetstream";
 
@@ -75,7 +78,7 @@ function listenerFields(info: LeafServerInfo): object {
     tls_verify: set(info.tlsVerify),
     max_payload: info.maxPayload,
     cluster: some(info.cluster),
-    domain: NO_JETSTREAM,
+    domain: info.domain ?? NO_JETSTREAM,
     info_on_connect: true,
     leafnode_urls: info.urls,
     ws_connect_urls: some(info.webSocketUrls),
@@ -144,6 +147,8 @@ export interface LeafConnectFields {
   readonly serverId: string;
   readonly name: string;
   readonly cluster: string;
+  /** The JetStream domain; NO_JETSTREAM if it is absent. */
+  readonly domain?: string | undefined;
   readonly user: string | null;
   readonly pass: string | null;
   /** If the URL has a user but no password, that text is sent both as this token and as `user`. */
@@ -181,7 +186,7 @@ export function leafConnectLine(fields: LeafConnectFields): string {
     name: fields.name,
     is_hub: set(fields.isHub),
     cluster: some(fields.cluster),
-    domain: NO_JETSTREAM,
+    domain: fields.domain ?? NO_JETSTREAM,
     headers: fields.headers,
     deny_pub: some(fields.denyPub),
     isolate: set(fields.isolate),

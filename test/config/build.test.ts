@@ -17,6 +17,7 @@ test("an empty file opens only a client listener on loopback", () => {
     serverName: null,
     labels: { tags: [], metadata: { product: "isthmus", product_version: PRODUCT_VERSION } },
     clusterName: null,
+    jetStreamDomain: "",
     client: {
       hasListener: true,
       listen: { host: "127.0.0.1", port: 4222 },

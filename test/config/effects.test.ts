@@ -42,6 +42,7 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
     "test/appliance/log/file.test.ts",
     "over the size limit is renamed with the time",
   ],
+  [/^jetstream\.enabled$/, "test/config/jetstream-import.test.ts", "is refused by name"],
   [/^admin$/, "test/cli/admin.test.ts", "needs no monitoring port"],
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
   [/^state_dir$/, "test/interop/dashboard/losses.test.ts", "a restart forgets neither"],

@@ -28,3 +28,21 @@ test.each([
   );
   expect(found).toEqual(expected);
 });
+
+const HUB = "leafnodes: {cluster_has_no_imports: true, remotes: [{url: nats://127.0.0.1:7422}]}";
+
+test.each([
+  ["jetstream: {domain: hub}", "not supported yet: JetStream"],
+  [
+    "jetstream: {enabled: false, domain: a.b}",
+    "jetstream.domain: a domain cannot contain blanks, dots or wildcards",
+  ],
+  ["jetstream: {enabled: false, domain: ACK}", "jetstream.domain: this name is reserved"],
+  ["jetstream: {enabled: false, extension_hint: will_extend}", "jetstream.extension_hint: not supported yet"],
+  [
+    `jetstream: {enabled: false, domain: hub}\n${GATEWAY}\n${HUB}`,
+    "a sidecar cannot have a JetStream domain",
+  ],
+])("%p is refused by name", (text, error) => {
+  expect(() => readConfiguration(text, { file: "isthmus.yaml", environment: {} })).toThrow(error);
+});

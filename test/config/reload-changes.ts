@@ -143,6 +143,8 @@ const TUNNEL: Block = {
 
 /** Other configurations to start from, by the key or the beginning of its path. */
 const BEGINNINGS: readonly (readonly [string, Block])[] = [
+  ["jetstream.enabled", BARE],
+  ["jetstream.domain", { ...BARE, jetstream: { enabled: false, domain: "one" } }],
   ["cluster.name", { ...BARE, cluster: { name: "A" } }],
   ["cluster.host", { ...BARE, cluster: { name: "A", host: "127.0.0.1", port: -1 } }],
   ["cluster.port", { ...BARE, cluster: { name: "A", host: "127.0.0.1", port: -1 } }],
@@ -311,6 +313,8 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["cluster", "C"],
   ["no_auth_user", "ann"],
   ["system_account", "TWO"],
+  ["jetstream.enabled", false],
+  ["jetstream.domain", "two"],
   ["connect_retries", 7],
   ["interest_only_threshold", 7],
   ["proxy.url", "http://127.0.0.1:7"],

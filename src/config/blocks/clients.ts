@@ -11,6 +11,7 @@ import {
   listenerKeys,
   writtenHost,
 } from "./listener.ts";
+import { isSidecar } from "./sidecar.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
 import { checkMapping, type UserSettings } from "./users.ts";
 
@@ -132,9 +133,12 @@ export function buildClient(settings: ClientSettings) {
  * logging in to the cluster.
  */
 export function clientPort({ gateway, leafnodes, listen, host, port }: ClientSettings): number | undefined {
-  const isSidecar = gateway !== undefined && (leafnodes?.remotes ?? []).some(({ hub }) => !hub);
   if (gateway?.tunnel !== undefined) return undefined;
-  return listen?.port ?? port ?? (isSidecar && host === undefined ? undefined : CLIENT_PORT);
+  return (
+    listen?.port ??
+    port ??
+    (isSidecar({ gateway, leafnodes }) && host === undefined ? undefined : CLIENT_PORT)
+  );
 }
 
 function buildClientTls({ tls, allow_non_tls }: ClientSettings) {

@@ -9,6 +9,7 @@ import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./account
 import { buildClient, CLIENTS, checkClients, checkClientTls } from "./clients.ts";
 import { buildCluster, CLUSTER, checkCluster } from "./cluster.ts";
 import { buildGateway, checkGateway, GATEWAY } from "./gateway.ts";
+import { checkJetStream, JETSTREAM_KEYS } from "./jetstream.ts";
 import { buildLabels, LABELS } from "./labels.ts";
 import { buildLeaf, checkLeaf, LEAFNODES } from "./leafnodes.ts";
 import { checkCollisions } from "./listeners.ts";
@@ -30,6 +31,7 @@ const IDENTITY = {
   ),
   ...LABELS,
   cluster: key(CLUSTER, "The cluster of this server: its name, and routes to its other servers."),
+  ...JETSTREAM_KEYS,
 };
 
 const IDENTITIES = {
@@ -110,6 +112,7 @@ export function checkRules(settings: Settings, locations: Locations): void {
   checkPermissions(settings, locations);
   checkTraffic(settings, locations);
   checkCluster(settings, locations);
+  checkJetStream(settings, locations);
   checkGateway(settings, locations);
   checkLeaf(settings, locations);
   checkWebSocket(settings, locations);
@@ -151,6 +154,8 @@ export function build(
       (gateway?.name !== undefined && namesServer(gateway.name) ? gateway.name : null),
     labels: buildLabels(settings),
     clusterName: cluster?.name ?? gateway?.name ?? null,
+    /** The JetStream domain, or "" if the server has none. */
+    jetStreamDomain: settings.jetstream?.domain ?? "",
     cluster: cluster === undefined ? null : buildCluster(settings, cluster, accounts.systemAccount),
     client: buildClient(settings),
     gateway: gateway === undefined ? null : buildGateway(settings, gateway),

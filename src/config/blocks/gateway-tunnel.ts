@@ -55,6 +55,7 @@ const OTHER_ROLES = [
   "authorization",
   "no_auth_user",
   "mappings",
+  "jetstream",
   "operator",
   "resolver",
 ] as const;

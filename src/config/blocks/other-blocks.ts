@@ -27,6 +27,7 @@ export type OtherBlocks = ServerDefaults &
       timeout: number;
     }>;
     cluster: HostAndPort;
+    jetstream: Optional<{ domain: string }>;
     gateway: Optional<{ name: string; tunnel: { readonly system_account: string } }>;
     leafnodes: Optional<{ tls: MappingTls; authorization: LeafLogins; remotes: readonly Hub[] }>;
     websocket: HostAndPort & Optional<{ tls: MappingTls; no_auth_user: string }>;

@@ -3,6 +3,7 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { collides, covers } from "../../protocol/subject/match.ts";
+import { withJetStream } from "../../router/routing/imports/jetstream.ts";
 import {
   type DestinationOptions,
   type ImportOptions,
@@ -10,7 +11,6 @@ import {
   type ServiceImportOptions,
   type StreamImportOptions,
   THRESHOLD_MILLIS,
-  withJetStream,
 } from "../../router/routing/imports/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Path } from "../schema/diagnostic.ts";
@@ -215,28 +215,21 @@ export function destinationsOf(written: MappingsSettings[string]): DestinationOp
 export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
   const written = writtenTraffic(settings);
   const exportsOf = new Map(written.map(({ account, exports }) => [account, exports]));
+  const server = { systemAccount: settings.system_account, domain: settings.jetstream?.domain ?? "" };
   return written
-    .map(({ account, imports, mappings, jetStream }) => ({
-      account,
-      streams: imports.flatMap((each) => streamOf(each)),
-      services: servicesOf(account, imports, exportsOf, jetStream ? settings.system_account : null),
-      mappings: Object.entries(mappings).map(([source, to]) => ({
-        source,
-        destinations: destinationsOf(to),
-      })),
-    }))
+    .map(({ account, imports, mappings, jetStream }) => {
+      const own = {
+        account,
+        streams: imports.flatMap((each) => streamOf(each)),
+        services: imports.flatMap((each) => serviceOf(each, account, exportsOf)),
+        mappings: Object.entries(mappings).map(([source, to]) => ({
+          source,
+          destinations: destinationsOf(to),
+        })),
+      };
+      return withJetStream(own, { ...server, isEnabled: jetStream });
+    })
     .filter(({ streams, services, mappings }) => streams.length + services.length + mappings.length > 0);
-}
-
-/** `jetStreamFrom` is the account that answers JetStream requests, or null if JetStream is not allowed. */
-function servicesOf(
-  account: string,
-  imports: readonly ImportSettings[],
-  exportsOf: ReadonlyMap<string, readonly ExportSettings[]>,
-  jetStreamFrom: string | null,
-): readonly ServiceImportOptions[] {
-  const own = imports.flatMap((each) => serviceOf(each, account, exportsOf));
-  return jetStreamFrom === null ? own : withJetStream(account, jetStreamFrom, own);
 }
 
 function streamOf(written: ImportSettings): StreamImportOptions[] {

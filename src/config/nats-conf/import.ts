@@ -14,9 +14,9 @@ import {
   Locations,
   type Path,
 } from "../schema/diagnostic.ts";
-import { knownKey, reportOtherKey, unsupportedKey } from "../schema/reader.ts";
+import { keyOfEntry, reportOtherKey, unsupportedKey } from "../schema/reader.ts";
 import { alternative, type BlockKind, readScalar, scalar, type ValueKind } from "../schema/schema.ts";
-import type { EnvironmentVariables } from "../schema/written.ts";
+import type { EnvironmentVariables, WrittenEntry } from "../schema/written.ts";
 import { valueOfVariable } from "../schema/yaml.ts";
 import { parseNatsConf } from "./parser.ts";
 import type { Commented, ConfEntry, ConfList, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
@@ -134,9 +134,10 @@ class YamlPrinter {
     const converted: ConfEntry[] = [];
     this.converted.set(formatPath(path), converted);
     for (const entry of entriesOf(value, kind, path, this.notes)) {
-      const known = kind.is === "block" ? knownKey(kind, entry.key) : null;
+      const written = { ...entry, value: writtenConf(entry.value, this.notes) };
+      const known = kind.is === "block" ? keyOfEntry(kind, written, path) : null;
       if (kind.is !== "block" || known !== null) converted.push(entry);
-      else if (!this.#keepsOtherKey(kind, entry, path)) continue;
+      else if (!this.#keepsOtherKey(kind, written, path)) continue;
       const inner = known?.kind ?? (kind.is === "table" ? kind.entry : ANY);
       const node = this.#node(entry.value, inner, [...path, known?.name ?? entry.key]);
       const key = new Scalar(known === null || known.isInFile ? entry.key : known.name);
@@ -148,8 +149,8 @@ class YamlPrinter {
   }
 
   /** Reports a key that the block does not have, and returns whether the YAML must keep it. */
-  #keepsOtherKey(block: BlockKind, { key, location, value }: ConfEntry, path: Path): boolean {
-    const entry = { key, location, value: writtenConf(value, this.notes) };
+  #keepsOtherKey(block: BlockKind, entry: WrittenEntry, path: Path): boolean {
+    const { key, location } = entry;
     const isError = reportOtherKey(block, entry, path, this.notes);
     if (!isError || !restrictsAccess(key, path, unsupportedKey(block, key) === null)) return false;
     this.notes.at(location, [...path, key], KEPT, "warning");

@@ -84,7 +84,7 @@ export class SettingsReader {
     const seen = new Map<string, WrittenEntry>();
     const values = new Map<string, unknown>();
     for (const entry of entries) {
-      const known = knownKey(block, entry.key);
+      const known = keyOfEntry(block, entry, path);
       if (known === null) reportOtherKey(block, entry, path, this.locations);
       else if (this.#isFirst(seen, known.name, entry, path)) {
         values.set(known.name, this.#key(block, known, entry, [...path, known.name]));
@@ -230,6 +230,15 @@ export function knownKey({ keys, names }: BlockKind, written: string): KnownKey 
   return { name: secret, kind: SECRET_FILE, isInFile: true };
 }
 
+/** Like knownKey(), for an entry of the block at `path`. It also returns null if the key supports only a
+ *  disabled feature, and the entry does not disable it. */
+export function keyOfEntry(block: BlockKind, entry: WrittenEntry, path: Path): KnownKey | null {
+  const known = knownKey(block, entry.key);
+  if (known === null || block.keys[known.name]!.onlyIfDisabled !== true) return known;
+  const here = [...path, entry.key];
+  return isDisabled(entry.value.open(flag(), here), here) ? known : null;
+}
+
 /** Returns the description of an unsupported key; null if the block lists no such key. */
 export function unsupportedKey({ unsupported }: BlockKind, written: string): Unsupported | null {
   const lower = written.toLowerCase();
@@ -255,7 +264,7 @@ export function reportOtherKey(
   const { what, advice, isIgnored, off = [] } = unsupported;
   const opened = off.length === 0 ? null : entry.value.open(flag(), here);
   if (opened?.is === "scalar" && off.includes(opened.value)) return false;
-  if (isIgnored || (opened?.is === "map" && opened.entries.some((inner) => disables(inner, here)))) {
+  if (isIgnored || isDisabled(opened, here)) {
     locations.at(
       entry.location,
       here,
@@ -272,10 +281,13 @@ export function reportOtherKey(
   return true;
 }
 
-/** Recognizes the entry that turns its block off, as in `jetstream { enabled: false }`. */
-function disables({ key, value }: WrittenEntry, path: Path): boolean {
-  const opened = /^enabled?$/i.test(key) ? value.open(flag(), [...path, key]) : null;
-  return opened?.is === "scalar" && opened.value === false;
+/** Reports whether the value is a block that turns its feature off, as in `jetstream { enabled: false }`. */
+function isDisabled(block: OpenedValue | null, path: Path): boolean {
+  if (block?.is !== "map") return false;
+  return block.entries.some(({ key, value }) => {
+    const opened = /^enabled?$/i.test(key) ? value.open(flag(), [...path, key]) : null;
+    return opened?.is === "scalar" && opened.value === false;
+  });
 }
 
 function reportUnknown(

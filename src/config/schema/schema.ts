@@ -118,6 +118,9 @@ interface KeyOptions extends ReloadRule {
   readonly needs?: string;
   /** Why the key is accepted but has no effect; `check` warns about any value but the default. */
   readonly withoutEffect?: string;
+  /** The key is read only if its value is a block with `enabled: false`. For any other value, the entry of
+   *  the same name among the block's unsupported keys applies. */
+  readonly onlyIfDisabled?: true;
 }
 
 export interface Key<T = unknown> extends KeyOptions {

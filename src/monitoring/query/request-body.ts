@@ -130,6 +130,8 @@ export interface ServerProperties {
   readonly host: string;
   readonly cluster: string;
   readonly tags: readonly string[];
+  /** The JetStream domain. It is undefined if the server has none. */
+  readonly domain: string | undefined;
 }
 
 /** Whether the request's server filter matches this server. */
@@ -143,8 +145,8 @@ export function isSelected(values: BodyValues, self: ServerProperties): boolean 
     return false;
   const tags = (values.get("tags") as readonly string[] | undefined) ?? [];
   if (!tags.every((tag) => self.tags.includes(tag.trim().toLowerCase()))) return false;
-  // There is no JetStream, so no domain matches.
-  return ((values.get("domain") as string | undefined) ?? "") === "";
+  const domain = values.get("domain");
+  return !domain || domain === self.domain;
 }
 
 type Parsed = Readonly<Record<string, unknown>>;

@@ -19,21 +19,21 @@ export class OwnServer {
 
   /** The properties that request filters match. */
   get self(): ServerProperties {
-    const { serverName: name, host, cluster } = this.source.core.options.client;
-    return { name, host, cluster, tags: this.source.running().configuration.labels.tags };
+    const { serverName: name, host, cluster, domain } = this.source.core.options.client;
+    return { name, host, cluster, domain, tags: this.source.running().configuration.labels.tags };
   }
 
   /** Returns the `server` field of a response or an event. `ver` is the NATS version that we announce to
    *  peers, because tools highlight a server whose version differs from the others. */
   head(): JsonObject {
     const { core } = this.source;
-    const { serverName: name, host, cluster, version } = core.options.client;
+    const { serverName: name, host, cluster, domain, version } = core.options.client;
     const { tags, metadata } = this.source.running().configuration.labels;
     return {
       name,
       host,
       id: this.id,
-      ...omitEmpty({ cluster }),
+      ...omitEmpty({ cluster, domain }),
       ver: version,
       ...omitEmpty({ tags }),
       metadata,

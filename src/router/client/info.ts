@@ -25,6 +25,7 @@ export function clientInfoLine(
     client_id: id,
     client_ip: remote.ip,
     cluster: options.cluster,
+    domain: options.domain,
     ...(options.connectUrls.length === 0 ? {} : { connect_urls: options.connectUrls }),
     ...more,
   };

@@ -17,6 +17,8 @@ export interface ClientOptions {
   /** The nats-server version whose behaviour clients can expect. */
   readonly version: string;
   readonly cluster: string;
+  /** The JetStream domain. It is absent if the server has none. */
+  readonly domain?: string | undefined;
   readonly host: string;
   readonly port: number;
   readonly authRequired: boolean;

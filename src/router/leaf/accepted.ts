@@ -20,7 +20,7 @@ import {
 } from "../../protocol/leaf-writer.ts";
 import { AcceptedHandshake } from "./accepted-handshake.ts";
 import type { LeafContext } from "./host.ts";
-import type { LeafIdentity, LeafListenOptions } from "./options.ts";
+import type { LeafListenOptions } from "./options.ts";
 import { LeafSession } from "./session.ts";
 
 const NONCE_CHARACTERS = 15;
@@ -33,7 +33,6 @@ export class LeafAccepted extends LeafSession {
   readonly solicited = false;
   /** The text that the leaf node signs. */
   readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
-  readonly own: LeafIdentity;
   protected readonly handshake: AcceptedHandshake;
   certificate: CertificateNames | null;
   readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
@@ -45,7 +44,6 @@ export class LeafAccepted extends LeafSession {
   ) {
     super(connection, context, true);
     const { transport } = connection;
-    this.own = context.identity;
     this.certificate = transport.certificate;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = this.own.maxPayload;
@@ -142,6 +140,7 @@ export class LeafAccepted extends LeafSession {
     this.proto = asked.protocol;
     this.remoteAccount = asked.remoteAccount;
     this.cluster = asked.cluster;
+    this.remoteDomain = asked.domain;
     this.headers = asked.headers;
     if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
     this.bind(login.account);
@@ -178,6 +177,7 @@ export class LeafAccepted extends LeafSession {
       headers: true,
       maxPayload: this.reader.payloadMax,
       cluster: own.cluster,
+      domain: own.domain,
       clientId: this.id,
       nonce: this.nonce,
       urls: options.urls,

@@ -22,7 +22,7 @@ import { COLUMNS } from "../inter-server/receivers.ts";
 import type { HubIdentity } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
-import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
+import type { LeafRemoteOptions } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";
@@ -41,7 +41,6 @@ export const Echo = {
 
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
-  readonly own: LeafIdentity;
   /** The session's entry in `leafnodes.remotes`. */
   readonly entry: LeafRemote;
   readonly options: LeafRemoteOptions;
@@ -73,7 +72,6 @@ export abstract class HubSession extends LeafSession {
 
   constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
     super(connection, context, remote.options.hub);
-    this.own = context.identity;
     this.entry = remote;
     this.options = remote.options;
     this.url = url;

@@ -16,6 +16,8 @@ export interface LeafIdentity {
   /** The cluster name for logging in at hubs, if it differs from `cluster`: see
    *  src/router/sidecar/failover/presence.ts. */
   readonly loginCluster?: string;
+  /** The JetStream domain. It is absent if the server has none. */
+  readonly domain?: string | undefined;
   readonly maxPayload: number;
 }
 

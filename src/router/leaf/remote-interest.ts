@@ -3,12 +3,7 @@
 
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import {
-  hasRoutingPrefix,
-  isJetStreamOwn,
-  isLoopSubject,
-  isSystemSubject,
-} from "../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix, isLoopSubject, isSystemSubject } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isSubscribable } from "../../protocol/subject/subject.ts";
 import type { LeafSession } from "./session.ts";
 
@@ -93,7 +88,7 @@ export function storedLine({ core: { store, queues } }: LeafSession, row: number
  *  subject, its connection is closed. */
 function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
   if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return true;
-  if (isJetStreamOwn(buf, from, to)) return false;
+  if (session.staysInDomain(buf, from, to)) return false;
   // Ignore system subjects outside the system account: every server answers such requests itself.
   if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;
   if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;

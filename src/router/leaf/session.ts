@@ -32,7 +32,7 @@ import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
-import type { LeafLimits } from "./options.ts";
+import type { LeafIdentity, LeafLimits } from "./options.ts";
 import { PayloadLimit } from "./payload-limit.ts";
 import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest, withdrawStored } from "./remote-interest.ts";
@@ -51,8 +51,8 @@ export abstract class LeafSession extends CompressibleSession {
   remoteName = "";
   remoteServerId = "";
   remoteVersion = "";
-  /** The server that we dialed is an Isthmus server. */
-  isIsthmus = false;
+  /** The peer's JetStream domain, or "" if it has none. */
+  remoteDomain = "";
   /** The name of the peer's cluster. It is the origin of the peer's messages. */
   cluster = "";
   remoteAccount = "";
@@ -84,6 +84,7 @@ export abstract class LeafSession extends CompressibleSession {
   ignoredInterestCount = 0;
   /** The part of our interest that the peer has refused; null if the peer has connected to us. */
   readonly refusedInterest: RefusedInterest | null = null;
+  readonly own: LeafIdentity;
   readonly limits: LeafLimits;
   readonly host: LeafHost;
   readonly rows: OwnedRows;
@@ -92,8 +93,9 @@ export abstract class LeafSession extends CompressibleSession {
   readonly pausedConsumers: PausedConsumers;
   readonly interestSender: LeafInterestSender;
 
-  constructor(connection: Connection, { limits, core, host }: LeafContext, isHub: boolean) {
+  constructor(connection: Connection, { identity, limits, core, host }: LeafContext, isHub: boolean) {
     super(connection, limits, core, LEAF);
+    this.own = identity;
     this.limits = limits;
     this.host = host;
     this.isHub = isHub;
@@ -146,12 +148,21 @@ export abstract class LeafSession extends CompressibleSession {
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
     // headers before it sends a message.
-    const isOwn = isJetStreamOwn(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo);
+    const isOwn = this.staysInDomain(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo);
     if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
       return;
     }
     this.core.forwarder.fromLeaf(this, now);
+  }
+
+  /** @hot Reports whether the subject is internal to a JetStream domain, and so must not cross this
+   *  connection, as a message or as interest. There is no such subject if the connection joins the system
+   *  accounts of two servers in the same domain, because they then share one JetStream. Source: rewrites.md
+   *  §8. */
+  staysInDomain(buf: Uint8Array, from: number, to: number): boolean {
+    if (!isJetStreamOwn(buf, from, to)) return false;
+    return this.remoteDomain !== this.own.domain || !this.core.isSystem(this.account);
   }
 
   protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {
@@ -247,7 +258,9 @@ export abstract class LeafSession extends CompressibleSession {
     const { ownApi } = this;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
       return false;
-    return !isJetStreamOwn(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to));
+    return (
+      !this.staysInDomain(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to))
+    );
   }
 
   /** Call it before sending the hub a request that crossed a gateway. The hub gets the reply subject without
@@ -379,7 +392,7 @@ function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: numbe
  *  because the peer may close the connection for a denied one. */
 function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = afterPrefixes(buf, start, to);
-  if (isJetStreamOwn(buf, from, to)) return false;
+  if (link.staysInDomain(buf, from, to)) return false;
   if (link.out.isOpen) return true;
   return link.out.allows(buf, from, to) || isServiceReply(buf, from, to);
 }

@@ -13,7 +13,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { FENCE_LOGIN_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
-import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
+import { leafCompressionInfoLine, leafConnectLine } from "../../protocol/leaf-writer.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { leafLimits } from "../../wan/frame.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
@@ -147,6 +147,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
         serverId: own.serverId,
         name: own.serverName,
         cluster: session.loginCluster,
+        domain: own.domain,
         user: url.user,
         pass: url.password,
         authToken: isToken ? url.user : null,
@@ -187,7 +188,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.remoteServerId = info.serverId;
     if (session.fence?.isFor(info.serverId) === false) return session.close("Client Closed");
     session.remoteVersion = info.version;
-    session.isIsthmus = info.domain === NO_JETSTREAM;
+    session.remoteDomain = info.domain;
     session.cluster = info.cluster;
     if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
     session.setOrigin();

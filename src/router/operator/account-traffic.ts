@@ -6,13 +6,13 @@ import { activation } from "../../access/jwt/activation.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { covers } from "../../protocol/subject/match.ts";
+import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
 import {
   type ImportOptions,
   type ResponseType,
   type ServiceImportOptions,
   type StreamImportOptions,
   THRESHOLD_MILLIS,
-  withJetStream,
 } from "../routing/imports/options.ts";
 
 const NANOS_PER_MILLI = 1_000_000;
@@ -33,7 +33,7 @@ export function trafficOf(
   claims: AccountClaims,
   claimsOf: (key: string) => AccountClaims | null,
   nowSeconds: number,
-  systemAccount: string,
+  server: Omit<JetStreamAccess, "isEnabled">,
 ): AccountTraffic {
   const streams: StreamImportOptions[] = [];
   const services: ServiceImportOptions[] = [];
@@ -60,9 +60,9 @@ export function trafficOf(
   }));
   const { subject: account, limits } = claims;
   const { memoryStorage, diskStorage } = limits.jetStream;
-  const hasJetStream = limits.tiers.size > 0 || memoryStorage !== 0 || diskStorage !== 0;
-  const all = hasJetStream ? withJetStream(account, systemAccount, services) : services;
-  return { options: { account, streams, services: all, mappings }, until, refused };
+  const isEnabled = limits.tiers.size > 0 || memoryStorage !== 0 || diskStorage !== 0;
+  const options = withJetStream({ account, streams, services, mappings }, { ...server, isEnabled });
+  return { options, until, refused };
 }
 
 interface Grant {

@@ -16,7 +16,10 @@ export interface OperatorContext
   readonly world: OperatorWorld;
   readonly options: {
     readonly accounts: AccountsOptions;
-    readonly client: Pick<ClientOptions, "serverId" | "serverName" | "version" | "host" | "cluster">;
+    readonly client: Pick<
+      ClientOptions,
+      "serverId" | "serverName" | "version" | "host" | "cluster" | "domain"
+    >;
   };
   readonly users: Pick<ConfiguredUsers, "own">;
   readonly logins: Pick<Logins, "members">;

@@ -412,12 +412,9 @@ class AccountImports {
     const { clock, log } = this.core.world;
     for (const { account } of claims.imports) this.#addImporter(key, account);
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
-    const { options, until, refused } = trafficOf(
-      claims,
-      this.claimsOf,
-      nowSeconds,
-      this.core.options.accounts.systemAccount,
-    );
+    const { accounts, client } = this.core.options;
+    const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
+    const { options, until, refused } = trafficOf(claims, this.claimsOf, nowSeconds, server);
     for (const why of refused) log.warn(`Account ${key}: ${why}`);
     if (until > 0) this.#expiries.set(key, until * MILLIS_PER_SECOND);
     else this.#expiries.delete(key);

@@ -1,6 +1,7 @@
 // Finds leaf node connections that are all up although no messages pass between them. Both checks find
 // configuration mistakes in the sidecar of a region that only dials out; see docs/how-to/regions.md.
 
+import { NO_JETSTREAM } from "../../../protocol/leaf-writer.ts";
 import type { Core } from "../../../server/router-core.ts";
 import type { Found } from "./kinds.ts";
 
@@ -14,7 +15,7 @@ function* hubsNotJoined({ leafs, gateways, clients, accounts }: Core): Iterable<
   if (leafs === null || gateways !== null || clients.all.size > 0) return;
   for (const [account, links] of Map.groupBy(leafs.all, ({ account }) => account)) {
     if (links.some(({ isHub }) => isHub)) continue;
-    const sidecar = links.find(({ isIsthmus }) => isIsthmus);
+    const sidecar = links.find(({ remoteDomain }) => remoteDomain === NO_JETSTREAM);
     const other = links.find(({ cluster }) => cluster !== sidecar?.cluster);
     if (sidecar === undefined || other === undefined) continue;
     const reason = `"${other.remoteName}" and "${sidecar.remoteName}" are both hubs, so nothing passes between them`;

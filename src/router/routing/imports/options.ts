@@ -2,7 +2,6 @@
 
 import type { Millis } from "../../../lib/clock.ts";
 
-const REQUESTS = "$JS.API.>";
 /** How long a request waits for responses by default. Source: nats-server 2.15, const.go. */
 export const THRESHOLD_MILLIS = 120_000;
 
@@ -50,23 +49,4 @@ export interface ImportOptions {
   readonly streams: readonly StreamImportOptions[];
   readonly services: readonly ServiceImportOptions[];
   readonly mappings: readonly MappingOptions[];
-}
-
-/** Adds the JetStream API to an account's service imports, unless the account already imports it or is the
- *  system account. This lets the account use the JetStream of other servers, which all subscribe to the API
- *  in the system account. Source: nats-server 2.15, enableAllJetStreamServiceImportsAndMappings. */
-export function withJetStream(
-  account: string,
-  systemAccount: string,
-  services: readonly ServiceImportOptions[],
-): readonly ServiceImportOptions[] {
-  const isThere = services.some((each) => each.account === systemAccount && each.to === REQUESTS);
-  if (isThere || account === systemAccount) return services;
-  const same = {
-    subject: REQUESTS,
-    to: REQUESTS,
-    response: "single",
-    thresholdMillis: THRESHOLD_MILLIS,
-  } as const;
-  return [...services, { account: systemAccount, ...same, share: true }];
 }

@@ -1,0 +1,62 @@
+// The import and the mappings by which an account reaches the JetStream of other servers. nats-server adds
+// them by itself, even if it has no JetStream of its own. Source: rewrites.md §7.
+
+import { type ImportOptions, type MappingOptions, THRESHOLD_MILLIS } from "./options.ts";
+
+const REQUESTS = "$JS.API.>";
+
+/** The subjects below `$JS.<domain>.API.` that stand for the same subjects below `$JS.API.`. */
+const API_SUBJECTS = ["INFO", "STREAM.>", "CONSUMER.>", "DIRECT.>", "META.>", "SERVER.>", "ACCOUNT.>"];
+/** The subjects below `$JS.<domain>.API.` that stand for themselves. */
+const STORE_SUBJECTS = ["$KV.>", "$OBJ.>"];
+
+export interface JetStreamAccess {
+  /** Whether the account may use JetStream. */
+  readonly isEnabled: boolean;
+  /** The account in which all servers with JetStream subscribe to its API. */
+  readonly systemAccount: string;
+  /** This server's JetStream domain, or "" if it has none. */
+  readonly domain: string;
+}
+
+/** Adds the import of the JetStream API to an account's options, and the mappings that remove this server's
+ *  domain from a subject. The account's own import or mapping of the same subject takes precedence. */
+export function withJetStream(
+  options: ImportOptions,
+  { isEnabled, systemAccount, domain }: JetStreamAccess,
+): ImportOptions {
+  if (options.account === systemAccount) return withDomain(options, domain, [[">", REQUESTS]]);
+  if (!isEnabled) return options;
+  const { services } = options;
+  const isImported = services.some(({ account, to }) => account === systemAccount && to === REQUESTS);
+  const api = {
+    account: systemAccount,
+    subject: REQUESTS,
+    to: REQUESTS,
+    response: "single",
+    thresholdMillis: THRESHOLD_MILLIS,
+    share: true,
+  } as const;
+  return withDomain(isImported ? options : { ...options, services: [...services, api] }, domain, [
+    ...API_SUBJECTS.map((subject) => [subject, `$JS.API.${subject}`] as const),
+    ...STORE_SUBJECTS.map((subject) => [subject, subject] as const),
+  ]);
+}
+
+/** Adds a mapping for each pair of a subject below `$JS.<domain>.API.` and its destination. */
+function withDomain(
+  options: ImportOptions,
+  domain: string,
+  pairs: readonly (readonly [subject: string, destination: string])[],
+): ImportOptions {
+  if (domain === "") return options;
+  const added = pairs
+    .map(
+      ([subject, destination]): MappingOptions => ({
+        source: `$JS.${domain}.API.${subject}`,
+        destinations: [{ destination, weight: 100, cluster: null }],
+      }),
+    )
+    .filter(({ source }) => !options.mappings.some((own) => own.source === source));
+  return { ...options, mappings: [...options.mappings, ...added] };
+}
