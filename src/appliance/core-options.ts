@@ -62,10 +62,11 @@ export function coreOptions(
     },
     credentialsFiles: credentials.statuses,
     traffic: configuration.traffic,
-    isStandalone: configuration.clusterName === null && credentials.remotes.length === 0,
     client: {
       ...client,
       ...self,
+      // As in nats-server, the server's name stands in for a missing cluster name only if it dials a hub.
+      cluster: configuration.clusterName ?? (credentials.remotes.length > 0 ? serverName : ""),
       ...advertisedAddress({ listen, advertise }),
       tls: tls && { verify: tls.verify, allowClear: tls.allowClear },
     },

@@ -9,9 +9,10 @@ import type { Session } from "../connection/session/session.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { matches } from "../protocol/subject/match.ts";
+import { ACCOUNT_PINGS, USER_INFO } from "../protocol/subject/reserved.ts";
 import type { Forwarder } from "./routing/forward.ts";
 import { ServiceImport } from "./routing/imports/imports.ts";
-import { internalInterest } from "./routing/imports/internal-interest.ts";
+import { INTEREST_ONLY, internalInterest } from "./routing/imports/internal-interest.ts";
 import type { ServiceImportOptions } from "./routing/imports/options.ts";
 import { THRESHOLD_MILLIS } from "./routing/imports/options.ts";
 import type { Handler, SystemSubscriptions } from "./routing/receivers/system-subscriptions.ts";
@@ -48,10 +49,8 @@ const INTEREST_ONLY_TAG = 1;
 /** Requests that every account may send about itself, and the system account subjects to which they are
  *  mapped. Source: nats-server 2.15, registerSystemImports. */
 const SERVICES = [
-  { to: "$SYS.REQ.ACCOUNT.PING.CONNZ", as: "ACCOUNT", what: "CONNZ" },
-  { to: "$SYS.REQ.SERVER.PING.CONNZ", as: "ACCOUNT", what: "CONNZ" },
-  { to: "$SYS.REQ.ACCOUNT.PING.STATZ", as: "ACCOUNT", what: "STATZ" },
-  { to: "$SYS.REQ.USER.INFO", as: "USER", what: "INFO" },
+  ...ACCOUNT_PINGS.map((to) => ({ to, as: "ACCOUNT", what: to.split(".").at(-1) })),
+  { to: USER_INFO, as: "USER", what: "INFO" },
 ].map((each) => ({ ...each, local: bytesOf(each.to) }));
 
 interface SystemContext extends Pick<SessionCore, "accounts" | "generations" | "interest" | "now"> {
@@ -113,6 +112,16 @@ export class System implements SystemSubscriptions {
    *  Returns its row. */
   advertise(subject: string): number {
     return this.#add(subject, INTEREST_ONLY_TAG);
+  }
+
+  /** Advertises to an account's leaf nodes the requests that it may send to all servers, as nats-server does.
+   *  Call it when a leaf node has connected, so that other accounts use no memory for this interest. */
+  leafJoined(account: number): void {
+    if (this.events === null || account === this.account) return;
+    for (const subject of ACCOUNT_PINGS)
+      this.core.interest.addOnce(
+        internalInterest(account, bytesOf(subject), InterestKind.Service, INTEREST_ONLY),
+      );
   }
 
   /** A connection is logging in. Its account is known only after its CONNECT is processed. */

@@ -31,8 +31,6 @@ export interface CoreOptions {
   readonly credentialsFiles?: readonly CredentialsStatus[];
   /** It is absent or null if this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
-  /** True if the server has neither a cluster name nor a hub. Imported requests then name no cluster. */
-  readonly isStandalone?: boolean;
   /** Limits the work that one account's subscriptions can cause for matching one message; see
    *  src/access/budgets/match-budget.ts. */
   readonly matchCostMax: number;

@@ -109,7 +109,7 @@ function listenerFields(listener: MonitorListener): JsonObject {
 
 function clusterFields(core: AnyCore, { configuration: { cluster } }: Running): JsonObject {
   const { client } = core.options;
-  if (cluster === null) return { name: client.cluster };
+  if (cluster === null) return omitEmpty({ name: client.cluster });
   return omitEmpty({
     name: client.cluster,
     addr: cluster.listen.host,

@@ -134,6 +134,8 @@ export class SystemService {
     // This request is not deferred. If the client is in the system account, other servers respond too, and
     // the client takes the first response.
     system.subscribeHere("$SYS.REQ.USER.*.INFO", (message) => {
+      // A leaf node answers its own clients.
+      if (message.from?.kind === Kind.Leaf) return;
       try {
         if (message.reply.length > 0) this.#respond(message, { data: userInfo(core, message) });
       } catch (error) {

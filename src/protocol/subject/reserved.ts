@@ -159,7 +159,6 @@ const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN].map(bytesOf);
 /** Replies to mirrors and sources. Unlike other `$JSC.` subjects they may cross a leaf node connection,
  *  because the stream being copied may be in another domain. Source: infoReplySubject of nats-server. */
 const STREAM_REPLY = bytesOf("$JSC.R.");
-/** Statistics of a server: `$SYS.SERVER.<id>.STATSZ`. */
 const STATISTICS = { start: bytesOf("$SYS.SERVER."), end: bytesOf(".STATSZ") };
 
 /** Reports whether servers use the subject to detect loops of leaf nodes: `$LDS.`. Source: leafnode.md §6. */
@@ -183,17 +182,31 @@ export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub
 
 /** Reports whether the subject is internal to one JetStream cluster or domain, and so must not cross a leaf
  *  node connection, as a message or as interest. Otherwise two clusters would count each other's votes,
- *  because Raft groups have the same names in all clusters. A new cluster would also wait for the votes of
- *  all servers whose statistics it receives. Source: leafnode.md §14; denyAllJs and trackedJetStreamServers
- *  of nats-server. */
+ *  because Raft groups have the same names in all clusters. Source: rewrites.md §8. */
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || isStreamReply(buf, from, to)) return false;
-  return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix)) || isStatistics(buf, from, to);
+  return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix));
 }
 
-function isStatistics(buf: Uint8Array, from: number, to: number): boolean {
+/** @hot Reports whether the subject is that of a server's statistics: `$SYS.SERVER.<id>.STATSZ`. */
+export function isStatistics(buf: Uint8Array, from: number, to: number): boolean {
   const { start, end } = STATISTICS;
   return startsWith(buf, from, to, start) && startsWith(buf, to - end.length, to, end);
+}
+
+/** The request for a user's own identity, which only that user's server can answer. */
+export const USER_INFO = "$SYS.REQ.USER.INFO";
+
+/** The requests that an account may send about itself, and that all servers answer. */
+export const ACCOUNT_PINGS = [
+  "$SYS.REQ.ACCOUNT.PING.CONNZ",
+  "$SYS.REQ.SERVER.PING.CONNZ",
+  "$SYS.REQ.ACCOUNT.PING.STATZ",
+];
+
+/** Reports whether the subject is one of ACCOUNT_PINGS. */
+export function isAccountPing(buf: Uint8Array, from: number, to: number): boolean {
+  return isSystemSubject(buf, from, to) && ACCOUNT_PINGS.includes(latin1TextOf(buf, from, to));
 }
 
 /** Reports whether the subject begins with `$JS.<domain>.API.`, but not with `ownApi`, which may be empty. */

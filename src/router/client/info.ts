@@ -24,7 +24,7 @@ export function clientInfoLine(
     max_payload: limits.payloadMax,
     client_id: id,
     client_ip: remote.ip,
-    cluster: options.cluster,
+    cluster: options.cluster || undefined,
     domain: options.domain,
     ...(options.connectUrls.length === 0 ? {} : { connect_urls: options.connectUrls }),
     ...more,

@@ -16,6 +16,7 @@ export interface ClientOptions {
   readonly serverName: string;
   /** The nats-server version whose behaviour clients can expect. */
   readonly version: string;
+  /** The name of the cluster, or "" if the server is in none. */
   readonly cluster: string;
   /** The JetStream domain. It is absent if the server has none. */
   readonly domain?: string | undefined;

@@ -87,12 +87,8 @@ export abstract class HubSession extends LeafSession {
     return { name: this.own.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
   }
 
-  get #isSidecar(): boolean {
-    return !this.isHub && this.core.hasGateways;
-  }
-
   override get isLongDistance(): boolean {
-    return !this.#isSidecar;
+    return !this.isSidecarLink;
   }
 
   get isStandby(): boolean {
@@ -116,7 +112,7 @@ export abstract class HubSession extends LeafSession {
 
   /** Call it when the handshake is done. */
   joined(now: Millis): void {
-    if (!this.#isSidecar) return this.handshakeDone(now);
+    if (!this.isSidecarLink) return this.handshakeDone(now);
     this.#isJoined = true;
     this.reader.messageFault = null;
     this.startPings(now, this.limits.pingMillis);
@@ -215,7 +211,7 @@ export abstract class HubSession extends LeafSession {
 
   override takesInterest(line: LeafInterestLine, isThere: boolean): boolean {
     if (this.#takesPresence(line, isThere)) return true;
-    if (!this.#isSidecar) return false;
+    if (!this.isSidecarLink) return false;
     if (isLoopSubject(line.buf, line.subjectFrom, line.subjectTo)) this.#loopSubjects += isThere ? 1 : -1;
     if (this.#isForeignLoopSubject(line)) return true;
     this.#kept.remove(line);

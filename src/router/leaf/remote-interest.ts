@@ -3,7 +3,12 @@
 
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { hasRoutingPrefix, isLoopSubject, isSystemSubject } from "../../protocol/subject/reserved.ts";
+import {
+  hasRoutingPrefix,
+  isLoopSubject,
+  isSystemSubject,
+  USER_INFO,
+} from "../../protocol/subject/reserved.ts";
 import { isLiteral, isSubscribable } from "../../protocol/subject/subject.ts";
 import type { LeafSession } from "./session.ts";
 
@@ -89,13 +94,20 @@ export function storedLine({ core: { store, queues } }: LeafSession, row: number
 function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
   if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return true;
   if (session.staysInDomain(buf, from, to)) return false;
-  // Ignore system subjects outside the system account: every server answers such requests itself.
-  if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;
+  if (isAnsweredHere(session, buf, from, to)) return false;
   if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;
   if (!session.solicited && session.isHub && isLiteral(buf, from, to)) {
     session.closeForViolation("Subscription", textOf(buf, from, to));
   }
   return false;
+}
+
+/** Reports whether to ignore the peer's interest in a system subject of an ordinary account. Only a user's
+ *  own server can say who the user is. A sidecar ignores all such interest of its cluster, because each
+ *  region answers the system requests of its own clients. */
+function isAnsweredHere(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
+  if (!isSystemSubject(buf, from, to) || session.core.isSystem(session.account)) return false;
+  return session.isSidecarLink || textOf(buf, from, to) === USER_INFO;
 }
 
 function interestOf(session: LeafSession, line: LeafInterestLine, queue: number) {

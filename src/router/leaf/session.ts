@@ -19,10 +19,12 @@ import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
 import { Op } from "../../protocol/op.ts";
 import {
   afterPrefixes,
+  isAccountPing,
   isJetStreamOwn,
   isLoopSubject,
   isServersOwn,
   isServiceReply,
+  isStatistics,
 } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
@@ -156,12 +158,23 @@ export abstract class LeafSession extends CompressibleSession {
     this.core.forwarder.fromLeaf(this, now);
   }
 
-  /** @hot Reports whether the subject is internal to a JetStream domain, and so must not cross this
-   *  connection, as a message or as interest. There is no such subject if the connection joins the system
-   *  accounts of two servers in the same domain, because they then share one JetStream. Source: rewrites.md
-   *  §8. */
+  /** Whether this is a sidecar's connection to its own cluster. */
+  get isSidecarLink(): boolean {
+    return this.solicited && !this.isHub && this.core.hasGateways;
+  }
+
+  /**
+   * @hot Reports whether the subject is internal to a JetStream domain, and so must not cross this
+   * connection, as a message or as interest. There is no such subject if the connection joins the system
+   * accounts of two servers in the same domain, because they then share one JetStream. Source: rewrites.md
+   * §8.
+   *
+   * A sidecar also keeps the statistics of servers in their region. A new cluster without a domain would
+   * otherwise wait for the votes of all servers whose statistics it receives. Source: trackedJetStreamServers
+   * of nats-server.
+   */
   staysInDomain(buf: Uint8Array, from: number, to: number): boolean {
-    if (!isJetStreamOwn(buf, from, to)) return false;
+    if (!isJetStreamOwn(buf, from, to)) return isStatistics(buf, from, to) && this.isSidecarLink;
     return this.remoteDomain !== this.own.domain || !this.core.isSystem(this.account);
   }
 
@@ -257,6 +270,8 @@ export abstract class LeafSession extends CompressibleSession {
     // advertise interest in them. Source: leafnode.md §14.
     const { ownApi } = this;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
+      return false;
+    if (this.isSidecarLink && isAccountPing(subject, from, to) && !this.core.isSystem(this.account))
       return false;
     return (
       !this.staysInDomain(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to))

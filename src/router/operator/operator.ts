@@ -174,7 +174,7 @@ export class Operator {
   /** This server as it appears in responses to system requests. */
   #server(): Readonly<Record<string, unknown>> {
     const { serverName: name, serverId: id, version: ver, host, cluster } = this.core.options.client;
-    return { name, host, id, cluster, ver, jetstream: false };
+    return { name, host, id, cluster: cluster || undefined, ver, jetstream: false };
   }
 
   /** Called when the store has new claims for these accounts, or has deleted them. */

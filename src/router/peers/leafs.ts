@@ -239,6 +239,7 @@ export class Leafs implements LeafHost {
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session, now);
     this.limitPayload(session);
+    if (!session.isSidecarLink) this.core.system.leafJoined(account);
     if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);

@@ -16,7 +16,7 @@ import { testUnless } from "../../lab/skip.ts";
 import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -65,6 +65,25 @@ for (const [hub, spoke] of [
         expect([...answers.keys()].sort()).toEqual(["HUB", "SPOKE"]);
       });
 
+      test("the statistics of both servers arrive", async () => {
+        const client = await world.client(at, { account: "SYS" });
+        const statistics = await collect(client, "$SYS.SERVER.*.STATSZ");
+        const names = () => new Set(statistics.messages.map((each) => each.json<ServerReply>().server.name));
+        await reaches(await world.client(at === "HUB" ? "SPOKE" : "HUB", { account: "SYS" }), client);
+        // Without a reply subject, all servers publish their statistics.
+        client.publish("$SYS.REQ.SERVER.PING");
+        await until("both have published", () => names().size === 2);
+      });
+
+      test("an ordinary account's own subject below $SYS crosses", async () => {
+        const from = await world.client(at === "HUB" ? "SPOKE" : "HUB", { account: "APP" });
+        const client = await world.client(at, { account: "APP" });
+        const events = await collect(client, "$SYS.ACCOUNT.APP.>");
+        await reaches(from, client);
+        from.publish("$SYS.ACCOUNT.APP.EVENT");
+        await events.has(1);
+      });
+
       test("a login at either server is reported", async () => {
         const client = await world.client(at, { account: "SYS" });
         const told: string[] = [];
@@ -106,3 +125,25 @@ for (const [hub, spoke] of [
     });
   });
 }
+
+describeWith("a leaf node that is not connected in the system account", ["isthmus", "2.15"], () => {
+  test.each([
+    ["2.15", "2.15"],
+    ["isthmus", "2.15"],
+    ["2.15", "isthmus"],
+  ] as const)("and its hub both list an account's own connections, as %s and %s", async (hub, spoke) => {
+    await using world = await World.up({
+      clusters: [
+        { name: "HUB", kind: hub, ...SYSTEM_ACCOUNTS },
+        { name: "SPOKE", kind: spoke, ...SYSTEM_ACCOUNTS },
+      ],
+      links: [{ from: "SPOKE", to: "HUB", account: "APP" }],
+    });
+    const clients = await world.clients(["HUB", "SPOKE"], { account: "APP" });
+    await allReach(...clients);
+    for (const client of clients) {
+      const answers = await askedAll(client, "$SYS.REQ.ACCOUNT.PING.CONNZ", 2);
+      expect([...answers.keys()].sort()).toEqual(["HUB", "SPOKE"]);
+    }
+  });
+});

@@ -6,13 +6,9 @@ import { InterestKind } from "../../../connection/session/kind.ts";
 import type { InterestStore } from "../../../interest/store.ts";
 import type { NameTable } from "../../../lib/intern.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
-import { internalInterest } from "./internal-interest.ts";
+import { INTEREST_ONLY, internalInterest } from "./internal-interest.ts";
 import type { ImportOptions } from "./options.ts";
 import { SHADOWED, Shadows } from "./shadows.ts";
-
-/** The `tag` of the rows that advertise a mapping's source subject. In other rows, `tag` identifies a service
- *  import. */
-const INTEREST_ONLY = 0;
 
 interface Account {
   readonly options: ImportOptions;

@@ -9,6 +9,9 @@ const INTERNAL = 1;
 /** The value of a row's `tag` in a subscription to the responses of imported services. In other internal
  *  subscriptions, `tag` identifies the handler for the messages. */
 export const RESPONSES_TAG = 0;
+/** The `tag` of a row of InterestKind.Service that only attracts messages from leaf nodes, for example to a
+ *  mapping's source subject. In other rows of that kind, `tag` identifies a service import. */
+export const INTEREST_ONLY = 0;
 
 /** Returns the row of an internal subscription to a pattern. */
 export function internalInterest(

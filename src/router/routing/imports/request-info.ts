@@ -115,8 +115,7 @@ function programOf(from: Requester): object {
 function located(info: RequestInfo, from: Requester, { options, outbounds, traffic }: Host): RequestInfo {
   const server = from.kind === Kind.Leaf ? from.remoteName : options.client.serverName;
   const alts = [...(info.alts ?? []), ...outbounds.map(({ gateway }) => gateway)];
-  const cluster = options.isStandalone === true ? undefined : traffic.cluster;
-  const location = { server: some(server), cluster, alts: some(alts) };
+  const location = { server: some(server), cluster: some(traffic.cluster), alts: some(alts) };
   return { ...info, ...location };
 }
 

@@ -15,7 +15,6 @@ import type { RouteTable } from "./targets.ts";
 export interface RoutingHost extends SessionCore {
   readonly options: MatchBudgetHost["options"] & {
     readonly client: { readonly serverName: string };
-    readonly isStandalone?: boolean;
   };
   readonly interest: SessionCore["interest"] & { readonly matchBudget: MatchBudget };
   readonly subscriptions: SubscriptionTable;
