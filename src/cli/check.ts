@@ -9,6 +9,7 @@ import { readCredentials } from "../appliance/secrets/credentials.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../config/blocks/config.ts";
 import { loadAnyFile, loadConfiguration } from "../config/load.ts";
+import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
@@ -21,11 +22,18 @@ import type { Out } from "./output.ts";
 /** The configuration file of commands that name none. */
 export const DEFAULT_FILE = "appliance.yaml";
 
+/** Printed for a tunnel that has rules. It is not a warning, because the configuration has nothing to fix. */
+export const TUNNEL_RULES_NOTE = [
+  "Note: a tunnel's rules are a traffic filter, and do not keep data in a region. They do not cover the system",
+  "account or messages stored in JetStream, and they do not apply in a bypass.",
+];
+
 interface Checked {
   readonly digest: string | null;
   readonly diagnostics: readonly Diagnostic[];
   /** Whether the file holds a tunnel's additions to nats.conf, and not a complete configuration. */
   readonly isAdditions?: boolean | undefined;
+  readonly hasTunnelRules?: boolean;
 }
 
 /** Prints all diagnostics to standard error, and the digest of a valid file. With --json, it prints an array
@@ -55,7 +63,9 @@ function checkFile(file: string, load: () => Loaded & Pick<Checked, "isAdditions
   try {
     const { digest, warnings, configuration, isAdditions } = load();
     const diagnostics = [...warnings, ...fileDiagnostics(file, configuration)];
-    return { digest: diagnostics.some(isError) ? null : digest, diagnostics, isAdditions };
+    const { gateway } = configuration;
+    const hasTunnelRules = gateway !== null && gateway.tunnel !== null && hasRules(gateway);
+    return { digest: diagnostics.some(isError) ? null : digest, diagnostics, isAdditions, hasTunnelRules };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { digest: null, diagnostics: error.diagnostics };
@@ -94,7 +104,7 @@ function credentialsWarnings(configuration: Configuration): string[] {
   return [...[...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason), ...mismatches];
 }
 
-function report(file: string, { digest, diagnostics, isAdditions }: Checked): string {
+function report(file: string, { digest, diagnostics, isAdditions, hasTunnelRules }: Checked): string {
   if (digest === null) return errorReport(new ConfigurationError(diagnostics));
   const warnings = diagnostics.length === 0 ? "" : `, with ${counted(diagnostics.length, "warning")}`;
   const valid = isAdditions
@@ -102,7 +112,8 @@ function report(file: string, { digest, diagnostics, isAdditions }: Checked): st
       `To check its regions and accounts too, run isthmus plan -c ${file} on the tunnel's host, or isthmus ` +
       `tunnel enable --dry-run -c ${file}\n`
     : `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
-  return diagnosticLines(diagnostics) + valid;
+  const note = hasTunnelRules ? `${TUNNEL_RULES_NOTE.join("\n")}\n` : "";
+  return diagnosticLines(diagnostics) + valid + note;
 }
 
 /** Renames the diagnostic's `path` to `key`, the term used in the output. */

@@ -1,6 +1,7 @@
 // `isthmus tunnel enable` and `disable`: add a tunnel to a nats-server under systemd, or remove it, after
 // showing what will happen. This file also defines `isthmus tunnel prepare`, which systemd runs.
 
+import { TUNNEL_RULES_NOTE } from "./check.ts";
 import { type Command, CommandError, type Flag, type Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 import { droppedRestrictions } from "./systemd/confinement.ts";
@@ -86,6 +87,7 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
   if (earlier !== null && onFailure !== undefined && flags["config"] === undefined) {
     const choices = { ...earlier, onFailure };
     out.line(`If its tunnel fails, ${failureText(name, choices)}.`);
+    out.lines(rulesNote(choices), false);
     if (flags["dry-run"] !== "true") await saveChoices(name, choices);
     return 0;
   }
@@ -102,9 +104,11 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
   return 0;
 }
 
-function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan): string[] {
+/** Returns the lines that `tunnel enable` prints before it asks for confirmation. */
+export function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan): string[] {
   const { name } = unit;
-  if (action === "nothing") return [`${name} already runs with its tunnel; see isthmus status.`];
+  const note = rulesNote(plan.choices);
+  if (action === "nothing") return [`${name} already runs with its tunnel; see isthmus status.`, ...note];
   const regions = [...new Set([...wanted.outbound, ...wanted.inbound])].join(", ");
   const guess = plan.isGuessed ? " (all regions in nats.conf, since no monitoring port responds)" : "";
   const restart = [
@@ -114,7 +118,7 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
   const isRunning = unit.properties["MainPID"] !== "0";
   const noRestart = isRunning ? "nothing" : `nothing: the tunnel starts when ${name} does`;
   const dropped = droppedRestrictions(unit).join(", ");
-  return table([
+  const rows = table([
     ["nats-server", `${name}, in the region ${found.region}`],
     [
       "reads",
@@ -126,6 +130,11 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
     ["writes", placesOf(name).natsDropIn],
     ...(action === "restart" ? restart : [["restarts", noRestart]]),
   ]);
+  return [...rows, ...note];
+}
+
+function rulesNote({ hasRules }: TunnelChoices): string[] {
+  return hasRules ? TUNNEL_RULES_NOTE : [];
 }
 
 function failureText(name: string, { onFailure, hasRules }: TunnelChoices): string {

@@ -243,6 +243,19 @@ describe("the file that a tunnel adds to nats.conf", () => {
     expect((await check(RULES)).exitCode).toBe(1);
   });
 
+  test("gets a note that its rules are only a filter, unlike a file without rules or a router's", async () => {
+    const stderrOf = async (text: string): Promise<string> => {
+      const { exitCode, stderr } = await commandLine(["check", "-c", write("any.yaml", text)]);
+      expect(exitCode).toBe(0);
+      return stderr;
+    };
+    expect(await stderrOf(RULES)).toMatch(/traffic filter.*system\saccount.*stored in JetStream.*bypass/s);
+    expect(await stderrOf("gateway: { link: { max_rate: 2MB } }")).not.toContain("traffic filter");
+    const west = "{ name: west, url: nats://127.0.0.1:7223, deny: a }";
+    const router = `gateway: { name: east, listen: 127.0.0.1:7222, gateways: [${west}] }`;
+    expect(await stderrOf(router)).not.toContain("traffic filter");
+  });
+
   test("has only its own errors", async () => {
     const file = write("tunnel.yaml", RULES.replace("accounts", "acounts"));
     const { exitCode, stderr } = await commandLine(["check", "-c", file]);

@@ -232,8 +232,8 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     const pid = await pidOf(DEBIAN);
     await at(DEBIAN, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}; sleep 35; mv /srv/isthmus /usr/bin/isthmus`);
     await expectHolder(DEBIAN, "isthmus");
-    expect(await at(DEBIAN, "isthmus tunnel enable --on-failure bypass")).toContain(
-      "without any of the tunnel's rules",
+    expect(await at(DEBIAN, "isthmus tunnel enable --on-failure bypass")).toMatch(
+      /without any of the tunnel's rules.*traffic filter/s,
     );
     expect(await pidOf(DEBIAN)).toBe(pid);
     await at(DEBIAN, `${UNSUPPORTED}; ${RESTART}`);
