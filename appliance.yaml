@@ -31,4 +31,4 @@ gateway:
   gateways:
     - name: west          # another Isthmus, or nats-servers with a gateway block
       url: nats://127.0.0.1:7223
-      deny: ["private.>"] # these subjects never cross between the two regions
+      deny: ["private.>"] # not forwarded in either direction, but still readable from a stream

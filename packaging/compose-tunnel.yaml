@@ -9,6 +9,8 @@
 # `-c`, a tunnel that has rules, or cannot read that file, stops instead, and the nats-server does not start. Add
 # `--on-failure bypass` or `--on-failure stop` to choose. To leave a bypass, or to apply a change of the `gateway` block, run
 # `docker compose down` and then `up`: with `restart`, the two containers are never stopped at the same time.
+#
+# A tunnel's rules are a traffic filter. They do not keep data in a region, whichever `--on-failure` you choose.
 name: nats
 
 # The tunnel reads the nats-server's files as that server does. Put the variables of nats.conf here, under `environment`.

@@ -62,7 +62,7 @@ The reload succeeds, but warns you that it interrupts traffic.
 
 ## Rules
 
-[Rules](../how-to/regions.md#rules) decide which accounts and subjects may cross between regions. A reload
+[Rules](../how-to/regions.md#rules) filter the traffic between regions by account and subject. A reload
 applies new rules without closing the gateway connections, except in
 [a few rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
 

@@ -7,7 +7,7 @@
 #   isthmus:
 #     enabled: false       # takes the tunnels out again
 #     image: {}            # with the keys of the chart's container.image; global.image applies too
-#     config: {}           # the file of `isthmus tunnel run -c`: rules, links, monitoring
+#     config: {}           # the file of `isthmus tunnel run -c`: rules (a traffic filter, not a boundary), links, monitoring
 #     onFailure: bypass    # if a tunnel cannot start: bypass (plain gateways) or stop; the default is stop if config has rules
 #     merge: {}            # is merged into the tunnel's container: resources, ports
 isthmus:

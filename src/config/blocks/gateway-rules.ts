@@ -11,7 +11,10 @@ const LISTS = {
     subjects(),
     "Subjects that may cross in this direction, in addition to responses (default: all).",
   ),
-  deny: key(subjects(), "Subjects that may not cross. deny wins over allow."),
+  deny: key(
+    subjects(),
+    "Filter: messages published on these subjects do not cross in this direction. deny wins over allow.",
+  ),
 };
 
 const DIRECTION = block(LISTS);
@@ -19,9 +22,12 @@ const DIRECTION = block(LISTS);
 const DIRECTIONS = {
   allow: key(
     subjects(),
-    "Security boundary: only these subjects and their responses cross, in either direction (default: all).",
+    "Security boundary: only these subjects and their responses cross, in either direction. Tunnels refuse it (default: all).",
   ),
-  deny: key(subjects(), "Filter: these subjects do not cross in either direction. deny wins over allow."),
+  deny: key(
+    subjects(),
+    "Filter: messages published on these subjects do not cross, but copies from a stream do. deny wins over allow.",
+  ),
   export: key(DIRECTION, "Rules for messages sent to the remote cluster."),
   import: key(DIRECTION, "Rules for messages received from the remote cluster."),
 };
@@ -35,7 +41,8 @@ export const RULES = {
       wants: "accounts by name, each with its rules",
       example: 'EU: {deny: ["internal.>"]}',
     }),
-    "Accounts that may cross, each with its own rules (default: all accounts).",
+    "Accounts that may cross, each with its own rules. Through a tunnel, the system account and stored " +
+      "messages cross anyway (default: all accounts).",
   ),
 };
 

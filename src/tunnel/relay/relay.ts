@@ -92,7 +92,8 @@ export class Relay {
   }
 
   /** Returns the rules for this connection. The system account is exempt, because a super-cluster cannot work
-   *  without its messages. */
+   *  without its messages. JetStream's API and replication use that account, so stored messages of every
+   *  account can cross whatever the rules say. */
   #rules(): AccountRules {
     const { tunnel, region, direction } = this.connection;
     const { accounts } = this.#host;
