@@ -67,10 +67,14 @@ describe("a job", () => {
     ["has no test", "", "has no test"],
     ["exits with 0 in a test", `${PASSES} test("exits", () => process.exit(0));`, "ended before its last"],
     ["is killed", `${PASSES} test("dies", () => process.kill(process.pid, "SIGKILL"));`, "ended by SIGKILL"],
-    ["throws outside of a test", `${PASSES} throw new Error("early");`, "ended with exit code 1"],
+    ["exits with 1 outside of a test", `${PASSES} process.exit(1);`, "ended with exit code 1"],
   ])("fails as a whole if it %s", async (_, text, error) => {
     const { failures } = await run(text);
     expect(failures).toEqual([{ title: "job", error: expect.stringContaining(error) }]);
+  });
+
+  test("reports an error that is thrown outside of a test", async () => {
+    expect(errorsOf(await run(`${PASSES} throw new Error("early");`))).toEqual(["early"]);
   });
 
   test("is killed, and fails, if it never ends", async () => {
