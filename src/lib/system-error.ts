@@ -25,8 +25,6 @@ export function listenError(place: string, error: unknown): Error & { readonly c
  *  its description. */
 export function dialFault(place: string, cause: SystemError | string): string {
   if (typeof cause === "string") return `dial ${place}: ${cause}`;
-  // Bun 1.4 reports EHOSTUNREACH and ENETUNREACH as ECONNREFUSED too.
-  if (cause.code === "ECONNREFUSED") return `dial ${place}: connection refused or no route to host`;
   return `dial ${place}: ${causeOf(cause)}`;
 }
 

@@ -114,7 +114,7 @@ describe("the process", () => {
         `gateway: { name: here, listen: "127.0.0.1:-1", gateways: [{ name: there, url: "nats://${region}" }] }`,
         `leafnodes: { remotes: [{ url: "nats-leaf://${hub}" }, { url: "ws://${web}" }] }`,
       ].join("\n");
-      const told = [region, hub, web].map((at) => `dial ${at}: connection refused or no route to host`);
+      const told = [region, hub, web].map((at) => `dial ${at}: connection refused\n`);
       const { err } = await withFile(text, (file) =>
         run(["-c", file], (log) => told.every((line) => log.includes(line))),
       );

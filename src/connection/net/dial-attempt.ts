@@ -79,7 +79,6 @@ export class DialAttempt {
     this.tryAddresses(endpoint, timeoutMillis, (hostname, onUnreachable) => {
       // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
       // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
-      // Its code is ECONNREFUSED, although no SYN was sent.
       let hasReturned = false;
       const connecting = this.driver.sockets.connect({
         hostname,
@@ -107,7 +106,7 @@ export class DialAttempt {
         },
       });
       hasReturned = true;
-      connecting.catch((error) => onUnreachable(error, "other"));
+      connecting.catch((error) => onUnreachable(error));
     });
   }
 

@@ -48,11 +48,11 @@ export type DownReason = CloseReason | "Dial Failed" | "Disabled" | "Not Connect
 export interface DialFailure {
   readonly reason: DownReason;
   /** How the attempt failed:
-   *  - refused: every address rejected the SYN. That is usually a reset from the remote host, but Bun reports
-   *  an ICMP "unreachable" and a failed ARP request with the same code. So a refusal alone does not prove
-   *  that the network works.
+   *  - refused: every address rejected the SYN. That is usually a reset from the remote host, but the kernel
+   *  reports a firewall's ICMP "port unreachable" with the same code. So a refusal alone does not prove that
+   *  the network works.
    *  - timeout: the lookup, the dial, the TLS handshake or the wait for the first INFO timed out.
-   *  - other: anything else, including a missing route on this host. */
+   *  - other: anything else, including an unreachable host or network. */
   readonly kind: "refused" | "timeout" | "other";
   /** A human-readable description. No decision may depend on it. */
   readonly why: string;

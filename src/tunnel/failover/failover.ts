@@ -350,8 +350,8 @@ export class TunnelFailover implements SocketFailover {
 
   /** Closes the connection at once if the whole region is down, so that clients get "no responders" as they
    *  do with plain gateways. This applies only after the peer's socket has failed or the peer was abandoned.
-   *  While the peer is merely silent, refused dials prove nothing: an ICMP error looks the same as a
-   *  refusal. */
+   *  While the peer is merely silent, refused dials prove nothing: a firewall's ICMP error can look the
+   *  same as a refusal. */
   dialFailed(now: Millis): void {
     const outcome = this.#search?.outcome ?? "open";
     const isDown = this.state === "Failed" ? outcome !== "open" : this.wasReset && outcome === "refused";

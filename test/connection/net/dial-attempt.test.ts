@@ -85,6 +85,7 @@ test("an address without a route is reported after the call that dials it, and n
   attempt.connect({ host: "255.255.255.255", port: 1 }, null, 60_000, () => {});
   expect(failures).toEqual([]);
   await until("the dial fails", () => failures.length === 1);
+  expect(failures[0]!.why).toBe("dial 255.255.255.255:1: network is unreachable");
 });
 
 test.each([

@@ -52,13 +52,15 @@ test("a round trip counts as steady from the second PING on, also if it is longe
   expect(delays([13, 13, 0]).at(-1)).toBe(0);
 });
 
-test("a failed look-up, a closed port and a silent address each have their own remedy", () => {
+test("a failed look-up, a closed port and a silent or unreachable host each have their own remedy", () => {
   const remedies = [
     { code: "ENOTFOUND", message: "" },
     { code: "ECONNREFUSED", message: "" },
     "i/o timeout",
+    { code: "EHOSTUNREACH", message: "" },
+    { code: "ENETUNREACH", message: "" },
   ].map((cause) =>
     remedyOf("region down", "Dial Failed", `not connected to B: ${dialFault("b:7222", cause)}`),
   );
-  expect(remedies).toEqual(["DNS", "port", "firewalls"].map(expect.stringContaining));
+  expect(remedies).toEqual(["DNS", "port", "firewalls", "routes", "routes"].map(expect.stringContaining));
 });

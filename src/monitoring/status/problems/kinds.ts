@@ -177,7 +177,7 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
     "nothing accepts connections there: start that server, or correct the address and port in the URL",
   ],
   [
-    /^Dial Failed.*i\/o timeout/,
+    /^Dial Failed.*(i\/o timeout|is unreachable)/,
     "the address does not answer: check that its host is up, and check the firewalls and routes along the path",
   ],
 ];
