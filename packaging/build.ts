@@ -5,7 +5,7 @@
 import { cpSync, linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { PRODUCT_VERSION } from "../src/lib/version.ts";
+import { BUN_VERSION, PRODUCT_VERSION, USE_TESTED_BUN } from "../src/lib/version.ts";
 import { componentList } from "./components.ts";
 import { compileExecutable } from "./executable.ts";
 import { writeImage } from "./image.ts";
@@ -44,6 +44,10 @@ async function checksum(file: string): Promise<string> {
 }
 
 async function main(): Promise<void> {
+  if (Bun.version !== BUN_VERSION)
+    throw new Error(
+      `a release must embed Bun ${BUN_VERSION}, but this is Bun ${Bun.version}; ${USE_TESTED_BUN}`,
+    );
   const { values, positionals } = parseArgs({ options: { to: { type: "string" } }, allowPositionals: true });
   const folder = resolve(values.to ?? join(ROOT, "dist"));
   const platforms = (positionals.length > 0 ? positionals : Object.keys(PLATFORMS)) as Platform[];

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BunPlugin, CompileBuildOptions } from "bun";
 import manifest from "../package.json";
-import { requireTestedBun } from "../src/lib/version.ts";
+import { refuseOlderBun, untestedBunWarning } from "../src/lib/version.ts";
 import { buildDashboard } from "../src/monitoring/ui-build.ts";
 
 const ROOT = join(import.meta.dir, "..");
@@ -51,12 +51,15 @@ function installSnappy(system: string, cpu: string, folder: string): string {
   return folder;
 }
 
-/** Compiles for `target`, which defaults to this machine. Throws if compilation fails, or if the running Bun
- *  is an untested version, because the executable embeds it. */
+/** Compiles for `target`, which defaults to this machine. The executable embeds the running Bun, so this
+ *  function warns if that is newer than the tested version. Throws if it is older, or if compilation
+ *  fails. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
 ): Promise<void> {
-  requireTestedBun(Bun.version);
+  refuseOlderBun(Bun.version);
+  const warning = untestedBunWarning(Bun.version);
+  if (warning !== null) console.warn(`warning: ${warning}`);
   const [, system = process.platform, cpu = process.arch] = output.target?.split("-") ?? [];
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-build-"));
   try {

@@ -1,4 +1,4 @@
-# Searches for new bugs every week, with new seeds of the simulations and of `lab compare`.
+# Searches for new bugs every week, with new seeds of the simulations and of `lab compare`, and with the newest Bun.
 name: Search
 
 on:
@@ -19,6 +19,25 @@ jobs:
           persist-credentials: false
       - run: npx -y bun@1.5.0 install --frozen-lockfile
       - run: npm test sim
+
+  newest-bun:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Outside the repository, because its node_modules has the tested version.
+      - name: Install the newest Bun
+        run: |
+          npm install --prefix "$RUNNER_TEMP/newest" bun@latest
+          echo "$RUNNER_TEMP/newest/node_modules/.bin" >>"$GITHUB_PATH"
+      - run: bun install --frozen-lockfile
+      - run: bun test
+      - name: Test sockets and TLS with a real nats-server
+        run: |
+          bun test/lab/tools/fetch.ts 2.15
+          bun test/run.ts test/interop/sockets test/interop/tls test/interop/memory
 
   compare:
     runs-on: ubuntu-24.04

@@ -13,7 +13,7 @@ import { dateOf, type Millis, SystemClock } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Stage } from "../lib/staged.ts";
-import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
+import { NATS_VERSION, PRODUCT_VERSION, untestedBunWarning } from "../lib/version.ts";
 import { History } from "../monitoring/history/history.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { runAtOnce } from "../monitoring/query/slices.ts";
@@ -38,6 +38,7 @@ import { LossWatch } from "./loss-watch.ts";
 import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
+import { checkRuntime } from "./runtime-check.ts";
 import { CertificateWatch } from "./secrets/certificate-watch.ts";
 import type { CredentialsSet } from "./secrets/credentials.ts";
 import { CredentialsWatch } from "./secrets/credentials-watch.ts";
@@ -113,8 +114,14 @@ export class IsthmusServer {
     );
   }
 
-  /** Opens the listeners, then dials. Throws an Error that names the listener that cannot be opened. */
+  /** Opens the listeners, then dials. Throws an Error that names the listener that cannot be opened, or the
+   *  behavior in which an untested version of Bun differs. */
   async start(): Promise<void> {
+    const bunWarning = untestedBunWarning(Bun.version);
+    if (bunWarning !== null) {
+      await checkRuntime();
+      this.log.warn(bunWarning);
+    }
     const { admin, gateway } = this.#loaded.configuration;
     const router = gateway?.tunnel ? null : await import("./router.ts");
     if (admin !== null) await removeStaleSocket(socketPathOf(admin));

@@ -3,7 +3,7 @@
 import { ConfigurationError } from "../config/schema/diagnostic.ts";
 import { nearest } from "../config/schema/nearest.ts";
 import { printable } from "../lib/printable.ts";
-import { requireTestedBun } from "../lib/version.ts";
+import { refuseOlderBun } from "../lib/version.ts";
 import { errorReport } from "./check.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
@@ -19,7 +19,7 @@ export async function runCommandLine(
 ): Promise<number> {
   let name = "";
   try {
-    requireTestedBun(Bun.version);
+    refuseOlderBun(Bun.version);
     let rest: readonly string[];
     [name, rest] = splitCommand(argv);
     const command = COMMANDS[name]!;

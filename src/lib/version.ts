@@ -15,17 +15,23 @@ export function isTestedNats(version: string): boolean {
   return TESTED_NATS_LINES.some((line) => version.startsWith(`${line}.`));
 }
 
-/** The one version of Bun with which all tests have run. */
+/** The version of Bun with which all tests have run. Releases embed exactly this version. */
 export const BUN_VERSION = "1.5.0";
 
-/** Throws an Error that says what to do, unless `running` is BUN_VERSION. This check is needed because Bun
- *  ignores `engines` in package.json. */
-export function requireTestedBun(running: string): void {
-  if (running === BUN_VERSION) return;
-  throw new Error(
-    `this is Bun ${running}, but Isthmus is tested only with Bun ${BUN_VERSION}; ` +
-      'run "bun install --frozen-lockfile", and then use node_modules/.bin/bun',
-  );
+/** The remedy for any problem with another version of Bun. */
+export const USE_TESTED_BUN = 'run "bun install --frozen-lockfile", and then use node_modules/.bin/bun';
+
+/** Throws an Error that says what to do if `running` is older than BUN_VERSION. This check is needed because
+ *  Bun ignores `engines` in package.json. */
+export function refuseOlderBun(running: string): void {
+  if (isAtLeast(running, BUN_VERSION)) return;
+  throw new Error(`this is Bun ${running}, but Isthmus needs Bun ${BUN_VERSION} or later; ${USE_TESTED_BUN}`);
+}
+
+/** Returns a warning that `running` has not been tested, or null if it is BUN_VERSION. */
+export function untestedBunWarning(running: string): string | null {
+  if (running === BUN_VERSION) return null;
+  return `Isthmus is tested with Bun ${BUN_VERSION}, but this is Bun ${running}; for production, ${USE_TESTED_BUN}`;
 }
 
 /** Whether version x.y.z, with or without a suffix, is at least `least`; false if it is unreadable. */
