@@ -36,14 +36,15 @@ afterAll(() => {
 });
 
 /** A command as a container runs it: in a file system that is read-only, and with the user of the image.
- *  `tmp`: a folder that becomes its temporary folder, in memory as in the chart. */
-function contained(command: readonly string[], tmp?: string): string[] {
+ *  `tmp`: a folder that becomes its temporary folder, in memory as in the chart. `options` are that folder's
+ *  mount options. */
+function contained(command: readonly string[], tmp?: string, options = "size=8m"): string[] {
   const readOnly = ["/", "/tmp", "/dev/shm"]
     .map((path) => `mount --bind ${path} ${path} && mount -o remount,bind,ro ${path}`)
     .join(" && ");
   const user = "setpriv --reuid 10001 --regid 10001 --clear-groups --no-new-privs --bounding-set=-all";
   const volume =
-    tmp === undefined ? "unset TMPDIR" : `mount -t tmpfs -o size=8m tmp ${tmp} && export TMPDIR=${tmp}`;
+    tmp === undefined ? "unset TMPDIR" : `mount -t tmpfs -o ${options} tmp ${tmp} && export TMPDIR=${tmp}`;
   const script = `mount --make-rprivate / && ${readOnly} && ${volume} && cd / && exec ${user} "$@"`;
   return ["unshare", "--mount", "sh", "-c", script, "sh", ...command];
 }
@@ -236,6 +237,13 @@ const MACHINE_CASES: readonly MachineCase[] = [
     title: "with nothing that it can write to",
     isContained: true,
     command: (isthmus) => contained(isthmus),
+    compresses: true,
+    warnings: [],
+  },
+  {
+    title: "with a temporary folder that is mounted noexec",
+    isContained: true,
+    command: (isthmus) => contained(isthmus, mkdtempSync(join(elsewhere, "tmp-")), "size=8m,noexec"),
     compresses: false,
     warnings: [NO_SNAPPY],
   },
