@@ -24,6 +24,9 @@ export interface LeafHost {
   readonly remotes: LeafRemotes;
   readonly failover: HubEvents;
   readonly inspector: InspectorEvents;
+  /** The names by which our hubs know our accounts, for the accounts whose names differ. A sidecar has
+   *  none. */
+  readonly hubAccounts: ReadonlyMap<string, string>;
   /** The current options of resumable links. */
   readonly resumableOptions: ResumableOptions;
   /** Whether a leaf node that connects now may use a resumable link. */

@@ -52,6 +52,7 @@ interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
 export class Leafs implements LeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
+  readonly hubAccounts = new Map<string, string>();
   readonly failover: Failover;
   readonly inspector: Inspector;
   readonly duplicates: DuplicateLinks;
@@ -239,7 +240,10 @@ export class Leafs implements LeafHost {
     if (this.#closesLoop(session)) return session.closeForLoop();
     this.#refusedSizes.apply(peerOf(session), session, now);
     this.limitPayload(session);
-    if (!session.isSidecarLink) this.core.system.leafJoined(account);
+    if (!session.isSidecarLink) {
+      this.core.system.leafJoined(account);
+      if (session.solicited) this.#noteHubAccount(session);
+    }
     if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
@@ -252,6 +256,12 @@ export class Leafs implements LeafHost {
     this.duplicates.joined(session);
     this.core.gateways?.leafJoined(account);
     this.core.system.loggingIn(session);
+  }
+
+  #noteHubAccount({ account, remoteAccount }: LeafSession): void {
+    const name = this.core.accounts.text(account);
+    if (remoteAccount === "" || remoteAccount === name) this.hubAccounts.delete(name);
+    else this.hubAccounts.set(name, remoteAccount);
   }
 
   /** nats-server announces neither the max_payload of an account nor that of a user. So messages to a hub are

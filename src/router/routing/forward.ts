@@ -32,6 +32,7 @@ import { rewrite } from "./delivery/rewrite.ts";
 import { FastPath } from "./fast-path/fast-path.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
+import { LeafRequestInfo } from "./imports/leaf-request-info.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import type { Origin } from "./receivers/origin.ts";
 import { isForAny } from "./receivers/queue-list.ts";
@@ -60,6 +61,7 @@ export class Forwarder {
   readonly #tracer: Tracer;
   readonly #border: Border;
   readonly #mapper: SubjectMapper;
+  readonly #requestInfo = new LeafRequestInfo();
   readonly #noReceivers = new TargetSet();
   /** Delivers the current message. For a traced message it is replaced by a Deliverer that records each
    *  target. */
@@ -144,7 +146,7 @@ export class Forwarder {
 
   /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
-    const { frame } = this.host;
+    const frame = this.#requestInfo.received(this.host.frame, from);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
@@ -234,7 +236,7 @@ export class Forwarder {
   /** Delivers the message and records each target in its trace. */
   #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const usual = this.delivery;
-    this.#tracer.run(source === Source.Gateway ? frame : this.host.frame, frame, from, now, (by) => {
+    this.#tracer.run(this.#mapper.hasMapped(frame) ? this.host.frame : frame, frame, from, now, (by) => {
       this.delivery = by ?? usual;
       try {
         if (from.kind === Kind.Client) this.#publish(from, frame, now);
@@ -390,10 +392,15 @@ class SubjectMapper {
     return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
   }
 
+  /** Reports whether the frame is the result of a mapping. */
+  hasMapped(frame: Frame): boolean {
+    return frame === this.#frame;
+  }
+
   /** Reports whether the frame is the result of a fixed mapping, which gives all messages with one subject
    *  the same new subject. */
   isFixed(frame: Frame): boolean {
-    return frame === this.#frame && this.#isFixed;
+    return this.hasMapped(frame) && this.#isFixed;
   }
 
   #mapped(frame: Frame): Frame {

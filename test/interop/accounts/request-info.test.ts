@@ -104,6 +104,53 @@ describeWith("Nats-Request-Info", ["isthmus", "2.15"], () => {
     expect(await received("isthmus", place, isForged)).toEqual(await received("2.15", place, isForged));
   });
 
+  /** Returns the accounts that the header names at the other end of a leaf node connection. The spoke knows
+   *  the hub's account A as LOCAL. */
+  async function acrossLeaf(hub: Kind, spoke: Kind, from: string, to: string, account: string) {
+    const top = (...names: string[]) => ({ accounts: accountsOf([...names, "SYS"]), system_account: "SYS" });
+    await using world = await World.up({
+      clusters: [
+        { name: "hub", kind: hub, top: top("A") },
+        { name: "spoke", kind: spoke, top: top("LOCAL") },
+      ],
+      links: [
+        { from: "spoke", to: "hub", account: "LOCAL", login: "A-user:A-pass" },
+        { from: "spoke", to: "hub", account: "SYS", login: "SYS-user:SYS-pass" },
+      ].slice(0, account === "SYS" ? 2 : 1),
+    });
+    const client = (place: string) =>
+      world.client(place, { account: place === "spoke" && account === "A" ? "LOCAL" : account });
+    const [sender, receiver] = [await client(from), await client(to)];
+    const received = await collect(receiver, "call");
+    await allReach(sender, receiver);
+    const claims = [
+      '{"acc":"LOCAL","user":"u","other":1}',
+      '{"acc":"A"}',
+      '{"acc":"A","ACC":"B"}',
+      "{}",
+      "{",
+    ];
+    // The repetitions give the fast path its chance.
+    const all = [...claims, ...claims, ...claims];
+    for (const claim of all) {
+      const own = headers();
+      own.set("Nats-Request-Info", claim);
+      sender.publish("call", "", { reply: "inbox", headers: own });
+    }
+    await received.has(all.length);
+    const texts = received.messages.map((message) => message.headers!.get("Nats-Request-Info"));
+    return texts.map((text) => (text === "{" ? text : JSON.parse(text)));
+  }
+
+  test.each([
+    ["from a spoke gets the account of its connection", "isthmus", "2.15", "spoke", "hub", "A"],
+    ["from a hub gets the account of its connection", "2.15", "isthmus", "hub", "spoke", "A"],
+    ["from a spoke in the system account may name any account", "isthmus", "2.15", "spoke", "hub", "SYS"],
+  ] as const)("%s", async (_, hub, spoke, from, to, account) => {
+    const expected = await acrossLeaf("2.15", "2.15", from, to, account);
+    expect(await acrossLeaf(hub, spoke, from, to, account)).toEqual(expected);
+  });
+
   const world = useWorld("each");
 
   test("has the JWT, issuer, name and tags of a user in operator mode", async () => {

@@ -18,6 +18,8 @@ guardProcesses();
 const { SYS, APP } = accountsOf(["SYS", "APP"]) as Record<"SYS" | "APP", object>;
 const TOP = { accounts: { SYS: { ...SYS }, APP: { ...APP, jetstream: "enabled" } }, system_account: "SYS" };
 const IN_DOMAIN = { ...TOP, jetstream: { enabled: false, domain: "hub" } };
+/** A spoke that knows the account APP as LOCAL. */
+const RENAMED = { ...IN_DOMAIN, accounts: { SYS: TOP.accounts.SYS, LOCAL: TOP.accounts.APP } };
 
 for (const kind of ["isthmus", "2.15"] as const) {
   describeWith(`${describeKind(kind)} as a box in the JetStream domain "hub"`, [kind, "2.15"], () => {
@@ -39,10 +41,13 @@ for (const kind of ["isthmus", "2.15"] as const) {
           { name: "box", kind, gateways: ["west"], accounts: [], top: IN_DOMAIN },
           { name: "edge", kind: "2.15", accounts: ["APP"] },
           { name: "extension", kind: "2.15", top: IN_DOMAIN },
+          { name: "renamed", kind, top: RENAMED },
         ],
         links: [
           { from: "edge", to: "box", account: "APP" },
           ...["APP", "SYS"].map((account) => ({ from: "extension", to: "box", account })),
+          { from: "renamed", to: "box", account: "SYS" },
+          { from: "renamed", to: "box", account: "LOCAL", login: "APP-user:APP-pass" },
         ],
       });
       await hasMetaLeader(world.members("west"), await client("west"));
@@ -70,6 +75,15 @@ for (const kind of ["isthmus", "2.15"] as const) {
       const own = await client("extension");
       const manager = await until("JetStream answers", () => jetstreamManager(own, { timeout: 2_000 }));
       expect(await manager.getAccountInfo()).toMatchObject({ domain: "hub" });
+    });
+
+    test("a spoke that has its own name for the account acts on the account's streams at the hub", async () => {
+      const own = await client("renamed");
+      const manager = await until("JetStream answers", () => jetstreamManager(own, { timeout: 2_000 }));
+      await manager.streams.add({ name: "RENAMED", placement: { cluster: "west", tags: [] } });
+      expect(await (await jetstreamManager(await client("west"))).streams.names().next()).toContain(
+        "RENAMED",
+      );
     });
 
     test("the box names its domain to clients, and matches a system request's filter for it", async () => {

@@ -16,6 +16,7 @@ import type { Frame } from "../../../protocol/frame.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { RouteSession } from "../../route/session.ts";
+import { LeafRequestInfo } from "../imports/leaf-request-info.ts";
 import type { Clashes } from "../receivers/clashes.ts";
 import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
 import { isListed, longListOf } from "../receivers/queue-list.ts";
@@ -30,7 +31,14 @@ import type {
   ServerMember,
   TargetSet,
 } from "../receivers/targets.ts";
-import { type MessageView, type MessageViews, viewAs, viewForImporter } from "./message-view.ts";
+import {
+  type MessageView,
+  type MessageViews,
+  newView,
+  viewAs,
+  viewForImporter,
+  viewOf,
+} from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
 
 /** A sender that is not a gateway. */
@@ -44,6 +52,7 @@ export class Deliverer {
   /** The client that #toQueueGroup() chose last. It is null if the choice was another server, or a client in
    *  another account. */
   #chosen: ClientSession | null = null;
+  readonly #requestInfo = new LeafRequestInfo();
   #listed = new Uint8Array(NAMES_BYTES);
 
   constructor(
@@ -212,7 +221,9 @@ export class Deliverer {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
         const isUnprefixed = replyPath !== null && !target.session.isHub;
-        this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target);
+        const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
+        const sent = this.#requestInfo.sent(frame, seen, target.session);
+        this.writer.toLeaf(sent, sent === frame ? seen : viewOf(newView(), sent, sent.subjectFrom), target);
         count++;
       }
       target.chosenBytes = 0;

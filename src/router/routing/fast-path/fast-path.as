@@ -62,13 +62,14 @@ const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
 /** The CR LF CR LF that ends a header block. */
 const BLOCK_END: u32 = 0x0a0d0a0d;
-/** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` (the first eight bytes of header names) as
+/** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol`, `nats-exp` and `nats-req` (the first eight bytes of header names) as
  *  64-bit words. CASE_BITS converts such a word to lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
 const NATS_SCH: u64 = 0x6863732d7374616e;
 const NATS_CON: u64 = 0x6e6f632d7374616e;
 const NATS_ROL: u64 = 0x6c6f722d7374616e;
 const NATS_EXP: u64 = 0x7078652d7374616e;
+const NATS_REQ: u64 = 0x7165722d7374616e;
 const CASE_BITS: u64 = 0x2020202020202020;
 /** The factor by which each batch of lines is larger than the previous batch. Batches start small because
  *  many runs stop at one of their first lines, which wastes the parsing of the rest of that batch. */
@@ -79,6 +80,9 @@ const GROWTH: u32 = 4;
 const FLUSH_BYTES: u32 = 1 << 20;
 const SEND_BYTES: u32 = 1 << 14;
 
+/** NATS_REQ if messages with `Nats-Request-Info` need the slow path in the current run. Otherwise it is 0,
+ *  which equals no header name. */
+let requestInfoWord: u64 = 0;
 /** Totals of the current run: bytes copied for messages with several receivers, and payload bytes. */
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
@@ -111,6 +115,7 @@ function mayNameSubject(line: u32): bool {
       if (name + 8 > end) return false;
       const word = load<u64>(name) | CASE_BITS;
       if (word == NATS_TRA || word == NATS_SCH || word == NATS_CON || word == NATS_ROL) return true;
+      if (word == requestInfoWord) return true;
       if (word != NATS_EXP) continue;
       if (name + LAST_ID_AT < end && (<u32>load<u8>(name + LAST_ID_AT) | 0x20) == LOWER_M) return true;
       if (name + QUERY_AT < end && <u32>load<u8>(name + QUERY_AT) == HYPHEN) return true;
@@ -127,7 +132,8 @@ function mayNameSubject(line: u32): bool {
  *    - `except` is the output buffer of a session that must not receive its own messages, or 0.
  *    - `headers` is 0 if the sender's messages have no headers, and 1 if they may, in which case the line
  *      begins with H. It is ALL_SIZES if every line includes a header size, which may be 0.
- *    - `sizeMax` and `lineMax` limit the size of a message and of its protocol line, in bytes. */
+ *    - `sizeMax` and `lineMax` limit the size of a message and of its protocol line, in bytes.
+ *    - `bindsRequestInfo` is true if the slow path may have to change the sender's `Nats-Request-Info`. */
 export function run(
   at: u32,
   end: u32,
@@ -137,7 +143,9 @@ export function run(
   headers: u32,
   sizeMax: u32,
   lineMax: u32,
+  bindsRequestInfo: bool,
 ): u32 {
+  requestInfoWord = bindsRequestInfo ? NATS_REQ : 0;
   const seed = seedOf(scope);
   const flushFrom = at + SEND_BYTES;
   let messages: u32 = 0;

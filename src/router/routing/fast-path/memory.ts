@@ -87,6 +87,7 @@ interface Code {
     headers: number,
     sizeMax: number,
     lineMax: number,
+    bindsRequestInfo: boolean,
   ): number;
   /** See cache-table.as. */
   sight(scope: number, from: number, length: number): number;

@@ -1,0 +1,93 @@
+// Replaces the account in the `Nats-Request-Info` header of requests that cross a leaf node connection. The
+// two servers may have different names for an account, and a leaf node must not claim to speak for another
+// one. A sidecar is a part of its cluster, so its connection to that cluster is exempt. Source: rewrites.md
+// §4.
+
+import { Frame } from "../../../protocol/frame.ts";
+import type { LeafSession } from "../../leaf/session.ts";
+import { type MessageView, newView, viewOf } from "../delivery/message-view.ts";
+import { rewrite } from "../delivery/rewrite.ts";
+import { requestInfo, withRequestInfo } from "./request-info.ts";
+
+/** The fields that survive when nats-server writes the header anew. Source: ClientInfo in events.go. */
+const FIELDS: ReadonlySet<string> = new Set([
+  ...["start", "host", "id", "acc", "svc", "user", "name", "lang", "ver", "rtt", "server", "cluster", "alts"],
+  ...["stop", "jwt", "issuer_key", "name_tag", "tags", "kind", "client_type", "client_id", "nonce", "reply"],
+]);
+const NO_TOKENS = new Int32Array(0);
+
+type Fields = readonly (readonly [name: string, value: unknown])[];
+
+/** Each method returns the frame itself if nothing changes, and otherwise a copy that is valid until the next
+ *  call. Both allocate only for a request that has headers. */
+export class LeafRequestInfo {
+  readonly #copy = new Frame(NO_TOKENS);
+  readonly #view = newView();
+
+  /** @hot Returns a leaf node's message with the connection's own account in the header. In the system
+   *  account, a leaf node is trusted to speak for other accounts. */
+  received(frame: Frame, from: LeafSession): Frame {
+    if (!hasReplyAndHeaders(frame) || from.isSidecarLink || from.core.isSystem(from.account)) return frame;
+    const view = viewOf(this.#view, frame, frame.subjectFrom);
+    return this.#withAccount(frame, view, from, ownAccount);
+  }
+
+  /** @hot Returns a message for a hub, with that hub's name for the account in the header. The copy has the
+   *  subject and reply of `view`. */
+  sent(frame: Frame, view: MessageView, to: LeafSession): Frame {
+    if (to.host.hubAccounts.size === 0 || !to.solicited || !hasReplyAndHeaders(frame)) return frame;
+    return this.#withAccount(frame, view, to, accountAtHub);
+  }
+
+  #withAccount(
+    frame: Frame,
+    view: MessageView,
+    session: LeafSession,
+    rename: (session: LeafSession, account: string) => string,
+  ): Frame {
+    const fields = fieldsOf(frame);
+    if (fields === null) return frame;
+    // Go ignores the case of a field's name, so the account could hide in a second field such as `ACC`.
+    const accounts = fields.filter(([name]) => name === "acc").map(([, value]) => value);
+    const acc = rename(session, typeof accounts[0] === "string" ? accounts[0] : "");
+    if (accounts.length === 1 && accounts[0] === acc) return frame;
+    const kept = Object.fromEntries(fields.filter(([name, value]) => FIELDS.has(name) && isFlat(value)));
+    const changed = {
+      account: frame.account,
+      subject: view.subjectBuf.subarray(view.subjectFrom, view.subjectTo),
+      reply: frame.buf.subarray(view.replyFrom, view.replyTo),
+      header: withRequestInfo(frame, { ...kept, acc }),
+    };
+    return rewrite(this.#copy, frame, changed, session.core.seed);
+  }
+}
+
+function ownAccount({ core, account }: LeafSession): string {
+  return core.accounts.text(account);
+}
+
+function accountAtHub({ host }: LeafSession, account: string): string {
+  return host.hubAccounts.get(account) ?? account;
+}
+
+/** @hot */
+function hasReplyAndHeaders({ replyFrom, replyTo, headerBytes }: Frame): boolean {
+  return headerBytes > 0 && replyTo > replyFrom;
+}
+
+/** Returns the header's fields with their names in lower case, or null if there is no header with a JSON
+ *  object. */
+function fieldsOf({ buf, payloadFrom, headerBytes }: Frame): Fields | null {
+  const text = requestInfo(buf.subarray(payloadFrom, payloadFrom + headerBytes));
+  if (text === undefined || !text.startsWith("{")) return null;
+  try {
+    return Object.entries(JSON.parse(text)).map(([name, value]) => [name.toLowerCase(), value]);
+  } catch {
+    return null;
+  }
+}
+
+/** No valid field is nested, and writing a deeply nested value could overflow the stack. */
+function isFlat(value: unknown): boolean {
+  return Array.isArray(value) ? value.every((item) => typeof item === "string") : typeof value !== "object";
+}
