@@ -69,8 +69,13 @@ export function forbiddenReply(buf: Uint8Array, from: number, to: number): boole
   return (
     forbiddenSubject(buf, from, to) ||
     startsWith(buf, from, to, SERVICE_REPLY) ||
-    (to - from > JETSTREAM.length && startsWith(buf, from, to, JETSTREAM))
+    isJetStreamSubject(buf, from, to)
   );
+}
+
+/** Reports whether the subject is below `$JS.`. */
+export function isJetStreamSubject(buf: Uint8Array, from: number, to: number): boolean {
+  return to - from > JETSTREAM.length && startsWith(buf, from, to, JETSTREAM);
 }
 
 /** Reports whether the subject is a response to a service import: `_R_.`. */

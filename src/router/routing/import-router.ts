@@ -13,6 +13,7 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { newViews, viewsOf } from "./delivery/message-view.ts";
 import { type Rewritten, rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
+import { isJetStreamCallOnBehalf } from "./imports/on-behalf.ts";
 import {
   type ImportedRequest,
   type Requester,
@@ -119,9 +120,10 @@ export class ImportRouter {
     const { traffic, random } = this.host;
     const mapping = traffic.mappingOf(service.exporter, unmapped, 0, unmapped.length);
     const subject = mapping === undefined ? unmapped : mapping.pick(unmapped, 0, unmapped.length, random);
-    if (subject === null) return 0;
+    const first = previous?.first ?? frame;
+    if (subject === null || isJetStreamCallOnBehalf(subject, this.host.frame, first, from)) return 0;
     const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);
-    return this.#cross(frame, service, subject, { service, info }, from, now);
+    return this.#cross(frame, service, subject, { service, info, first }, from, now);
   }
 
   /** Passes a response to the account that sent the request. */

@@ -67,3 +67,22 @@ test("a JetStream acknowledgement needs publish permission or allow_responses", 
   expect(heard("acks")).toEqual([`LMSG ${ack} 0`, "LMSG $JS.ACK.S.C.1.3.3.4.5 0"]);
   expect(heard("answers")).toEqual([`LMSG ${ack} 0`]);
 });
+
+test("allow_responses never permits a call of the JetStream API", () => {
+  const permissions = {
+    publish: { allow: [], deny: [] },
+    subscribe: { allow: null, deny: [] },
+    responses: { max: 1, expiresMillis: 5_000 },
+  };
+  const server = new TestServer({
+    accounts: { users: [{ user: "svc", password: "s", account: "$G", permissions }] },
+  });
+  const service = server.client({ user: "svc", pass: "s" });
+  service.send("SUB svc 1");
+  server.inbound("B").send("RMSG $G svc $JS.API.STREAM.DELETE.ORDERS 0\r\n");
+  expect(service.received()[0]).toBe("MSG svc 1 $JS.API.STREAM.DELETE.ORDERS 0");
+  service.send("PUB $JS.API.STREAM.DELETE.ORDERS 0\r\n");
+  expect(service.received()).toEqual([
+    `-ERR 'Permissions Violation for Publish to "$JS.API.STREAM.DELETE.ORDERS"'`,
+  ]);
+});

@@ -10,6 +10,7 @@ import { textOf } from "../../../lib/bytes.ts";
 import { Count } from "../../../lib/counters.ts";
 import { SERVER_LINE_BYTES } from "../../../lib/limits.ts";
 import type { Frame } from "../../../protocol/frame.ts";
+import { isJetStreamApi } from "../../../protocol/subject/reserved.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { isWanted } from "../receivers/origin.ts";
 import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "../receivers/targets.ts";
@@ -151,7 +152,9 @@ function fitting(names: Uint8Array, bytes: number, room: number): number {
   return end;
 }
 
-/** Allows the receiver of a request to publish to its reply subject (allow_responses). */
+/** Allows the receiver of a request to publish to its reply subject (allow_responses). The JetStream API
+ *  is never allowed this way, because the response would call it on the requester's behalf. */
 function grant(answers: ResponsePermissions, { buf }: Frame, { replyFrom, replyTo }: MessageView): void {
-  if (replyTo > replyFrom) answers.grant(textOf(buf, replyFrom, replyTo));
+  if (replyTo > replyFrom && !isJetStreamApi(buf, replyFrom, replyTo))
+    answers.grant(textOf(buf, replyFrom, replyTo));
 }

@@ -45,6 +45,8 @@ export interface RequestInfo {
 export interface ImportedRequest {
   readonly service: ServiceImport;
   readonly info: RequestInfo;
+  /** The request as it was before its first import. */
+  readonly first: Frame;
 }
 
 /** A request that is about to pass through a service import. */
