@@ -91,7 +91,8 @@ export function requestInfo(headers: Uint8Array): string | undefined {
 }
 
 function describe(from: Requester, isShared: boolean, host: Host): RequestInfo {
-  const info = { acc: host.accounts.text(from.account), rtt: nanosOf(from.keepalive.rttMillis) };
+  // The next server would omit a round-trip time of 0, which is ours until the first PONG.
+  const info = { acc: host.accounts.text(from.account), rtt: Math.max(1, nanosOf(from.keepalive.rttMillis)) };
   if (!isShared) return info;
   const connection = { start: timeText(from.log.clock, from.startedAt), host: from.remote.ip, id: from.id };
   return located({ ...connection, ...info, ...loginOf(from, info.acc), ...programOf(from) }, from, host);
