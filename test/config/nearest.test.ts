@@ -1,8 +1,8 @@
-// A mistyped key gets a suggestion, and an unrelated word gets none.
+// A mistyped key gets a suggestion, and a key with another meaning gets none.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
-import { editDistance, nearest } from "../../src/config/schema/nearest.ts";
+import { nearest } from "../../src/config/schema/nearest.ts";
+import { diagnostics } from "./support.ts";
 
 const KEYS = [
   "host",
@@ -29,15 +29,18 @@ test.each([
   expect(nearest(written, KEYS)).toBe(meant);
 });
 
-test("the distance is a metric, and a single edit changes it by at most one", () => {
-  const word = fc.string({ maxLength: 12 });
-  fc.assert(
-    fc.property(word, word, word, (a, b, c) => {
-      expect(editDistance(a, a)).toBe(0);
-      expect(editDistance(a, b)).toBe(editDistance(b, a));
-      expect(editDistance(a, c)).toBeLessThanOrEqual(editDistance(a, b) + editDistance(b, c));
-      expect(editDistance(a, `${a}x`)).toBe(1);
-    }),
-    { numRuns: 50 },
-  );
+test.each([
+  ["gateway: {name: a, host: h, no_advertise: true}", "no_advertise"],
+  ["gateway: {name: a, host: h, no_tls: true}", "no_tls"],
+  ["gateway: {name: a, host: h, accept_unknown: true}", "accept_unknown"],
+  ["gateway: {name: a, host: h, gateways: [{name: b, url: nats://b, deny_import: a}]}", "deny_import"],
+  ["leafnodes: {remotes: [{url: nats://h, enabled: true}]}", "enabled"],
+  ["leafnodes: {remotes: [{url: nats://h, randomize: true}]}", "randomize"],
+  ["leafnodes: {remotes: [{url: nats://h, deny: a}]}", "deny"],
+  ["leafnodes: {remotes: [{url: nats://h, allow_imports: a}]}", "allow_imports"],
+  ["leafnodes: {remotes: [{url: nats://h, tls: {secure: true}}]}", "secure"],
+  ['tls: {cert_file: c, key_file: k, max_version: "1.2"}', "max_version"],
+  ["cluster_advertise: h", "cluster_advertise"],
+])("%p does not lead to a similar key that means something else", (text, key) => {
+  expect(diagnostics(text)).toEqual([expect.stringMatching(new RegExp(`[ .]${key}: unknown key$`))]);
 });

@@ -52,8 +52,7 @@ test.each([
   ["authorization:\n  token: a\n  other_token: b", "3:3 authorization.other_token"],
   ["authorization:\n  user: u\n  password: a\n  other_password: b", "4:3 authorization.other_password"],
 ])("clients have no second secret: %j", (text, place) => {
-  const closest = place.split("other_")[1];
-  expect(diagnostics(text)).toEqual([`isthmus.yaml:${place}: unknown key; did you mean ${closest}?`]);
+  expect(diagnostics(text)).toEqual([`isthmus.yaml:${place}: unknown key`]);
 });
 
 test("a second password alone has no effect, and is an error", () => {

@@ -299,18 +299,10 @@ function reportUnknown(
   // Skip the slow search for a similar key if the diagnostic will only be counted, not shown.
   if (locations.isFull) return locations.at(location, path, "unknown key");
   const allowed = Object.keys(block.keys);
-  const lower = key.toLowerCase();
-  const near =
-    nearest(lower, [...block.names.keys(), ...Object.keys(block.unsupported)]) ?? withoutPrefix(block, lower);
+  const near = nearest(key.toLowerCase(), [...block.names.keys(), ...Object.keys(block.unsupported)]);
   if (near === null) locations.at(location, path, "unknown key", "error", { allowed });
   else
     locations.at(location, path, `unknown key; did you mean ${near}?`, "error", { allowed, nearest: near });
-}
-
-/** Returns the key without its first word if the block has that key, such as `token` for `other_token`. */
-function withoutPrefix(block: BlockKind, key: string): string | null {
-  const rest = key.slice(key.indexOf("_") + 1);
-  return knownKey(block, rest) === null ? null : rest;
 }
 
 /** Maximum length of a value quoted in a diagnostic. Unit: characters. */
