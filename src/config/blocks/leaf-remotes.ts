@@ -165,8 +165,8 @@ const INTEREST = {
   ),
   request_isolation: key(
     flag(),
-    "Asks the hub not to advertise the interest of its other leaf nodes. Unsafe in a pair of sidecars.",
-    { default: false },
+    "Asks the hub to hide the interest and messages of its other leaf nodes. Unsafe in a pair of sidecars.",
+    { default: false, aliases: ["isolated"] },
   ),
 };
 
