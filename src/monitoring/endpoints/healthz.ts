@@ -1,11 +1,15 @@
 // /healthz, /livez and /readyz: whether the server accepts connections, and whether it is ready. Problems are
 // listed in the details but do not make the server unhealthy: a restart would not help.
 
+import { dateOf } from "../../lib/clock.ts";
+import { dateText } from "../../lib/go-time.ts";
+import { leafUrlKey } from "../../router/leaf/leaf-url.ts";
 import type { Healthz } from "../api/shapes/servers.ts";
-import { declared, flag, text } from "../query/options.ts";
+import { declared, flag, type OptionValue, text } from "../query/options.ts";
 import { type JsonObject, omitEmpty } from "../query/response.ts";
 import type { MonitorSource } from "../query/source.ts";
 import { problemsOfServer } from "../status/problems/problems.ts";
+import { remoteState } from "../status/remote-state.ts";
 import { whyInactive } from "./region.ts";
 
 export interface Health {
@@ -15,11 +19,13 @@ export interface Health {
 
 export const HEALTHZ_OPTIONS = declared(
   {
-    // There is no JetStream, so all options except `details` are validated and then ignored.
+    // The options for JetStream are only validated, as by a nats-server without JetStream.
     enabled: flag("js-enabled", "js-enabled"),
     enabledOnly: flag("js-enabled-only", "js-enabled-only"),
     serverOnly: flag("js-server-only", "js-server-only"),
     metaOnly: flag("js-meta-only", "js-meta-only"),
+    leafRemotesConnected: flag("leaf-remotes-connected", "leaf-remotes-connected"),
+    operatorsValid: flag("operators-valid", "operators-valid"),
     account: text("account", "account"),
     stream: text("stream", "stream"),
     consumer: text("consumer", "consumer"),
@@ -28,14 +34,72 @@ export const HEALTHZ_OPTIONS = declared(
   "Healthz",
 );
 
-export function healthz(source: MonitorSource, { details }: { readonly details: boolean }): Health {
-  const notReady = source.notReady();
-  const error = notReady ?? source.core.nameConflict;
-  const more = details && notReady === null ? detailsOf(source) : {};
-  if (error === null) return { status: 200, body: { status: "ok", ...more } };
-  // nats-server 2.15 responds in this format in lame duck mode.
-  const why = details ? { errors: [{ type: "CONNECTION", error }] } : { error };
-  return { status: 500, body: { status: "error", ...why, ...more } };
+type HealthzOptions = OptionValue<typeof HEALTHZ_OPTIONS>;
+
+/** The outcome of a check. If it has errors, they are of this `type`, and the body's status is `word`. */
+interface Check {
+  readonly status: number;
+  readonly word: "error" | "unavailable";
+  readonly type: "BAD_REQUEST" | "CONNECTION";
+  readonly errors: readonly string[];
+}
+
+/** Responds with the first check that fails: with its first error, or with all of them if `details` is set.
+ *  Source: nats-server 2.15.4, healthz in monitor.go. */
+export function healthz(source: MonitorSource, options: HealthzOptions): Health {
+  const more = options.details && source.notReady() === null ? detailsOf(source) : {};
+  const failure = checksOf(source, options).find(({ errors }) => errors.length > 0);
+  if (failure === undefined) return { status: 200, body: { status: "ok", ...more } };
+  const { status, word, type, errors } = failure;
+  if (!options.details) return { status, body: { status: word, error: errors[0]! } };
+  return { status, body: { status: "error", errors: errors.map((error) => ({ type, error })), ...more } };
+}
+
+/** Runs the checks in nats-server's order. */
+function checksOf(source: MonitorSource, options: HealthzOptions): Check[] {
+  const notReady = source.notReady() ?? source.core.nameConflict;
+  const unavailable = { status: 503, word: "unavailable", type: "CONNECTION" } as const;
+  return [
+    { status: 400, word: "error", type: "BAD_REQUEST", errors: missingOptions(options) },
+    { status: 500, word: "error", type: "CONNECTION", errors: notReady === null ? [] : [notReady] },
+    { ...unavailable, errors: options.leafRemotesConnected ? disconnectedRemotes(source) : [] },
+    { ...unavailable, errors: options.operatorsValid ? invalidOperators(source) : [] },
+  ];
+}
+
+function missingOptions({ account, stream, consumer }: HealthzOptions): string[] {
+  if (account === "" && stream !== "") return ['"account" must not be empty when checking stream health'];
+  if (stream === "" && consumer !== "") return ['"stream" must not be empty when checking consumer health'];
+  return [];
+}
+
+/** A standby's connections count as connected. Unlike nats-server, this omits the logins from the URLs,
+ *  because a user name may be a token. */
+function disconnectedRemotes({ core }: MonitorSource): string[] {
+  return (core.leafs?.remotes.all ?? [])
+    .filter((remote) => !["connected", "standby", "disabled"].includes(remoteState(remote)))
+    .map(({ options: { account, inspect, urls } }) => {
+      const purpose = inspect === true ? "inspect" : `account ${JSON.stringify(account)}`;
+      const list = urls.map((url) => `"${url.scheme}://${leafUrlKey(url)}${url.path}"`).join(" ");
+      return `leafnode remote for ${purpose} (urls=[${list}]) is not connected`;
+    })
+    .sort();
+}
+
+/** Fails only if no trusted operator is valid. It then names the operator that expired last, or else the one
+ *  that becomes valid first. */
+function invalidOperators(source: MonitorSource): string[] {
+  const operators = source.running().configuration.accounts.operator?.trust.operators ?? [];
+  const nowSeconds = Math.floor(dateOf(source.core.world.clock) / 1_000);
+  const expired = operators.filter(({ expires }) => expires > 0 && expires <= nowSeconds);
+  const early = operators.filter((each) => !expired.includes(each) && each.notBefore > nowSeconds);
+  if (expired.length + early.length < operators.length) return [];
+  const errorOf = (subject: string, what: string, seconds: number): string =>
+    `trusted operator "${subject}" JWT ${what} ${dateText(seconds * 1_000)}`;
+  const [last] = expired.sort((one, other) => other.expires - one.expires);
+  if (last !== undefined) return [errorOf(last.subject, "expired at", last.expires)];
+  const [first] = early.sort((one, other) => one.notBefore - other.notBefore);
+  return first === undefined ? [] : [errorOf(first.subject, "is not valid before", first.notBefore)];
 }
 
 function detailsOf(source: MonitorSource): JsonObject {

@@ -6,7 +6,7 @@ import type { Running } from "../../../src/config/running.ts";
 import { SERVER_LINE_BYTES } from "../../../src/lib/limits.ts";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../../src/monitoring/endpoints/explainz.ts";
-import { healthz } from "../../../src/monitoring/endpoints/healthz.ts";
+import { HEALTHZ_OPTIONS, healthz } from "../../../src/monitoring/endpoints/healthz.ts";
 import { statusz } from "../../../src/monitoring/endpoints/statusz.ts";
 import { History } from "../../../src/monitoring/history/history.ts";
 import { METRICS } from "../../../src/monitoring/metrics/catalogue.ts";
@@ -408,7 +408,7 @@ describe("a hostile report", () => {
     const remotes = [{ name: "C", urls: [url("c")] }];
     const { source, report, status, check } = receiving(names, { gateway: { remotes } });
     check(2);
-    const health = healthz(source, { details: true });
+    const health = healthz(source, HEALTHZ_OPTIONS.read(inUrl("details=1")));
     for (let round = 0; round < 200; round++) {
       const problems = Array.from({ length: 100 }, (_, i) => ({
         kind: i % 8 === 0 ? "name conflict" : `kind ${round} ${i}`,
@@ -421,7 +421,7 @@ describe("a hostile report", () => {
     expect(problems).toHaveLength(1 + REPORT_PROBLEMS_MAX);
     expect(problems[0]).toMatchObject({ region: "A", kind: "region down", about: "C" });
     expect(problems[1]!.reason).toHaveLength(300);
-    expect(healthz(source, { details: true })).toEqual(health);
+    expect(healthz(source, HEALTHZ_OPTIONS.read(inUrl("details=1")))).toEqual(health);
     report({ problems: [{ kind: "one" }, { kind: "two" }] });
     const text = new MetricsText(METRICS);
     scrapeProblems(text, source);
