@@ -101,11 +101,18 @@ Adding or removing \`gateway\` or \`gateway.tunnel\` requires a restart, as does
 
 ${keysWith("restart")}
 
+A server with routes (\`cluster.port\`) also needs a restart to move, add or remove a listener for clients,
+leaf nodes or WebSocket, because the other servers of its cluster advertise these addresses.
+
 ## Changes that apply only to new connections
 
-Existing connections are not affected when you change a listener's address or any of these keys:
+Existing connections are not affected when you move a listener for clients, leaf nodes or WebSocket, or
+when you change any of these keys:
 
 ${keysWith("later")}
+
+If a link was opened with both \`link.compression\` and \`link.resume\` turned off, turning either of them on
+takes effect when the link next connects.
 `;
 }
 

@@ -40,6 +40,12 @@ const IN_USE: Readonly<Record<string, (configuration: Configuration) => unknown>
   operator: ({ accounts }) => accounts.operator?.trust.operators,
 };
 
+/**
+ * Matches the keys that move, add or remove a listener for clients or leaf nodes. The servers of a cluster
+ * exchange these addresses only when a route is opened, and would go on advertising the old ones.
+ */
+const ANNOUNCED_ON_ROUTES = /^((leafnodes|websocket)\.)?(host|port|listen)$|^(leafnodes|websocket)$/;
+
 /** Returns the changed keys, and then the files that both configurations name and whose content differs. */
 export function planOf(before: Loaded, after: Loaded): Change[] {
   const inUse = Object.entries(IN_USE).flatMap(([key, valueIn]) => {
@@ -52,6 +58,9 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
     key: "",
     effect: "now",
     touches: "",
+  }).map((change): Change => {
+    const isAnnounced = before.configuration.cluster !== null && ANNOUNCED_ON_ROUTES.test(change.key);
+    return isAnnounced ? { ...change, effect: "restart", touches: "" } : change;
   });
   const files = [...after.files]
     .filter(([file, digest]) => before.files.has(file) && before.files.get(file) !== digest)

@@ -77,9 +77,9 @@ test("limits apply at once, except those that are checked at login", () => {
   ]);
 });
 
-test("changes of listen addresses apply at once", () => {
+test("listeners move at once, except the gateway's, whose address other regions keep dialing", () => {
   expect(planned({ port: 4333 })).toEqual(["now added port"]);
-  expect(planned({ gateway: { ...BASE.gateway, port: 7333 } })).toEqual(["now changed gateway.port"]);
+  expect(planned({ gateway: { ...BASE.gateway, port: 7333 } })).toEqual(["restart changed gateway.port"]);
   expect(planned({ leafnodes: { ...BASE.leafnodes, port: 7433 } })).toEqual(["now changed leafnodes.port"]);
 });
 
@@ -109,9 +109,9 @@ test("changes of monitoring, logging and TLS apply at once", () => {
   expect(planned({ websocket: { port: 8080, no_tls: true } })).toEqual(["now added websocket"]);
 });
 
-test("a cluster can be added under the name that the gateway has given it already", () => {
+test("adding routes needs a restart, but naming the cluster as the gateway does is no change of name", () => {
   expect(planned({ cluster: { name: "a", port: 6222 } }, { gateway: BASE.gateway })).toEqual([
-    "now added cluster",
+    "restart added cluster.port",
   ]);
   expect(planned({ cluster: { name: "a", port: 6222 } }, {})).toContain("restart added cluster.name");
 });

@@ -21,7 +21,11 @@ const CLIENT_PORT = 4222;
 
 export const CLIENTS = {
   ...listenerKeys("clients", {}, undefined, `${CLIENT_PORT}; a sidecar has no listener`),
-  client_advertise: key(advertise(), "host or host:port announced to clients (default: the listen address)."),
+  client_advertise: key(
+    advertise(),
+    "host or host:port announced to clients (default: the listen address).",
+    { later: true },
+  ),
   tls: key(
     CLIENT_TLS,
     "TLS settings for client connections and https monitoring (default: no TLS).",

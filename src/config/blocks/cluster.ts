@@ -27,7 +27,7 @@ import {
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
 import { checkLogin } from "./gateway-login.ts";
-import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
+import { announcedListenerKeys, authTimeout, checkListener, listenAddress, pingKeys } from "./listener.ts";
 import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
 import { rule, ruleOf } from "./permissions.ts";
@@ -101,14 +101,15 @@ export const CLUSTER = block(
       "Name of this cluster. It must be the same as gateway.name.",
       { restart: true },
     ),
-    ...listenerKeys("routes", {}, 6222),
+    ...announcedListenerKeys("routes", {}, 6222),
     advertise: key(
       advertise(),
       "Address announced to the cluster's other servers (default: the address that they see this server at).",
-      { aliases: ["cluster_advertise"] },
+      { aliases: ["cluster_advertise"], later: true },
     ),
     no_advertise: key(flag(), "Does not advertise the addresses of the other servers to clients.", {
       default: false,
+      later: true,
     }),
     authorization: key(AUTHORIZATION, "Login for routes between the cluster's servers.", CHECKS_AGAIN),
     permissions: key(

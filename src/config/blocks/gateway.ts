@@ -26,7 +26,7 @@ import {
 } from "./gateway-remotes.ts";
 import { buildTunnel, checkTunnel, TUNNEL } from "./gateway-tunnel.ts";
 import { checkLink, GATEWAY_LINK, linkOf, resumableOf } from "./link.ts";
-import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
+import { announcedListenerKeys, authTimeout, checkListener, listenAddress, pingKeys } from "./listener.ts";
 import type { SettingsWith } from "./other-blocks.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
@@ -44,10 +44,11 @@ export const GATEWAY = block(
       "Name of this cluster, such as east, or of a sidecar in a pair, such as east/1. Required.",
       { restart: true, required: "the gateway has no name; write name: region-a" },
     ),
-    ...listenerKeys("gateway connections", { default: GATEWAY_PORT }),
+    ...announcedListenerKeys("gateway connections", { default: GATEWAY_PORT }),
     advertise: key(
       advertise(),
       "Address announced to other clusters (default: the listen address, or a local one if that is 0.0.0.0).",
+      { restart: true },
     ),
     authorization: key(
       AUTHORIZATION,

@@ -134,11 +134,11 @@ const LISTENER = {
   advertise: key(
     advertise(),
     "host or host:port that leaf nodes use to connect (default: the listen address).",
-    { aliases: ["leafnode_advertise"] },
+    { aliases: ["leafnode_advertise"], restart: true },
   ),
   no_advertise: key(flag(), "Does not announce this server's address to leaf nodes.", {
     default: false,
-    later: true,
+    restart: true,
   }),
   authorization: key(
     AUTHORIZATION,
@@ -159,7 +159,7 @@ const LISTENER = {
   isolate_leafnode_interest: key(
     flag(),
     "Hides the interest and messages of other leaf nodes from each accepted leaf node.",
-    { default: false, aliases: ["isolate"], later: true },
+    { default: false, aliases: ["isolate"], restart: true },
   ),
 };
 

@@ -121,12 +121,16 @@ const RESUME = block({
   ),
 });
 
+/** Both are negotiated in the handshake, which a link without either of them has left out. */
+const NEGOTIATED = { touches: "reaches a link without compression and resumption when it next connects" };
+
 /** These keys take effect only if both ends of the link run Isthmus. */
 const RESUMABLE_KEYS = {
-  compression: key(compression(), "Compression between two Isthmus servers (default: auto)."),
+  compression: key(compression(), "Compression between two Isthmus servers (default: auto).", NEGOTIATED),
   resume: key(
     choice([flag(), RESUME], { wants: "false, or max_time and max_bytes", example: "false" }),
     "Lets two Isthmus servers resume their link after a short outage, and send the messages that waited.",
+    NEGOTIATED,
   ),
 };
 

@@ -3,7 +3,7 @@
 import type { AdvertisedAddress, BoundAddress, ListenAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, host, listen, port } from "../schema/kinds.ts";
-import { key } from "../schema/schema.ts";
+import { type Key, key } from "../schema/schema.ts";
 
 const KEEPS_CONNECTIONS = { touches: "keeps existing connections open" };
 
@@ -35,6 +35,19 @@ export function listenerKeys<const P extends { default?: number }>(
       `Maximum number of new ${what} per second; others are closed (default: no limit).`,
     ),
   };
+}
+
+/**
+ * Returns the keys of a listener whose address is announced to other servers. They learn it only when they
+ * connect, and would keep dialing the old address after a reload. So, as in nats-server, a change needs a
+ * restart.
+ */
+export function announcedListenerKeys<const P extends { default?: number }>(
+  ...parameters: Parameters<typeof listenerKeys<P>>
+) {
+  const keys = listenerKeys(...parameters);
+  const fixed = <K extends Key>(key: K) => ({ ...key, restart: true }) as const;
+  return { ...keys, host: fixed(keys.host), port: fixed(keys.port), listen: fixed(keys.listen) };
 }
 
 /**

@@ -59,6 +59,7 @@ export const WEBSOCKET = block(
     advertise: key(
       advertise(),
       "host or host:port announced for WebSocket connections (default: the listen address).",
+      { restart: true },
     ),
     no_tls: key(flag(), "Accepts ws:// connections without TLS. Either no_tls or tls is required.", {
       default: false,
@@ -67,15 +68,16 @@ export const WEBSOCKET = block(
     compression: key(
       flag(),
       "Allows WebSocket compression (permessage-deflate) for clients that request it.",
-      { default: false, aliases: ["compress"] },
+      { default: false, aliases: ["compress"], later: true },
     ),
     same_origin: key(flag(), "Requires that an Origin header names the host of the request.", {
       default: false,
+      later: true,
     }),
     allowed_origins: key(
       choice([origin(), list(origin(), ORIGINS.wants, ORIGINS.example)], ORIGINS),
       "Accepted Origin headers, with scheme, host and port (default: any).",
-      { aliases: ["allowed_origin", "allow_origins", "allow_origin", "origins", "origin"] },
+      { aliases: ["allowed_origin", "allow_origins", "allow_origin", "origins", "origin"], later: true },
     ),
     handshake_timeout: key(duration(HANDSHAKE_TIME), "Time limit for the WebSocket upgrade request.", {
       default: "2s",
