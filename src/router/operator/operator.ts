@@ -56,6 +56,8 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
+  /** Public keys of the accounts that the start or the last reload has stored. */
+  #preloaded: ReadonlySet<string>;
   /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
   /** The account that could not be fetched. It is set only while the logins that waited for it are
@@ -80,16 +82,23 @@ export class Operator {
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
     const claimsOf = (key: string) => this.resolver.store.claims(key);
     this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
-    this.#storeAll(this.resolver.read(), preload);
+    this.#preloaded = new Set(this.#storeAll(this.resolver.read(), preload));
     serveResolverRequests(core.system, this.resolver, log);
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
   }
 
   /** Call it after a reload. Adds the known accounts to the new set of local accounts, and stores the
-   *  preloaded JWTs. */
+   *  preloaded JWTs. A memory resolver deletes the accounts that are no longer preloaded. Source: nats-server
+   *  2.15, reloadAuthorization. */
   reconfigure(preload: readonly string[]): void {
     for (const key of this.#known) this.core.users.own.add(this.core.accounts.idOf(key));
-    this.#storeAll([], preload);
+    const preloaded = new Set(this.#storeAll([], preload));
+    if (this.resolver.isInMemory && this.core.world.fetchAccount === undefined) {
+      for (const key of this.#preloaded.difference(preloaded)) {
+        if (this.resolver.store.delete(key)) this.#deleted(key);
+      }
+    }
+    this.#preloaded = preloaded;
   }
 
   /** Stores the accounts that were read from the directory. It does not throw: unusable files are only

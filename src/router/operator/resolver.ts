@@ -112,6 +112,11 @@ export class AccountResolver {
     return answered;
   }
 
+  /** Whether this resolver has no directory. */
+  get isInMemory(): boolean {
+    return this.options === null;
+  }
+
   /** Whether this resolver holds every account. */
   get isFull(): boolean {
     return this.options?.type === "full";

@@ -1,0 +1,41 @@
+// In operator mode, a server stops admitting the users of an account that its configuration no longer vouches
+// for. Each test runs with a nats-server too.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { credsAuthenticator } from "@nats-io/transport-node";
+import { describeKind, type JsonObject } from "../../lab/member.ts";
+import { type AccountKeys, Operator } from "../../lab/operator.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
+import { DEADLINE_MILLIS, rejectionOf, within } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+for (const kind of ["2.15", "isthmus"] as const) {
+  describeWith(`${describeKind(kind)} with a memory resolver`, [kind], () => {
+    const world = useWorld("each");
+
+    async function login(operator: Operator, account: AccountKeys) {
+      const credentials = new TextEncoder().encode(await operator.credentials(account, "user"));
+      const more = { authenticator: credsAuthenticator(credentials), reconnect: false };
+      return world.client("server", { more });
+    }
+
+    test("closes and refuses the users of an account that a reload removes from resolver_preload", async () => {
+      const operator = await Operator.create(world.dir);
+      const [removed, kept] = [await operator.account("REMOVED"), await operator.account("KEPT")];
+      const server = await world.run("server", kind, operator.config());
+      const [closes, stays] = [await login(operator, removed), await login(operator, kept)];
+      await server.reload((config) => {
+        const { [removed.id]: _, ...rest } = config["resolver_preload"] as JsonObject;
+        return { ...config, resolver_preload: rest };
+      });
+      expect(await rejectionOf(login(operator, removed))).toMatch(/Authorization Violation/i);
+      await within("the removed account's client is closed", closes.closed(), DEADLINE_MILLIS);
+      await stays.flush();
+      await server.reload((config) => ({ ...config, ...operator.config() }));
+      await login(operator, removed);
+    });
+  });
+}
