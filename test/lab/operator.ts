@@ -52,12 +52,14 @@ export class Operator {
     this.#keys = createOperator();
   }
 
-  /** Credentials files are written to `dir`, which the caller removes. */
-  static async create(dir: string): Promise<Operator> {
+  /** Credentials files are written to `dir`, which the caller removes. `expires` is the operator's expiry, in
+   *  seconds since 1970. */
+  static async create(dir: string, expires?: number): Promise<Operator> {
     const operator = new Operator(dir);
     const system = await operator.account("SYS");
     operator.#system = system.id;
-    operator.#jwt = await encodeOperator("tests", operator.#keys, { system_account: system.id });
+    const period = expires === undefined ? {} : { exp: expires };
+    operator.#jwt = await encodeOperator("tests", operator.#keys, { system_account: system.id }, period);
     return operator;
   }
 

@@ -31,7 +31,7 @@ export interface TrustOptions {
 
 /**
  * Reads an operator JWT from a configuration file, with or without lines of dashes. It must be signed by the
- * operator itself; its expiry is ignored, as in nats-server.
+ * operator itself; its expiry is checked at each login.
  */
 export function operatorOf(text: string): OperatorClaims | JwtRefusal {
   const read = readClaims(undecorated(text), "operator");
@@ -166,7 +166,11 @@ export class Trust {
     if (!isSigned(jwt)) return unsigned(jwt);
     const fault = userFaults(claims)[0];
     if (fault !== undefined) return refuse("malformed", `user ${claims.subject}: ${fault}`);
-    const untimely = timeRefusal(claims, login.nowSeconds) ?? accountTime(account, login.nowSeconds);
+    const { nowSeconds } = login;
+    const untimely =
+      this.#operatorTime(account, nowSeconds) ??
+      timeRefusal(claims, nowSeconds) ??
+      accountTime(account, nowSeconds);
     if (untimely !== null) return untimely;
     const rights = rightsOf(claims, account);
     if (isRefusal(rights)) return rights;
@@ -196,6 +200,23 @@ export class Trust {
       return refuse("untrusted", `the signing key of user ${userKey} was removed or its scope changed`);
     }
     return revocation(login, account) ?? bearerRefusal(login, account);
+  }
+
+  /** Returns a refusal unless an operator that signs this account is valid now. Connected users are not
+   *  affected. Source: nats-server 2.15.4, isTrustedIssuer. */
+  #operatorTime({ subject, issuer }: AccountClaims, nowSeconds: number): JwtRefusal | null {
+    const isValid = this.operators.some(
+      ({ subject: key, signingKeys, expires, notBefore }) =>
+        (key === issuer || signingKeys.includes(issuer)) &&
+        notBefore <= nowSeconds &&
+        (expires <= 0 || nowSeconds < expires),
+    );
+    if (isValid) return null;
+    const remedy = "renew its JWT and restart the server";
+    return refuse(
+      "untrusted",
+      `the operator of account ${subject} has expired or is not valid yet; ${remedy}`,
+    );
   }
 
   #isPinned(account: string): boolean {

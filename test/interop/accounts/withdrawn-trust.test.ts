@@ -7,10 +7,13 @@ import { describeKind, type JsonObject } from "../../lab/member.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { DEADLINE_MILLIS, rejectionOf, within } from "../../lab/wait.ts";
+import { DEADLINE_MILLIS, rejectionOf, until, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
+
+/** More than a server needs to start and admit a client on a busy machine. */
+const STARTUP_SECONDS = 10;
 
 for (const kind of ["2.15", "isthmus"] as const) {
   describeWith(`${describeKind(kind)} with a memory resolver`, [kind], () => {
@@ -36,6 +39,17 @@ for (const kind of ["2.15", "isthmus"] as const) {
       await stays.flush();
       await server.reload((config) => ({ ...config, ...operator.config() }));
       await login(operator, removed);
+    });
+
+    test("refuses new logins once the operator has expired, and keeps the connected users", async () => {
+      const expires = Math.ceil(Date.now() / 1_000) + STARTUP_SECONDS;
+      const operator = await Operator.create(world.dir, expires);
+      const account = await operator.account("APP");
+      await world.run("server", kind, operator.config());
+      const connected = await login(operator, account);
+      await until("the operator has expired", () => Date.now() > expires * 1_000);
+      expect(await rejectionOf(login(operator, account))).toMatch(/Authorization Violation/i);
+      await connected.flush();
     });
   });
 }
