@@ -28,6 +28,7 @@ gateway:
       accounts: { EU: { export: { allow: ["orders.>"] } } }
 `,
   "leafnodes.remotes[]": `
+accounts: [ORDERS]                            # a sidecar can leave this out
 leafnodes:
   remotes:
     - urls: ["tls://nats-1.east.example.com:7422", "tls://nats-2.east.example.com:7422"]

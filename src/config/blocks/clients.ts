@@ -13,7 +13,7 @@ import {
 } from "./listener.ts";
 import { isSidecar } from "./sidecar.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
-import { checkMapping, type UserSettings } from "./users.ts";
+import { checkMapping, GLOBAL_ACCOUNT, isOperatorMode, type UserSettings } from "./users.ts";
 
 const INT32_MAX = 2 ** 31 - 1;
 
@@ -87,11 +87,25 @@ export type ClientSettings = ValuesOf<typeof CLIENTS> & UserSettings;
 export function checkClients(settings: ClientSettings, locations: Locations): void {
   const { listen } = settings;
   checkBesideListen(settings, [], locations);
+  checkReachableAccounts(settings, locations);
   const port = listen === undefined ? "port" : "listen";
   const isWritten = (locations.get([port])?.key.line ?? 0) > 0;
   if (!isWritten || locations.isGiven(["host"]) || writtenHost(settings) !== null) return;
   const message = `without a host clients are accepted on ${LOOPBACK} only; write host: 0.0.0.0 for all`;
   locations.onKey([port], message, "warning");
+}
+
+/** Warns if a sidecar accepts clients, although they can only join $G, which no remote connects. */
+function checkReachableAccounts(settings: ClientSettings, locations: Locations): void {
+  if (!isSidecar(settings) || clientPort(settings) === undefined) return;
+  if (settings.accounts !== undefined || isOperatorMode(locations)) return;
+  const remotes = (settings.leafnodes?.remotes ?? []).filter(({ inspect }) => !inspect);
+  if (remotes.length === 0 || remotes.some(({ account = GLOBAL_ACCOUNT }) => account === GLOBAL_ACCOUNT))
+    return;
+  const message =
+    `this server's clients join ${GLOBAL_ACCOUNT}, which no remote connects to the cluster; ` +
+    "write the remotes' accounts and their users in accounts, or remove the client listener";
+  locations.onKey(["leafnodes", "remotes"], message, "warning");
 }
 
 const TLS: Path = ["tls"];
@@ -136,13 +150,10 @@ export function buildClient(settings: ClientSettings) {
  * clients only if the file asks for it, because those clients would reach the cluster's accounts without
  * logging in to the cluster.
  */
-export function clientPort({ gateway, leafnodes, listen, host, port }: ClientSettings): number | undefined {
+export function clientPort(settings: ClientSettings): number | undefined {
+  const { gateway, listen, host, port } = settings;
   if (gateway?.tunnel !== undefined) return undefined;
-  return (
-    listen?.port ??
-    port ??
-    (isSidecar({ gateway, leafnodes }) && host === undefined ? undefined : CLIENT_PORT)
-  );
+  return listen?.port ?? port ?? (isSidecar(settings) && host === undefined ? undefined : CLIENT_PORT);
 }
 
 function buildClientTls({ tls, allow_non_tls }: ClientSettings) {

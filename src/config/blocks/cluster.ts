@@ -32,6 +32,7 @@ import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
+import { allAccounts, isOperatorMode } from "./users.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
 const WRITE_TIME = { min: 1, max: 3_600_000 };
@@ -187,6 +188,7 @@ export function checkCluster(settings: Settings, locations: Locations): void {
         "warning",
       );
   }
+  checkDedicatedAccounts(settings, cluster, locations);
   checkCompression(cluster.compression, [...HERE, "compression"], locations);
   checkListener(cluster, { path: HERE, at: HERE, who: "other servers are accepted" }, locations);
   if (cluster.name === undefined && gateway === undefined && locations.isMissing([...HERE, "name"])) {
@@ -197,6 +199,20 @@ export function checkCluster(settings: Settings, locations: Locations): void {
     "cannot be combined with cluster.port: messages would reach the hub once from every server in this cluster; " +
     "connect the hub's servers by routes or a gateway, or remove cluster.port";
   locations.onKey(["leafnodes", "remotes"], message);
+}
+
+/** This only warns, because the list must be the same on all servers, even if their accounts differ. */
+function checkDedicatedAccounts(
+  settings: Settings,
+  { accounts }: ClusterSettings,
+  locations: Locations,
+): void {
+  if (isOperatorMode(locations)) return;
+  const known = allAccounts(settings);
+  for (const [at, account] of accounts.entries()) {
+    if (known.includes(account)) continue;
+    locations.onValue([...HERE, "accounts", at], `there is no account ${account} on this server`, "warning");
+  }
 }
 
 function checkSameName({ gateway }: Settings, { name }: ClusterSettings, locations: Locations): void {

@@ -42,7 +42,7 @@ const IDENTITIES = {
   ),
   accounts: key(
     ACCOUNTS,
-    "Accounts, which isolate messages from each other (default: the accounts named in leafnodes.remotes).",
+    "Accounts, which isolate messages from each other (default: in a sidecar, those of leafnodes.remotes).",
     {
       ...CHECKS_AGAIN,
       entries: { added: "", removed: "closes the connections of the account" },

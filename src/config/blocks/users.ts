@@ -9,6 +9,7 @@ import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar, type ValueOf } from "../schema/schema.ts";
 import type { Optional, OtherBlocks, SettingsWith } from "./other-blocks.ts";
 import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
+import { isSidecar } from "./sidecar.ts";
 
 function connectionType() {
   const note = { wants: "a connection type", example: "STANDARD", values: CONNECTION_TYPES };
@@ -103,10 +104,17 @@ export function writtenAccounts(settings: OtherBlocks): string[] {
   return Array.isArray(accounts) ? [...accounts] : Object.keys(accounts);
 }
 
-/** Returns the names in `accounts`. Without that key, returns the accounts of the leaf node remotes. */
+/**
+ * Returns the names in `accounts`. A sidecar may leave out that key, because its cluster defines the accounts
+ * and their users. So may a server with a credentials folder, whose files define them. Both then have the
+ * accounts of their leaf node remotes. Any other server must define its accounts, as a nats-server must,
+ * because its own clients could not reach them otherwise.
+ */
 export function declaredAccounts(settings: OtherBlocks): string[] {
-  if (settings.accounts !== undefined) return writtenAccounts(settings);
-  return (settings.leafnodes?.remotes ?? []).flatMap(({ account }) => account ?? []);
+  const remotes = settings.leafnodes?.remotes ?? [];
+  const mayOmit = isSidecar(settings) || remotes.some(({ credentials }) => isCredentialsFolder(credentials));
+  if (settings.accounts !== undefined || !mayOmit) return writtenAccounts(settings);
+  return remotes.flatMap(({ account }) => account ?? []);
 }
 
 /** Returns every account of the file once, $G first. Accounts from a credentials folder are not included. */
