@@ -100,11 +100,8 @@ export const REASONS: Readonly<Record<string, string>> = {
     "The TLS versions, cipher suites and curves of a resolver are fixed.",
   "only a listener has users": "It applies only to incoming connections.",
   "users for WebSocket only (log in as over TCP)": "WebSocket connections use the same logins as TCP ones.",
-  "the ping_interval of all clients applies": "The top-level `ping_interval` applies.",
   "the connection_rate of a listener limits its new connections":
     "It works only in `tls` and `leafnodes.tls`. Elsewhere, use the listener's `connection_rate`.",
   "trace logs neither headers nor payloads": "Traces contain neither headers nor payloads.",
   "the cache of receivers is always on": "The subscription cache is always on.",
-  "CONNECT may have 16KB, or from a client max_control_line if that is more":
-    "A CONNECT line may have 16KB. For clients, a larger `max_control_line` raises this limit.",
 };

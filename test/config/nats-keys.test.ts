@@ -143,8 +143,6 @@ test.each([
     "store_dir: data",
     "jetstream: {store_dir: data, Enabled: false}",
   ],
-  ...["max_connect_line: 65536", 'allowed_algorithms: ["ed25519", "ML-DSA-44"]'],
-  "websocket: {host: h, port: 80, no_tls: true, ping_interval: 5}",
   'leafnodes: {remotes: [{url: "nats://h", jetstream_cluster_migrate: true}]}',
   "gateway: {name: a, host: h, tls: {cert_file: c, key_file: k, connection_rate_limit: 5}}",
 ])("%p is a warning", (text) => {
@@ -153,9 +151,12 @@ test.each([
   expect(imported(text)).toMatchObject({ notes: warning, isUsable: true });
 });
 
-test.each(["logtime_utc: true", "no_fast_producer_stall: true"])("%p is what Isthmus does anyway", (text) => {
-  expect(diagnostics(text)).toEqual([]);
-});
+test.each(['allowed_algorithms: ["ed25519"]', "logtime_utc: true", "no_fast_producer_stall: true"])(
+  "%p is what Isthmus does anyway",
+  (text) => {
+    expect(diagnostics(text)).toEqual([]);
+  },
+);
 
 test.each(["jetstream: {enabled: true}", "jetstream: {store_dir: data}"])("%p is an error", (text) => {
   expect(() => read(text)).toThrow("not supported yet: JetStream");
@@ -182,11 +183,32 @@ test("a second entry for a region cannot remove its rules", () => {
   expect(() => read(twice(", deny: secret"))).toThrow("already listed as gateways[0]; merge the two entries");
 });
 
-test("verify: optional admits clients without a certificate, and warns that it asks for none", () => {
-  const text = "tls: {cert_file: c, key_file: k, verify: optional}";
-  expect(configuration(text).client.tls?.verify).toBe(false);
-  expect(diagnostics(text)).toEqual([expect.stringContaining("warning: without effect: optional")]);
-  expect(imported(text).isUsable).toBe(true);
+test.each([
+  ["max_connect_line", "max_connect_line: 1024"],
+  ["allowed_algorithms", 'allowed_algorithms: ["ML-DSA-44"]'],
+  ["allowed_algorithms", 'allowed_algorithms: ["ed25519", "ML-DSA-44"]'],
+  ["tls.verify", "tls: {cert_file: c, key_file: k, verify: optional}"],
+  [
+    "leafnodes.tls.verify",
+    "leafnodes: {host: h, port: 1, tls: {cert_file: c, key_file: k, verify: optional}}",
+  ],
+  [
+    "websocket.tls.verify",
+    "websocket: {host: h, port: 1, tls: {cert_file: c, key_file: k, verify: optional}}",
+  ],
+  ["default_sentinel", "default_sentinel: eyJ"],
+])("%s changes who may connect, so it is refused, also after an import: %s", (key, text) => {
+  expect(() => read(text)).toThrow(` ${key}: `);
+  expect(imported(text).isUsable).toBe(false);
+});
+
+test("websocket.ping_interval is refused, and an import reports that it drops the key", () => {
+  const text = "websocket: {host: h, port: 80, no_tls: true, ping_interval: 5}";
+  expect(() => read(text)).toThrow("websocket.ping_interval: not supported yet");
+  expect(imported(text)).toMatchObject({
+    notes: [expect.stringContaining("websocket.ping_interval")],
+    isUsable: true,
+  });
 });
 
 test("gateways and leaf nodes can have PINGs of their own", () => {

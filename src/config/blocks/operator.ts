@@ -188,7 +188,9 @@ function resolverLocationOf(resolver: Resolver): {
 function checkUnusedResolverKeys(locations: Locations): void {
   for (const key of RESOLVER_KEYS) {
     if (locations.isGiven([key]) && !isOperatorMode(locations)) {
-      locations.onKey([key], "without effect: there is no operator", "warning");
+      // Without an operator, the clients that default_sentinel should restrict would have no limits at all.
+      const severity = key === "default_sentinel" ? "error" : "warning";
+      locations.onKey([key], "without effect: there is no operator", severity);
     }
   }
 }

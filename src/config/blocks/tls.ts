@@ -87,19 +87,20 @@ export function handshakeFirst() {
 }
 
 /**
- * Parses `verify`. "optional" is treated as false, because both admit peers without a certificate. Only an
- * auth callout could use an optional certificate, and Isthmus has no auth callout.
+ * Parses `verify`. With "optional", a nats-server admits a peer without a certificate, but refuses one with
+ * an invalid certificate. `optional` is the outcome for that word.
  */
-function verifies() {
-  const isOptional = (value: unknown): boolean => String(value).toLowerCase() === "optional";
-  const caution = (value: unknown) =>
-    isOptional(value) ? "without effect: optional counts as false; write true to require certificates" : null;
-  const note = { wants: "true or false", example: "true", caution };
+function verifies(optional: Parsed<boolean>) {
+  const note = { wants: "true or false", example: "true" };
   return scalar(["boolean", "string"], note, (value): Parsed<boolean> => {
     if (typeof value === "boolean") return { value };
-    return isOptional(value) ? { value: false } : { problem: OTHER_KIND };
+    return value.toLowerCase() === "optional" ? optional : { problem: OTHER_KIND };
   });
 }
+
+const OPTIONAL_CERTIFICATES = {
+  problem: "not supported yet: optional client certificates; write true to require them, or false",
+};
 
 /** Bounds of handshake and authentication timeouts, in milliseconds. A longer timeout would only let an
  *  attacker keep unauthenticated connections open. */
@@ -143,7 +144,7 @@ export const GATEWAY_TLS = block(
   {
     ...GATEWAY_TLS_KEYS,
     verify: key(
-      verifies(),
+      verifies({ value: false }),
       "Gateways always verify each other's certificate. false is accepted with a warning.",
       { default: true, withoutEffect: "gateways always verify" },
     ),
@@ -203,9 +204,13 @@ export const CERTIFICATE_KEYS = {
     needs: "cert_file",
   }),
   ca_file: key(text(FILE, "ca.pem"), CA_FILE_HELP),
-  verify: key(verifies(), "Requires a client certificate that was signed by a CA in ca_file.", {
-    default: false,
-  }),
+  verify: key(
+    verifies(OPTIONAL_CERTIFICATES),
+    "Requires a client certificate that was signed by a CA in ca_file.",
+    {
+      default: false,
+    },
+  ),
   verify_and_map: key(
     flag(),
     "Like verify, and selects the user by the certificate's e-mail, DNS name, URI or subject.",

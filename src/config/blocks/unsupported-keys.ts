@@ -40,8 +40,16 @@ export const OTHER_KEYS: UnsupportedKeys = {
       "to compress or write its messages, up to 40 ms after each read",
     true,
   ),
-  max_connect_line: ignored("CONNECT may have 16KB, or from a client max_control_line if that is more", 0),
-  allowed_algorithms: ignored("Isthmus accepts Ed25519 keys and signatures, and no others"),
+  max_connect_line: {
+    what: "a separate limit for CONNECT",
+    advice: "it may have 16KB, or from a client max_control_line if that is more",
+    off: [0],
+  },
+  allowed_algorithms: {
+    what: "a choice of signature algorithms",
+    advice: "Isthmus accepts Ed25519 and no others",
+    off: ["ed25519"],
+  },
   prof_port: PROFILER,
   prof_block_rate: PROFILER,
   ocsp_cache: ignored("Isthmus does not use OCSP", false),

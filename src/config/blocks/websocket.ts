@@ -3,7 +3,7 @@
 import { type Parsed, parseOrigin } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, duration, flag, text } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar, type ValueOf } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, choice, key, list, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkListener, listenAddress, listenerKeys } from "./listener.ts";
 import type { Optional } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
@@ -101,7 +101,10 @@ export const WEBSOCKET = block(
     pass_cookie: COOKIES,
     token_cookie: COOKIES,
     headers: { what: "additional headers in the WebSocket handshake response" },
-    ping_interval: ignored("the ping_interval of all clients applies"),
+    ping_interval: {
+      what: "a separate ping_interval for WebSocket",
+      advice: "set the top-level ping_interval",
+    },
   },
 );
 

@@ -79,6 +79,7 @@ const ACCESS_KEYS: ReadonlySet<string> = new Set([
   ...["verify_and_map", "verify_cert_and_check_known_urls"],
   // With ocsp, a nats-server also refuses routes and gateways whose certificate is revoked.
   ...["account_token_position", "ocsp"],
+  ...["allowed_algorithms", "max_connect_line"],
 ]);
 
 /** Blocks that control access. An unknown key in one of them is assumed to restrict access. */

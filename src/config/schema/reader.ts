@@ -263,7 +263,7 @@ export function reportOtherKey(
   }
   const { what, advice, isIgnored, off = [] } = unsupported;
   const opened = off.length === 0 ? null : entry.value.open(flag(), here);
-  if (opened?.is === "scalar" && off.includes(opened.value)) return false;
+  if (isAmong(opened, off, here)) return false;
   if (isIgnored || isDisabled(opened, here)) {
     locations.at(
       entry.location,
@@ -279,6 +279,13 @@ export function reportOtherKey(
     `not supported yet: ${what}${advice === undefined ? "" : `; ${advice}`}`,
   );
   return true;
+}
+
+/** Reports whether the value is one of `accepted`, or a list of nothing else. */
+function isAmong(opened: OpenedValue | null, accepted: readonly unknown[], path: Path): boolean {
+  if (opened?.is !== "list") return opened?.is === "scalar" && accepted.includes(opened.value);
+  const items = opened.items.map((item, at) => item.open(flag(), [...path, at]));
+  return items.length > 0 && items.every((item) => item?.is === "scalar" && accepted.includes(item.value));
 }
 
 /** Reports whether the value is a block that turns its feature off, as in `jetstream { enabled: false }`. */
