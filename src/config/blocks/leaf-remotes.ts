@@ -368,10 +368,12 @@ export function leafUrlsOf({ url, urls, user, password, token }: LeafRemoteSetti
   return [...(url ?? []), ...(urls ?? [])].map((each) => (each.user === null ? { ...each, ...login } : each));
 }
 
-/** The keys of `leafnodes` that apply to all remotes. */
+/** The keys of `leafnodes` that apply to remotes. */
 interface DialSettings {
   readonly dial_timeout: number;
   readonly reconnect: number;
+  /** It applies to the remotes with `hub: true`, which are leaf nodes of this server. */
+  readonly isolate_leafnode_interest: boolean;
 }
 
 /** Builds the options for one hub connection. Credentials and certificates are still file names here. */
@@ -390,7 +392,7 @@ export function buildRemote(leaf: DialSettings, remote: LeafRemoteSettings, inde
     denyExports: listOf(remote.deny_exports),
     inspect: remote.inspect,
     hub: remote.hub,
-    isolate: remote.isolate_leafnode_interest,
+    isolate: remote.isolate_leafnode_interest || (remote.hub && leaf.isolate_leafnode_interest),
     requestIsolation: remote.request_isolation,
     disabled: remote.disabled,
     noRandomize: remote.no_randomize,

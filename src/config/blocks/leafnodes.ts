@@ -158,7 +158,7 @@ const LISTENER = {
   ),
   isolate_leafnode_interest: key(
     flag(),
-    "Hides the interest and messages of other leaf nodes from each accepted leaf node.",
+    "Hides the interest and messages of other leaf nodes from each leaf node of this hub.",
     { default: false, aliases: ["isolate"], restart: true },
   ),
 };
@@ -215,8 +215,13 @@ const HERE: Path = ["leafnodes"];
 
 /** The keys that apply only to accepted leaf node connections. */
 const LISTENER_KEYS = [
-  ...["host", "advertise", "no_advertise", "authorization", "tls", "compression", "min_version"],
-  "isolate_leafnode_interest",
+  "host",
+  "advertise",
+  "no_advertise",
+  "authorization",
+  "tls",
+  "compression",
+  "min_version",
 ];
 
 export function checkLeaf(settings: Settings, locations: Locations): void {
@@ -261,7 +266,8 @@ function checkListenerOrRemotes(leaf: LeafSettings, locations: Locations): void 
       const message = "without effect: it has neither a port nor remotes";
       locations.onKey(HERE, message, "warning");
     } else {
-      const idle = LISTENER_KEYS.filter(isGiven);
+      const dialsSpokes = leaf.remotes?.some(({ hub }) => hub) === true;
+      const idle = [...LISTENER_KEYS, ...(dialsSpokes ? [] : ["isolate_leafnode_interest"])].filter(isGiven);
       const message = "without effect: leaf nodes are not accepted without a port; write port: 7422";
       for (const key of idle) locations.onKey([...HERE, key], message, "warning");
     }
