@@ -242,3 +242,14 @@ test.each([
   expect(configuration(text)).toMatchObject(built);
   expect(imported(text).isUsable).toBe(true);
 });
+
+const importing = (keys: string): string =>
+  `accounts: {A: {exports: [{stream: a}]}, B: {imports: [{stream: {account: A, subject: a}, ${keys}}]}}`;
+
+test.each([
+  'mappings: {"a.{{account-hash()}}": b}',
+  importing('to: "b.{{account-hash()}}"'),
+  importing('prefix: "{{account-hash-import()}}"'),
+])("a function that nats-server expands is not taken for a literal token in %p", (text) => {
+  expect(() => read(text)).toThrow("not supported yet: the account-hash function");
+});

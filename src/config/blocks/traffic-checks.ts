@@ -4,6 +4,7 @@ import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
+import { ACCOUNT_HASH, HASH_PROBLEM } from "../schema/kinds.ts";
 import {
   destinationsOf,
   type ExportKind,
@@ -88,6 +89,8 @@ function checkImports(
     const path = [...block, "imports", at];
     const { stream, service, prefix, to, share } = written;
     checkStreamOrService(stream, service, path, locations);
+    for (const key of ["prefix", "to"] as const)
+      if (ACCOUNT_HASH.test(written[key] ?? "")) locations.onValue([...path, key], HASH_PROBLEM);
     const kind = stream !== undefined ? "stream" : "service";
     const source = stream ?? service;
     if (source === undefined || (stream !== undefined && service !== undefined)) continue;
@@ -163,6 +166,7 @@ function checkMapping(
   path: Path,
   locations: Locations,
 ): void {
+  if (ACCOUNT_HASH.test(source)) return locations.onKey(path, HASH_PROBLEM);
   if (!isSubject(source)) {
     locations.onKey(path, "not a subject: tokens are separated by dots and have no spaces");
     return;

@@ -156,9 +156,10 @@ const SUBJECT_PROBLEM = 'not a subject: tokens are separated by dots and have no
  * Matches the account-hash template functions, which nats-server 2.15.4 expands. They are refused, because as
  * literal text in a deny list they would deny nothing.
  */
-const ACCOUNT_HASH = /\{\{\s*account-hash/i;
+export const ACCOUNT_HASH = /\{\{\s*account-hash/i;
 
-const HASH_PROBLEM = "not supported yet: the account-hash function; write the hash itself, or * in its place";
+export const HASH_PROBLEM =
+  "not supported yet: the account-hash function; write the hash itself, or * in its place";
 
 const GROUP_PROBLEM = "only subscriptions have queue groups; write the subject alone";
 
