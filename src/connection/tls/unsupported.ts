@@ -51,8 +51,8 @@ export function unsupportedInChain({ cert, ca }: TlsFiles): string | null {
 function unsupportedInAny(certificate: X509Certificate): string | null {
   if (!hasKnownKey(certificate)) return "has an unknown type of key";
   if (hasWeakKey(certificate)) return "has an RSA key of less than 1024 bits";
-  // If a CA has name constraints for IP addresses, BoringSSL refuses every address. It also matches the other
-  // kinds of non-DNS names differently from Go.
+  // BoringSSL matches several kinds of non-DNS names differently from Go. It has supported constraints on IP
+  // addresses only since Bun 1.5, and they have been compared with Go's only for a peer's own CA.
   const subtrees = childrenOf(extensionOf(certificate, "nameConstraints")).flatMap(childrenOf);
   if (subtrees.some((subtree) => childrenOf(subtree)[0]?.tag !== DNS_NAME_TAG))
     return "has name constraints for something other than DNS names, such as IP addresses";

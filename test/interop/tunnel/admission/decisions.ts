@@ -123,10 +123,10 @@ const chains: Row = (_, dir) => {
     curveP521: { ...plain, curve: "P-521" },
     mustStaple: issued("mustStaple", { usage: "tlsfeature=status_request" }),
     permittedName: below("permittedName", "nameConstraints=critical,permitted;DNS:localhost"),
+    permittedAddress: below("permittedAddress", "nameConstraints=permitted;IP:127.0.0.0/255.0.0.0"),
   };
   const stricter = {
     anyPurpose: issued("anyPurpose", { usage: "extendedKeyUsage=anyExtendedKeyUsage" }),
-    permittedAddress: below("permittedAddress", "nameConstraints=permitted;IP:127.0.0.0/255.0.0.0"),
   };
   const refused = {
     sha1: issued("sha1", { digest: "sha1" }),
@@ -137,6 +137,8 @@ const chains: Row = (_, dir) => {
     expired: issued("expired", { days: -1 }),
     unknownCritical: issued("unknownCritical", { usage: "1.2.3.4=critical,DER:0500" }),
     excludedName: below("excludedName", "nameConstraints=critical,excluded;DNS:localhost"),
+    excludedAddress: below("excludedAddress", "nameConstraints=excluded;IP:127.0.0.0/255.0.0.0"),
+    otherAddress: below("otherAddress", "nameConstraints=permitted;IP:192.0.2.0/255.255.255.0"),
     otherPurpose: below("otherPurpose", "extendedKeyUsage=codeSigning"),
   };
   const oneWay = {
