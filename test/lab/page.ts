@@ -215,6 +215,7 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
       .replace(/(?:root@)?([\w.-]+)\.example\.com:\/etc\/\w+/g, (_, machine: string) =>
         this.folderOf(machine),
       )
+      .replaceAll("/var/lib/nats", "store")
       .replaceAll(/\/(?:etc|run)\/(?:isthmus|nats)\//g, "./")
       .replace(written, (_, host: string, port: string) => {
         const isName = !/^\d/.test(host);

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
-import { blocksOf, readPage, Stage, sectionOf, whyNoPages } from "../lab/page.ts";
+import { readPage, Stage, sectionOf, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
@@ -60,16 +60,6 @@ function partsOf(guide: string): string[] {
   return guide.split(/^## (?:For production|2\. Write the files|Check both directions|Accounts)$/m).slice(1);
 }
 
-/** What makes two nats-servers of gateway-box.md a cluster with JetStream. */
-const JETSTREAM_OF_WEST = `server_name: $HOSTNAME
-system_account: SYS
-jetstream { store_dir: store, max_file_store: 100MB }
-cluster {
-  name: west
-  listen: 0.0.0.0:6222
-  routes: ["nats-route://nats-1.west.example.com:6222", "nats-route://nats-2.west.example.com:6222"]
-}`;
-
 const why = whyNoPages();
 describeUnless(why, "every command does what the page says:", () => {
   let stage: Stage;
@@ -78,9 +68,10 @@ describeUnless(why, "every command does what the page says:", () => {
   });
   afterEach(() => stage.close());
 
-  test("a gateway box with clients and an edge server, and a second box", async () => {
+  test("a gateway box with clients, an edge server that uses a stream in the other region, and a second box", async () => {
     const page = readPage("docs/tutorials/gateway-box.md");
     await stage.follow(page);
+    await stage.follow(block("sh run at=gw-1.east", STATUS));
     const file = readFileSync(join(stage.folderOf("gw-1.east"), "appliance.yaml"), "utf8");
     const second = file.replace("advertise: gw-1", "advertise: gw-2");
     await stage.follow(block("yaml file=appliance.yaml at=gw-2.east", second));
@@ -90,27 +81,6 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh start", "nats -s edge-1.example.com:4222 reply edge ''"));
     const ask = "NATS_PASSWORD=shop-secret nats -s gw-2.east.example.com:4222 request";
     await stage.follow(block("sh run", `${ask} edge ''\n${ask} greet ''`));
-  });
-
-  test("a gateway box and the JetStream of a region of nats-servers", async () => {
-    const page = readPage("docs/tutorials/gateway-box.md");
-    await stage.follow(sectionOf(page, "1. Start the box"));
-    const west = blocksOf(sectionOf(page, "2. Connect the other region"))[0]!.text;
-    for (const host of ["nats-1", "nats-2"]) {
-      const conf = west.replace("nats-1", host).replace("SHOP {", "SYS {}, SHOP { jetstream: enabled,");
-      await stage.follow(block(`conf file=nats.conf at=${host}.west`, conf + JETSTREAM_OF_WEST));
-      await stage.follow(block(`sh run at=${host}.west`, "systemctl start nats-server"));
-    }
-    await stage.follow(sectionOf(page, "3. Send a request"));
-    const ask = (host: string) =>
-      `nats -s shop:shop-secret@${host}.example.com:4222 request '$JS.API.INFO' ''`;
-    await stage.follow(`${block("sh run", ask("nats-1.west"))}\nIt prints \`"streams":0\`.\n`);
-    await stage.follow(block("sh run refused", ask("gw-1.east")));
-    const section = sectionOf(page, "JetStream of the other region").replaceAll(" with=jetstream", "");
-    const [keys, commands] = section.split("Restart the box");
-    await stage.stop("gw-1.east");
-    await stage.follow(keys + block("sh start at=gw-1.east", "systemctl start isthmus") + commands);
-    await stage.follow(block("sh run at=gw-1.east", STATUS));
   });
 
   test.each([
