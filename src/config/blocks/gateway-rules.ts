@@ -22,7 +22,7 @@ const DIRECTION = block(LISTS);
 const DIRECTIONS = {
   allow: key(
     subjects(),
-    "Security boundary: only these subjects and their responses cross, in either direction. Tunnels refuse it (default: all).",
+    "Security boundary: only these subjects and their responses cross. Tunnels refuse it (default: all).",
   ),
   deny: key(
     subjects(),
@@ -41,8 +41,7 @@ export const RULES = {
       wants: "accounts by name, each with its rules",
       example: 'EU: {deny: ["internal.>"]}',
     }),
-    "Accounts that may cross, each with its own rules. Through a tunnel, the system account and stored " +
-      "messages cross anyway (default: all accounts).",
+    "Accounts that may cross, each with its own rules. Tunnels pass stored messages anyway (default: all).",
   ),
 };
 
