@@ -8,8 +8,10 @@ import { mayTell, type Topology } from "./topology.ts";
 /** `subject` with weight 1, or `subject queue` with the number of members. */
 export type Interest = Map<string, number>;
 
-/** Services of servers themselves; interest in them is not accepted from leaf nodes. */
-const OWN_AFFAIRS = ["$SYS.", "$JS.API.", "$KV.", "$OBJ."] as const;
+/** Isthmus accepts no interest in these subjects from any leaf node. */
+const OWN_AFFAIRS = ["$SYS.REQ.USER.INFO", "$JS.API.", "$KV.", "$OBJ."] as const;
+/** A sidecar does not advertise this request to its cluster. */
+const ACCOUNT_PING = "$SYS.REQ.ACCOUNT.PING.CONNZ";
 
 export class ExpectedInterest {
   readonly #clients = new Map<string, Interest>();
@@ -51,6 +53,7 @@ export class ExpectedInterest {
       }
     }
     for (const key of this.own(from, account)) add(sum, key, 1);
+    if (this.#isSidecarOf(from, to, account)) sum.delete(ACCOUNT_PING);
     this.#advertised.set(where, sum);
     return sum;
   }
@@ -59,7 +62,18 @@ export class ExpectedInterest {
   held(place: string, from: string, account: string): Interest {
     const advertised = this.advertised(from, place, account);
     if (!this.topology.isIsthmus(place)) return advertised;
-    return new Map([...advertised].filter(([key]) => !OWN_AFFAIRS.some((prefix) => key.startsWith(prefix))));
+    const ignored = [...OWN_AFFAIRS, ...(this.#isSidecarOf(place, from, account) ? ["$SYS."] : [])];
+    return new Map([...advertised].filter(([key]) => !ignored.some((prefix) => key.startsWith(prefix))));
+  }
+
+  /** Whether `place` is an Isthmus server with gateways that has dialed `hub` as its spoke. */
+  #isSidecarOf(place: string, hub: string, account: string): boolean {
+    const { topology } = this;
+    const link = topology.links.find(
+      (each) => each.spoke === place && each.hub === hub && each.accounts.includes(account),
+    );
+    const hasDialed = link !== undefined && link.dialer !== "hub";
+    return hasDialed && topology.isIsthmus(place) && topology.meshed.includes(place);
   }
 
   /** Interest that a place sends to gateways. */

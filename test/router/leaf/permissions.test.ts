@@ -401,17 +401,29 @@ describe("JetStream", () => {
 });
 
 describe("$SYS", () => {
-  test("interest of a leaf node is ignored outside the system account", () => {
+  test("outside the system account, a sidecar ignores its cluster's interest, and a hub only that in USER.INFO", () => {
     const server = new TestServer({ leaf: { remotes: [{}] } });
     const [hub, spoke] = [server.hub("east"), server.spoke("one")];
     const inbound = server.inbound("B");
     inbound.received();
     for (const peer of [hub, spoke]) peer.send("LS+ $SYS.REQ.USER.INFO", "LS+ $SYS.>", "LS+ $SYSTEM.a");
-    expect([hub.session.rows.count, spoke.session.rows.count]).toEqual([1, 1]);
-    expect(inbound.received()).toEqual(["RS+ $G $SYSTEM.a"]);
+    expect([hub.session.rows.count, spoke.session.rows.count]).toEqual([1, 2]);
+    expect(inbound.received()).toEqual(["RS+ $G $SYSTEM.a", "RS+ $G $SYS.>"]);
+    spoke.send("LS- $SYS.>");
     const client = server.client();
     client.send("SUB _INBOX.1 1", "PUB $SYS.REQ.USER.INFO _INBOX.1 0\r\n");
     expect(client.received()[0]).toStartWith("HMSG _INBOX.1 1 ");
+  });
+
+  test("a sidecar does not advertise a spoke's interest in an account's requests to its cluster", () => {
+    const server = new TestServer({ leaf: { remotes: [{}] } });
+    const [hub, one, two] = [server.hub("east"), server.spoke("one"), server.spoke("two")];
+    hub.received();
+    one.send("LS+ $SYS.REQ.ACCOUNT.PING.CONNZ");
+    expect([interest(hub.received()), interest(two.received())]).toEqual([
+      [],
+      ["LS+ $SYS.REQ.ACCOUNT.PING.CONNZ"],
+    ]);
   });
 
   test("interest crosses leaf node and gateway connections in the system account", () => {

@@ -195,7 +195,9 @@ class World {
     if (leaf.peer === null) return;
     const key = queue === "" ? subject : `${subject} ${queue}`;
     leaf.peer.send(queue === "" ? `LS+ ${key}` : `LS+ ${key} ${weight}`);
-    if (isJetStream(subject) || isSystem(subject)) return;
+    // The server has gateways, so it is the sidecar of the hubs that it dials.
+    const isCluster = leaf.peer.session.solicited && !leaf.isSpoke;
+    if (isJetStream(subject) || (isSystem(subject) && isCluster)) return;
     leaf.wants.set(key, queue === "" ? 1 : weight);
   }
 
