@@ -349,6 +349,12 @@ describe("JetStream's replies", () => {
     expect(messages(outbound.received())).toEqual([`RMSG $G _INBOX.d ${ACK}@orders.1 2`]);
   });
 
+  test("get no routing prefix, even if the consumer has just subscribed to its acknowledgements", () => {
+    const { spoke, outbound } = world(["_INBOX.d"]);
+    spoke.send("LS+ $JS.ACK.S.C.*.*.*.*.*", `LMSG _INBOX.d ${ACK}@orders.1 2\r\nok`);
+    expect(messages(outbound.received())).toEqual([`RMSG $G _INBOX.d ${ACK}@orders.1 2`]);
+  });
+
   test("are matched by the subject of the line, not by the one after the @", () => {
     const { spoke, client } = world();
     client.send("SUB orders.1 1");

@@ -2,14 +2,17 @@
 // subscription made in the last two seconds, because that interest may not have reached the remote cluster
 // yet. Source: gateway.md §4.3.
 //
-// Only a hash of each pattern up to its first wildcard is stored. That can cause a false match, but an
-// unneeded prefix does no harm.
+// Only a hash of each pattern up to its first wildcard is stored. That can cause a false match. An unneeded
+// prefix does no harm, except on a consumer's message: a nats-server that passes such a message through a
+// service import no longer recognizes its acknowledgement subject (rewrites.md §9). Those replies therefore
+// never get a prefix. In nats-server they rarely do, because the stored subject makes them too long to match.
 
 import { AgedMap } from "../../../lib/aged-map.ts";
 import { DOT, GREATER, STAR } from "../../../lib/ascii.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { HASH_PRIME, hashStart } from "../../../lib/hash.ts";
 import { RECENT_SUBSCRIPTION_MILLIS, RECENT_SUBSCRIPTIONS_MAX } from "../../../lib/limits.ts";
+import { ackSubjectAt } from "../../../protocol/subject/reserved.ts";
 
 /** The recent subscriptions of all accounts. */
 export class ReplyWindow {
@@ -36,7 +39,7 @@ export class ReplyWindow {
 
   /** @hot Reports whether the reply buf[from, to) needs a prefix. */
   covers(account: number, buf: Uint8Array, from: number, to: number, now: Millis): boolean {
-    if (this.#until <= now) return false;
+    if (this.#until <= now || ackSubjectAt(buf, from, to) >= 0) return false;
     let hash = hashStart(this.seed, account);
     for (let i = from; i < to; i++) {
       if ((i === from || buf[i - 1] === DOT) && this.#isRecent(hash, now)) return true;
