@@ -2,7 +2,7 @@
 // nats-server 2.15.
 
 import { bytesOf } from "../../lib/bytes.ts";
-import { covers, matches } from "../../protocol/subject/match.ts";
+import { collides, covers, matches } from "../../protocol/subject/match.ts";
 import { hasWildcard } from "../../protocol/subject/subject.ts";
 import { type Permission, SubjectFilter, subjectAndQueue } from "./permission.ts";
 
@@ -23,6 +23,8 @@ export class SubscribeFilter {
   readonly plain: SubjectFilter;
   readonly #allow: readonly QueueEntry[];
   readonly #deny: readonly QueueEntry[];
+  /** Whether any subscription so far has overlapped a deny entry. */
+  #hasOverlap = false;
 
   constructor(private readonly permission: Permission) {
     const { allow, deny } = permission;
@@ -47,6 +49,20 @@ export class SubscribeFilter {
   allowsMessage(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
     if (this.isOpen) return true;
     return !this.plain.denies(buf, from, to) && (queue === null || !this.deniesGroup(buf, from, to, queue));
+  }
+
+  /** Call it for each permitted subscription. */
+  subscribed(buf: Uint8Array, from: number, to: number): void {
+    this.#hasOverlap ||= this.permission.deny.some((entry) => {
+      const subject = bytesOf(subjectAndQueue(entry)[0]!);
+      return collides(subject, 0, subject.length, buf, from, to);
+    });
+  }
+
+  /** Reports whether a consumer may deliver a message that was stored on this subject. As in nats-server, the
+   *  deny list applies only once a subscription has overlapped it. Source: rewrites.md §5. */
+  allowsStored(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
+    return !this.#hasOverlap || this.allowsMessage(buf, from, to, queue);
   }
 
   /** Returns the permission as given to the constructor. */

@@ -14,6 +14,7 @@ import { grown } from "../../../lib/grown.ts";
 import { below, type Random } from "../../../lib/random.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { ClientSession } from "../../client/session.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { RouteSession } from "../../route/session.ts";
 import { LeafRequestInfo } from "../imports/leaf-request-info.ts";
@@ -32,6 +33,7 @@ import type {
   TargetSet,
 } from "../receivers/targets.ts";
 import {
+  hasStoredSubject,
   type MessageView,
   type MessageViews,
   newView,
@@ -78,7 +80,7 @@ export class Deliverer {
     let reached = 0;
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
-      if (subscription.session === except) continue;
+      if (subscription.session === except || isStoredSubjectDenied(views, subscription)) continue;
       if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
       this.writer.toClient(frame, forClients, subscription);
       reached++;
@@ -108,9 +110,12 @@ export class Deliverer {
     from: Origin | null,
     now: Millis,
   ): number {
-    for (const { subscription, subject } of clients)
+    let reached = 0;
+    for (const { subscription, subject } of clients) {
+      if (isStoredSubjectDenied(views, subscription)) continue;
       this.writer.toClient(frame, viewForImporter(views, subject), subscription);
-    let reached = clients.length;
+      reached++;
+    }
     for (const { target, subject } of leafs)
       reached += this.toLeafs(frame, viewAs(views.forServers, subject), [target], from, now);
     return reached;
@@ -138,6 +143,7 @@ export class Deliverer {
       const other = at < members.length ? null : imported![at - members.length]!;
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
+      if (isStoredSubjectDenied(views, member)) continue;
       if (other === null) this.#chosen = member.session;
       const view = other === null ? views.forClients : viewForImporter(views, other.subject);
       this.writer.toClient(frame, view, member);
@@ -281,6 +287,15 @@ export class Deliverer {
     }
     return to;
   }
+}
+
+/** @hot Reports whether this is a consumer's message whose stored subject the client may not receive. The
+ *  cached receivers cannot say so, because they depend only on the subject on which the message travels. */
+function isStoredSubjectDenied(views: MessageViews, { session, queue }: Subscription): boolean {
+  if (session.out.isOpen || !hasStoredSubject(views)) return false;
+  const { subjectBuf, subjectFrom, subjectTo } = views.forClients;
+  const name = queue === 0 ? null : session.core.queues.bytes(queue);
+  return !session.out.allowsStored(subjectBuf, subjectFrom, subjectTo, name);
 }
 
 /** @hot Returns true, and counts the message as refused, if its reply or headers name a subject that the leaf

@@ -102,7 +102,12 @@ export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
 
 /** Returns the view for a client that gets the message through a stream import, which names it `subject`. A
  *  consumer's message keeps its stored subject instead. Source: rewrites.md §5. */
-export function viewForImporter({ forServers, forClients }: MessageViews, subject: Uint8Array): MessageView {
-  const hasStoredSubject = forClients.replyTo < forServers.replyTo;
-  return hasStoredSubject ? forClients : viewAs(forClients, subject);
+export function viewForImporter(views: MessageViews, subject: Uint8Array): MessageView {
+  return hasStoredSubject(views) ? views.forClients : viewAs(views.forClients, subject);
+}
+
+/** @hot Reports whether stripReply() has found a consumer's message, and has given clients its stored
+ *  subject. */
+export function hasStoredSubject({ forServers, forClients }: MessageViews): boolean {
+  return forClients.replyTo < forServers.replyTo;
 }
