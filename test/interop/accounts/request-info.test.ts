@@ -151,6 +151,36 @@ describeWith("Nats-Request-Info", ["isthmus", "2.15"], () => {
     expect(await acrossLeaf(hub, spoke, from, to, account)).toEqual(expected);
   });
 
+  test.each(["2.15", "isthmus"] as const)(
+    "of a client of %s names an account as its hub does",
+    async (kind) => {
+      const top = (name: string) => ({ accounts: accountsOf([name, "SYS"]), system_account: "SYS" });
+      await using world = await World.up({
+        clusters: [
+          { name: "hub", kind: "2.15", top: top("A") },
+          { name: "box", kind, top: top("LOCAL") },
+        ],
+        links: [
+          { from: "box", to: "hub", account: "LOCAL", login: "A-user:A-pass", remote: { hub: true } },
+          { from: "box", to: "hub", account: "SYS", login: "SYS-user:SYS-pass", remote: { hub: true } },
+        ],
+      });
+      const client = (place: string) => world.client(place, { account: "SYS" });
+      const [sender, receiver] = [await client("box"), await client("hub")];
+      const received = await collect(receiver, "call");
+      await allReach(sender, receiver);
+      const own = headers();
+      own.set("Nats-Request-Info", '{"acc":"LOCAL"}');
+      // The repetitions give the fast path its chance.
+      for (let count = 1; count <= 10; count++) {
+        sender.publish("call", "", { reply: "inbox", headers: own });
+        await received.has(count);
+      }
+      const names = received.messages.map(({ headers }) => JSON.parse(headers!.get("Nats-Request-Info")).acc);
+      expect(names).toEqual(Array(10).fill("A"));
+    },
+  );
+
   const world = useWorld("each");
 
   test("has the JWT, issuer, name and tags of a user in operator mode", async () => {

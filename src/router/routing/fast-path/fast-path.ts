@@ -227,7 +227,8 @@ export class FastPath {
     this.#scope = this.#scopeFor(from, account);
     this.#now = now;
     this.#metering.begin(this.host.meter, from, account);
-    const binds = from.kind === Kind.Leaf && !from.isSidecarLink;
+    const renamesAccounts = (this.host.leafs?.hubAccounts.size ?? 0) > 0;
+    const binds = renamesAccounts || (from.kind === Kind.Leaf && !from.isSidecarLink);
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax, binds);
     this.#metering.end();
     this.#outputs.release(from.source);

@@ -5,6 +5,7 @@ import type { SessionCore } from "../../../connection/session/core.ts";
 import type { SubscriptionTable } from "../../client/subscriptions.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { LeafHost } from "../../leaf/host.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { ImportTable } from "../imports/import-table.ts";
 import type { Clashes } from "./clashes.ts";
@@ -22,6 +23,10 @@ export interface RoutingHost extends SessionCore {
   /** Outbound gateways, nearest first. */
   readonly outbounds: readonly GatewayOutbound[];
   readonly traffic: ImportTable;
+  /** It is null unless JWTs define the accounts. */
+  readonly operator: object | null;
+  /** It is null if no leaf nodes are configured. */
+  readonly leafs: Pick<LeafHost, "hubAccounts"> | null;
   readonly system: SystemSubscriptions;
   readonly clashes: Clashes;
   readonly world: {
