@@ -368,9 +368,7 @@ function violationOf(
   isInSystemAccount: boolean,
 ): readonly [what: string, subject: string] | null {
   const { buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
-  const isServers =
-    forbiddenSubject(buf, subjectFrom, subjectTo) ||
-    (!isInSystemAccount && isRaftSubject(buf, subjectFrom, subjectTo));
+  const isServers = isReservedForServers(buf, subjectFrom, subjectTo, isInSystemAccount);
   if (isServers || !mayPublish(from, buf, subjectFrom, subjectTo)) {
     // Allocates only for a refusal.
     return ["Publish to", textOf(buf, subjectFrom, subjectTo)];
@@ -379,20 +377,37 @@ function violationOf(
     // Allocates only for a refusal.
     return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
   }
-  return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
+  if (frame.headerBytes <= 0 || !frame.subjectHeaders().isTraced) return null;
+  return traceViolationOf(from, frame, isInSystemAccount);
+}
+
+/** @hot */
+function isReservedForServers(
+  buf: Uint8Array,
+  from: number,
+  to: number,
+  isInSystemAccount: boolean,
+): boolean {
+  return forbiddenSubject(buf, from, to) || (!isInSystemAccount && isRaftSubject(buf, from, to));
 }
 
 /** A client needs permission to publish to each trace destination in the headers. As in nats-server, it needs
  *  no permission for the subjects in the headers of a message schedule. */
-function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, string] | null {
-  const { count, bounds, traceBits, isTraced, isOverLimit } = frame.subjectHeaders();
+function traceViolationOf(
+  from: ClientSession,
+  frame: Frame,
+  isInSystemAccount: boolean,
+): readonly [string, string] | null {
+  const { count, bounds, traceBits, isOverLimit } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {
+    if ((traceBits & (1 << i)) === 0) continue;
     const [start, end] = [bounds[2 * i]!, bounds[2 * i + 1]!];
+    const isDenied = !from.in.isOpen && !allowsDestination(from.in, frame.buf, start, end);
     // An invalid value may contain a line end, which must not get into the -ERR.
-    if (traceBits & (1 << i) && !allowsDestination(from.in, frame.buf, start, end))
+    if (isDenied || isReservedForServers(frame.buf, start, end, isInSystemAccount))
       return ["Publish to", textOf(frame.buf, start, end).replaceAll(/\p{Cc}/gu, " ")];
   }
-  if (!isTraced || !isOverLimit) return null;
+  if (from.in.isOpen || !isOverLimit) return null;
   return [
     "Publish with too many or too long trace headers to",
     textOf(frame.buf, frame.subjectFrom, frame.subjectTo),

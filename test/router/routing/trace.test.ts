@@ -149,7 +149,7 @@ describe("a message that is traced and delivered", () => {
 });
 
 describe("trace events", () => {
-  test.each(["a.*", "a b", "", "_GR_.aaaaaa.bbbbbb.x", "$GR.1234.x", "a..b", "trace disabled"])(
+  test.each(["a.*", "a b", "", "a..b", "trace disabled"])(
     "are not sent to the invalid destination %p, and the message is delivered",
     (destination) => {
       const isthmus = new TestServer();
@@ -160,6 +160,19 @@ describe("trace events", () => {
       const heard = other.received();
       expect(heard.filter((line) => line.startsWith("HMSG foo"))).toHaveLength(1);
       expect(heard.filter((line) => line.startsWith("MSG"))).toEqual([]);
+    },
+  );
+
+  test.each(["_GR_.aaaaaa.bbbbbb.x", "$GR.1234.x", "$NRG.x"])(
+    "to the reserved subject %p are a permissions violation, and the message is not delivered",
+    (destination) => {
+      const isthmus = new TestServer();
+      speaking(isthmus);
+      const [client, other] = [isthmus.client(A), isthmus.client(A)];
+      other.send("SUB > 1");
+      client.send(message("HPUB foo", { "Nats-Trace-Dest": destination }));
+      expect(client.received()).toEqual([`-ERR 'Permissions Violation for Publish to "${destination}"'`]);
+      expect(other.received()).toEqual([]);
     },
   );
 
