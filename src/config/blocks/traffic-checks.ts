@@ -2,9 +2,10 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
+import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { ACCOUNT_HASH, HASH_PROBLEM } from "../schema/kinds.ts";
+import { HASH_PROBLEM } from "../schema/kinds.ts";
 import {
   destinationsOf,
   type ExportKind,

@@ -20,7 +20,7 @@ import { listenAddress } from "./listener.ts";
 import type { Optional, SettingsWith } from "./other-blocks.ts";
 import { GLOBAL_ACCOUNT, knownAccounts } from "./users.ts";
 
-const TRACE = { what: "message tracing", off: OFF };
+const TRACE = { what: "tracing a message into another account", off: OFF };
 
 const PERCENT = 100;
 

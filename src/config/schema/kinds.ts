@@ -1,6 +1,7 @@
 // Defines the kinds of values that several blocks use, each with its parser and its error messages.
 
 import { bytesOf } from "../../lib/bytes.ts";
+import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import {
   type AdvertisedAddress,
@@ -151,12 +152,6 @@ export function subjectOrGroup() {
 }
 
 const SUBJECT_PROBLEM = 'not a subject: tokens are separated by dots and have no spaces; write "orders.>"';
-
-/**
- * Matches the account-hash template functions, which nats-server 2.15.4 expands. They are refused, because as
- * literal text in a deny list they would deny nothing.
- */
-export const ACCOUNT_HASH = /\{\{\s*account-hash/i;
 
 export const HASH_PROBLEM =
   "not supported yet: the account-hash function; write the hash itself, or * in its place";

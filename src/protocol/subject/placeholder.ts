@@ -178,3 +178,7 @@ function splitAt(token: string, delimiter: string): string {
   }
   return out;
 }
+
+/** Matches the account-hash template functions, which nats-server 2.15.4 expands. Isthmus refuses them,
+ *  because as literal text in a deny list they would deny nothing. */
+export const ACCOUNT_HASH = /\{\{\s*account-hash/i;

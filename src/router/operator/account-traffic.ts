@@ -6,9 +6,11 @@ import { activation } from "../../access/jwt/activation.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { covers } from "../../protocol/subject/match.ts";
+import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
 import {
   type ImportOptions,
+  type MappingOptions,
   type ResponseType,
   type ServiceImportOptions,
   type StreamImportOptions,
@@ -19,11 +21,13 @@ const NANOS_PER_MILLI = 1_000_000;
 
 const RESPONSES: Readonly<Record<string, ResponseType>> = { Stream: "stream", Chunked: "chunked" };
 
+const NO_ACCOUNT_HASH = "the account-hash functions are not supported";
+
 export interface AccountTraffic {
   readonly options: ImportOptions;
   /** Earliest expiry of an import, in seconds since 1970; 0: none expires. */
   readonly until: number;
-  /** Reasons why imports were left out, for the log. */
+  /** Names what was left out, and says why, for the log. */
   readonly refused: readonly string[];
 }
 
@@ -37,7 +41,7 @@ export function trafficOf(
 ): AccountTraffic {
   const streams: StreamImportOptions[] = [];
   const services: ServiceImportOptions[] = [];
-  const refused: string[] = [];
+  const refused = ignoredIn(claims);
   let until = 0;
   for (const each of claims.imports) {
     const exporter = claimsOf(each.account);
@@ -50,19 +54,43 @@ export function trafficOf(
     if (each.kind === "stream") streams.push(streamOf(each));
     else services.push(serviceOf(each, found.exported));
   }
-  const mappings = [...claims.mappings].map(([source, destinations]) => ({
-    source,
-    destinations: destinations.map(({ subject, weight, cluster }) => ({
+  const mappings: MappingOptions[] = [];
+  for (const [source, weighted] of claims.mappings) {
+    if (usesAccountHash(source, ...weighted.map(({ subject }) => subject))) {
+      refused.push(`mapping of ${JSON.stringify(source)}: ${NO_ACCOUNT_HASH}`);
+      continue;
+    }
+    const destinations = weighted.map(({ subject, weight, cluster }) => ({
       destination: subject,
       weight,
       cluster: cluster === "" ? null : cluster,
-    })),
-  }));
+    }));
+    mappings.push({ source, destinations });
+  }
   const { subject: account, limits } = claims;
   const { memoryStorage, diskStorage } = limits.jetStream;
   const isEnabled = limits.tiers.size > 0 || memoryStorage !== 0 || diskStorage !== 0;
   const options = withJetStream({ account, streams, services, mappings }, { ...server, isEnabled });
   return { options, until, refused };
+}
+
+/** Names the settings in the JWT that have no effect on this server. The JWT is still accepted, because the
+ *  same JWT serves every nats-server of the operator. */
+function ignoredIn({ exports, imports, trace }: AccountClaims): string[] {
+  const ignored: string[] = [];
+  for (const { subject, latency } of exports) {
+    const where = `export of ${JSON.stringify(subject)}`;
+    if (usesAccountHash(subject)) ignored.push(`${where}: ${NO_ACCOUNT_HASH}`);
+    if (latency !== null) ignored.push(`${where}: service_latency is not supported, so no samples are sent`);
+  }
+  if ([...exports, ...imports].some(({ allowTrace }) => allowTrace))
+    ignored.push("allow_trace is not supported, so a message trace ends at an import");
+  if (trace !== null) ignored.push("trace is not supported, so a traceparent header starts no trace");
+  return ignored;
+}
+
+function usesAccountHash(...subjects: readonly string[]): boolean {
+  return subjects.some((subject) => ACCOUNT_HASH.test(subject));
 }
 
 interface Grant {
@@ -78,6 +106,7 @@ function grantOf(
   exporter: AccountClaims,
   nowSeconds: number,
 ): Grant | string {
+  if (usesAccountHash(claim.subject, claim.localSubject, claim.to)) return NO_ACCOUNT_HASH;
   const wanted = exportedSubject(claim);
   const named = exporter.exports.filter(
     ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject),

@@ -540,6 +540,26 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(two.received()).toEqual([]);
   });
 
+  test("and other settings that are not supported are named in the log", async () => {
+    const [shop] = await accountAndUser({ exports: [{ name: "s", subject: "orders.>", type: "stream" }] });
+    const latency = { sampling: 100, results: "samples" };
+    const [buyer, eve] = await accountAndUser({
+      imports: [importOf(shop, { subject: "orders.{{account-hash()}}", type: "stream" })],
+      exports: [{ name: "q", subject: "q", type: "service", service_latency: latency, allow_trace: true }],
+      mappings: { mapped: [{ subject: "to.{{account-hash()}}" }] },
+      trace: { dest: "traces" },
+    });
+    const server = serverOf([buyer, shop]);
+    const client = comes(server, eve);
+    for (const named of ["import of", "mapping of"])
+      expect(server.logged(named, "account-hash functions are not supported")).not.toEqual([]);
+    for (const named of ["service_latency", "allow_trace", ": trace"])
+      expect(server.logged(`${named} is not supported`)).not.toEqual([]);
+    client.received();
+    client.send("SUB > 1", "PUB mapped 1", "a");
+    expect(client.received()).toEqual(["MSG mapped 1 1", "a"]);
+  });
+
   test("have no effect without an export, or after it is removed", async () => {
     const exports = [{ name: "s", subject: "orders.>", type: "stream" }];
     const [shop, seller] = await accountAndUser({ exports });
