@@ -11,6 +11,18 @@ const NO_BREAK_SPACE = 0xa0;
 const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
 
+/** The fields of a Frame that locate its header block. */
+interface HeaderRange {
+  readonly buf: Uint8Array;
+  readonly payloadFrom: number;
+  readonly headerBytes: number;
+}
+
+/** Returns a view of the message's header block, which is empty if it has none. */
+export function headerBlockOf({ buf, payloadFrom, headerBytes }: HeaderRange): Uint8Array {
+  return buf.subarray(payloadFrom, payloadFrom + Math.max(0, headerBytes));
+}
+
 /** Returns the lines of buf[from, to) as Latin-1, starting with the version line and omitting blank lines.
  *  The caller must limit the size. */
 export function headerLines(buf: Uint8Array, from: number, to: number): string[] {

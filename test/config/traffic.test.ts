@@ -39,6 +39,7 @@ describe("resulting options", () => {
           {
             account: "A",
             subject: "q.*",
+            exported: "q.*",
             to: "ask.*",
             response: "stream",
             thresholdMillis: 5_000,
@@ -47,6 +48,7 @@ describe("resulting options", () => {
           {
             account: "A",
             subject: "q.one",
+            exported: "q.*",
             to: "q.one",
             response: "stream",
             thresholdMillis: 5_000,

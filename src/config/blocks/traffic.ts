@@ -245,12 +245,14 @@ function serviceOf(
   if (written.service === undefined) return [];
   const { account = "", subject = "" } = written.service;
   const found = exportFor(exportsOf.get(account) ?? [], "service", subject, importer);
-  const { response_type = "single", threshold = THRESHOLD_MILLIS } = typeof found === "string" ? {} : found;
+  const granted: Partial<ExportSettings> = typeof found === "string" ? {} : found;
+  const { service: exported = subject, response_type = "single", threshold = THRESHOLD_MILLIS } = granted;
   const { share = false } = written;
   return [
     {
       account,
       subject,
+      exported,
       to: localSubjectOf(written),
       response: response_type,
       thresholdMillis: threshold,

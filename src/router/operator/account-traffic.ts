@@ -144,6 +144,7 @@ function serviceOf(claim: ImportClaim, exported: ExportClaim): ServiceImportOpti
   return {
     account,
     subject: exportedSubject(claim),
+    exported: exported.subject,
     to: localSubject === "" ? subject : localSubject,
     response: RESPONSES[responseType] ?? "single",
     thresholdMillis: threshold > 0 ? Math.ceil(threshold / NANOS_PER_MILLI) : THRESHOLD_MILLIS,

@@ -6,17 +6,21 @@ import { Kind, Source } from "../../connection/session/kind.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
-import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
+import { CHAINED_IMPORTS_MAX, IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { Frame } from "../../protocol/frame.ts";
+import { headerBlockOf, withHeader } from "../../protocol/headers.ts";
 import { afterPrefixes, isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import { newViews, viewsOf } from "./delivery/message-view.ts";
 import { type Rewritten, rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
+import type { ServiceImport } from "./imports/imports.ts";
 import { isJetStreamCallOnBehalf } from "./imports/on-behalf.ts";
 import {
   type ImportedRequest,
   type Requester,
+  type RequestInfo,
   requestInfoFor,
   withRequestInfo,
 } from "./imports/request-info.ts";
@@ -26,9 +30,10 @@ import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
 import type { ImportTargets, Sender, ServiceRoute } from "./receivers/targets.ts";
+import { DESTINATION } from "./trace/trace.ts";
 
 export interface ImportCounts {
-  /** The number of messages dropped because they passed through too many accounts, or through one import
+  /** The number of messages dropped because they passed through too many imports, or reached one export
    *  twice. */
   looped: number;
 }
@@ -45,6 +50,8 @@ export class ImportRouter {
   readonly counts: ImportCounts = { looped: 0 };
   /** The passages of the current message, outermost first. It is empty for a message as it has arrived. */
   readonly #passages: Passage[] = [];
+  /** How often the copies of the current message have passed a second or later import. */
+  #chainedCount = 0;
   /** One frame for each passage, because the frames of the outer passages are still in use. */
   readonly #frames: Frame[] = [];
   /** The frame that holds the payload of a message that this server itself sends. */
@@ -70,6 +77,7 @@ export class ImportRouter {
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
     const passage = this.#passages.at(-1);
+    if (passage === undefined) this.#chainedCount = 0;
     let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;
     // A request from a gateway or route has already passed the imports of the server where it was published.
     if ((from?.kind === Kind.Client || from?.kind === Kind.Leaf) && typeof passage !== "string") {
@@ -112,8 +120,7 @@ export class ImportRouter {
     previous: ImportedRequest | null,
     now: Millis,
   ): number {
-    const isLoop = this.#passages.some((each) => typeof each !== "string" && each.service === service);
-    if (isLoop || this.#passages.length >= IMPORT_DEPTH_MAX) {
+    if (previous !== null && this.#endsChain(service)) {
       this.counts.looped++;
       return 0;
     }
@@ -123,20 +130,37 @@ export class ImportRouter {
     const first = previous?.first ?? frame;
     if (subject === null || isJetStreamCallOnBehalf(subject, this.host.frame, first, from)) return 0;
     const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);
-    return this.#cross(frame, service, subject, { service, info, first }, from, now);
+    const path = { exporter: service.exporter, importer: service.importer, service };
+    return this.#cross(frame, path, subject, { service, info, first }, from, now);
+  }
+
+  /** Reports whether a request that has already been imported must not pass this further import. */
+  #endsChain({ exportKey }: ServiceImport): boolean {
+    const passages = this.#passages;
+    if (passages.some((each) => typeof each !== "string" && each.service.exportKey === exportKey))
+      return true;
+    return passages.length >= IMPORT_DEPTH_MAX || ++this.#chainedCount > CHAINED_IMPORTS_MAX;
   }
 
   /** Passes a response to the account that sent the request. */
   #respond(frame: Frame, subjectFrom: number, from: Sender | null, now: Millis): number {
     const pending = this.answers.find(frame.account, frame.buf, subjectFrom, frame.subjectTo, now);
     if (pending === undefined || this.#passages.length >= IMPORT_DEPTH_MAX) return 0;
+    if (this.#isRevoked(pending.service)) return 0;
     // A response may have a reply of its own, and messages to that reply go the opposite way.
     const back = { ...pending, exporter: pending.importer, importer: pending.exporter };
     const key = frame.buf.slice(subjectFrom, frame.subjectTo);
     const reached = this.#cross(frame, back, pending.reply, "response", from, now);
-    if (pending.response === "single" || frame.size === 0 || reached === 0) this.answers.close(key);
+    if (pending.service.response === "single" || frame.size === 0 || reached === 0) this.answers.close(key);
     else this.answers.refresh(key, now);
     return reached;
+  }
+
+  /** Reports whether a JWT has withdrawn the import since the request was sent. As in nats-server, a reload
+   *  of configured accounts lets pending requests finish. */
+  #isRevoked(service: ServiceImport): boolean {
+    const { operator, traffic } = this.host;
+    return operator !== null && !this.host.isSystem(service.exporter) && !traffic.hasService(service);
   }
 
   /** Delivers the message on `subject` in the account `path.exporter`. Its reply is replaced by a subject
@@ -157,7 +181,7 @@ export class ImportRouter {
     const reply = isKept
       ? buf.subarray(start, replyTo)
       : this.answers.open(path, buf.slice(replyFrom, replyTo), now);
-    const header = passage === "response" ? null : withRequestInfo(frame, passage.info);
+    const header = headerAcross(frame, passage === "response" ? null : passage.info);
     const crossed = this.#rewrite(frame, { account: path.exporter, subject, reply, header });
     const reached = this.#deliver(crossed, passage, from, now);
     if (reached === 0 && !isKept) this.answers.close(reply);
@@ -192,6 +216,17 @@ export class ImportRouter {
     this.#frames[depth] ??= new Frame();
     return rewrite(this.#frames[depth], from, changed, this.host.seed);
   }
+}
+
+/** Returns the header block for another account, or null if it stays unchanged. Any trace destination is
+ *  disabled, even one that we consider invalid, because the next server would publish to it in that
+ *  account. */
+function headerAcross(frame: Frame, info: RequestInfo | null): Uint8Array | null {
+  const isTraced = frame.headerBytes > 0 && frame.subjectHeaders().isTraced;
+  if (!isTraced) return info && withRequestInfo(headerBlockOf(frame), info);
+  const own = headerBlockOf(frame);
+  const untraced = withHeader(own, 0, own.length, DESTINATION, TRACE_DISABLED);
+  return info === null ? untraced : withRequestInfo(untraced, info);
 }
 
 /** Calls each handler with a copy of the message, because a handler may respond after the input buffer has

@@ -7,6 +7,7 @@ import { describeKind, type JsonObject } from "../../lab/member.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
+import { collect } from "../../lab/traffic/messages.ts";
 import { DEADLINE_MILLIS, rejectionOf, until, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -39,6 +40,32 @@ for (const kind of ["2.15", "isthmus"] as const) {
       await stays.flush();
       await server.reload((config) => ({ ...config, ...operator.config() }));
       await login(operator, removed);
+    });
+
+    test("stops a streamed response when the exporter's JWT withdraws the export", async () => {
+      const operator = await Operator.create(world.dir);
+      const feed = { name: "feed", subject: "feed", type: "service" };
+      const exports = [{ ...feed, response_type: "Stream" }];
+      const exporter = await operator.renew(await operator.account("B"), { exports });
+      const imports = [{ ...feed, account: exporter.id }];
+      const importer = await operator.renew(await operator.account("A"), { imports });
+      const server = await world.run("server", kind, operator.config());
+      const [service, caller] = [await login(operator, exporter), await login(operator, importer)];
+      const [requests, responses] = [await collect(service, "feed"), await collect(caller, "inbox")];
+      caller.publish("feed", "", { reply: "inbox" });
+      await requests.has(1);
+      const respond = async (body: string) => {
+        requests.messages[0]!.respond(body);
+        await service.flush();
+        await caller.flush();
+      };
+      await respond("first");
+      await server.reload((config) => config);
+      await respond("after a reload");
+      await operator.renew(exporter, {});
+      await server.reload((config) => ({ ...config, ...operator.config() }));
+      await respond("after the withdrawal");
+      expect(responses.texts).toEqual(["first", "after a reload"]);
     });
 
     test("refuses new logins once the operator has expired, and keeps the connected users", async () => {

@@ -66,6 +66,8 @@ export class ServiceImport {
   readonly response: ResponseType;
   readonly thresholdMillis: Millis;
   readonly share: boolean;
+  /** Identifies the export among those of all accounts. */
+  readonly exportKey: string;
   /** The subject pattern in the importing account. */
   readonly local: Uint8Array;
   readonly #subject: Uint8Array;
@@ -74,8 +76,9 @@ export class ServiceImport {
   constructor(
     readonly importer: number,
     readonly exporter: number,
-    { subject, to, response, thresholdMillis, share }: ServiceImportOptions,
+    { subject, exported = subject, to, response, thresholdMillis, share }: ServiceImportOptions,
   ) {
+    this.exportKey = `${exporter} ${exported}`;
     this.response = response;
     this.thresholdMillis = thresholdMillis;
     this.share = share;

@@ -4,6 +4,7 @@
 // §4.
 
 import { Frame } from "../../../protocol/frame.ts";
+import { headerBlockOf } from "../../../protocol/headers.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import { type MessageView, newView, viewOf } from "../delivery/message-view.ts";
 import { rewrite } from "../delivery/rewrite.ts";
@@ -56,7 +57,7 @@ export class LeafRequestInfo {
       account: frame.account,
       subject: view.subjectBuf.subarray(view.subjectFrom, view.subjectTo),
       reply: frame.buf.subarray(view.replyFrom, view.replyTo),
-      header: withRequestInfo(frame, { ...kept, acc }),
+      header: withRequestInfo(headerBlockOf(frame), { ...kept, acc }),
     };
     return rewrite(this.#copy, frame, changed, session.core.seed);
   }
@@ -77,8 +78,9 @@ function hasReplyAndHeaders({ replyFrom, replyTo, headerBytes }: Frame): boolean
 
 /** Returns the header's fields with their names in lower case, or null if there is no header with a JSON
  *  object. */
-function fieldsOf({ buf, payloadFrom, headerBytes }: Frame): Fields | null {
-  const text = requestInfo(buf.subarray(payloadFrom, payloadFrom + headerBytes));
+function fieldsOf(frame: Frame): Fields | null {
+  const text = requestInfo(headerBlockOf(frame));
+  if (text === "null") return [];
   if (text === undefined || !text.startsWith("{")) return null;
   try {
     return Object.entries(JSON.parse(text)).map(([name, value]) => [name.toLowerCase(), value]);

@@ -11,6 +11,9 @@ import type { Requester } from "./request-info.ts";
 /** The subjects on which a message makes JetStream act. */
 const ACTS = /^\$JS\.(?:(?:API|ACK|FC|SNAPSHOT|EVENT)|[^.]+\.API)(?:\.|$)/;
 
+/** A message's subject and reply. */
+export type Addresses = Pick<Frame, "buf" | "subjectFrom" | "subjectTo" | "replyFrom" | "replyTo">;
+
 /**
  * Reports whether a message must be dropped instead of being passed to `subject` in an exporting account.
  * `published` is the message as `from` sent it, and `mapped` is the same message after its own account's
@@ -18,8 +21,8 @@ const ACTS = /^\$JS\.(?:(?:API|ACK|FC|SNAPSHOT|EVENT)|[^.]+\.API)(?:\.|$)/;
  */
 export function isJetStreamCallOnBehalf(
   subject: Uint8Array,
-  published: Frame,
-  mapped: Frame,
+  published: Addresses,
+  mapped: Addresses,
   from: Requester,
 ): boolean {
   if (!makesJetStreamAct(subject, 0, subject.length)) return false;

@@ -20,6 +20,8 @@ export type ResponseType = "single" | "stream" | "chunked";
 export interface ServiceImportOptions {
   readonly account: string;
   readonly subject: string;
+  /** The subject of the export that allows this import, if it is wider than `subject`. */
+  readonly exported?: string;
   /** The subject in the importing account, written as in StreamImportOptions. */
   readonly to: string;
   readonly response: ResponseType;

@@ -7,7 +7,7 @@ import { Kind } from "../../../connection/session/kind.ts";
 import { bytesOf, startsWith, textOf } from "../../../lib/bytes.ts";
 import { nanosOf, timeText } from "../../../lib/go-time.ts";
 import type { Frame } from "../../../protocol/frame.ts";
-import { headerValue, withHeader } from "../../../protocol/headers.ts";
+import { headerBlockOf, headerValue, withHeader } from "../../../protocol/headers.ts";
 import { isJetStreamAck } from "../../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
@@ -79,10 +79,9 @@ export function requestInfoFor(step: ImportStep, host: Host): RequestInfo {
   return !isShared && (service.share || host.isSystem(service.exporter)) ? located(info, from, host) : info;
 }
 
-/** Returns the frame's header block with `info` in place of any earlier `Nats-Request-Info`. */
-export function withRequestInfo({ buf, payloadFrom, headerBytes }: Frame, info: object): Uint8Array {
-  const end = payloadFrom + Math.max(0, headerBytes);
-  return withHeader(buf, payloadFrom, end, REQUEST_INFO, JSON.stringify(info));
+/** Returns a copy of the header block with `info` in place of any earlier `Nats-Request-Info`. */
+export function withRequestInfo(headers: Uint8Array, info: object): Uint8Array {
+  return withHeader(headers, 0, headers.length, REQUEST_INFO, JSON.stringify(info));
 }
 
 /** Returns the header's value, or undefined if it is absent. */
@@ -133,7 +132,7 @@ function replyToReport({ frame, from, subject }: ImportStep): string | undefined
   const isPull = isJetStreamAck(subject, 0, subject.length)
     ? startsWith(buf, bodyFrom, payloadFrom + size, ACK_NEXT)
     : startsWith(subject, 0, subject.length, PULL_REQUEST);
-  if (!isPull || (from.kind === Kind.Leaf && requestInfo(buf.subarray(payloadFrom, bodyFrom)))) return;
+  if (!isPull || (from.kind === Kind.Leaf && requestInfo(headerBlockOf(frame)))) return;
   return some(textOf(buf, replyFrom, replyTo));
 }
 

@@ -1,0 +1,78 @@
+// What must not pass from one account to another through a service import. Every test also runs with a
+// nats-server, which proves the expected values. Source: rewrites.md §2.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { headers, type NatsConnection } from "@nats-io/transport-node";
+import { describeKind, type JsonObject } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
+import { collect } from "../../lab/traffic/messages.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const { A, B } = accountsOf(["A", "B"]) as Readonly<Record<string, JsonObject>>;
+
+const CALL = {
+  A: { ...A, imports: [{ service: { account: "B", subject: "call" } }] },
+  B: { ...B, exports: [{ service: "call" }] },
+};
+
+function tracedTo(destination: string) {
+  const traced = headers();
+  traced.set("Nats-Trace-Dest", destination);
+  return traced;
+}
+
+for (const kind of ["2.15", "isthmus"] as const) {
+  describeWith(`a service import on ${describeKind(kind)}`, [kind], () => {
+    const world = useWorld("each");
+
+    async function clientsOf(accounts: JsonObject): Promise<[NatsConnection, NatsConnection]> {
+      await world.run("box", kind, { accounts });
+      return [await world.client("box", { account: "A" }), await world.client("box", { account: "B" })];
+    }
+
+    test.each(["_GR_.aaaaaa.bbbbbb.victim", "$NRG.AE.group"])(
+      "gets no request that is traced to %s",
+      async (destination) => {
+        const [a, b] = await clientsOf(CALL);
+        const requests = await collect(b, "call");
+        a.publish("call", "traced", { headers: tracedTo(destination) });
+        a.publish("call", "plain");
+        await requests.has(1);
+        expect(requests.texts).toEqual(["plain"]);
+      },
+    );
+
+    test("disables a trace in a request and in its response", async () => {
+      const [a, b] = await clientsOf(CALL);
+      const [requests, responses] = [await collect(b, "call"), await collect(a, "inbox")];
+      a.publish("call", "", { reply: "inbox", headers: tracedTo("victim") });
+      await requests.has(1);
+      requests.messages[0]!.respond("", { headers: tracedTo("victim") });
+      await responses.has(1);
+      for (const { messages } of [requests, responses])
+        expect(messages[0]!.headers!.values("Nats-Trace-Dest")).toEqual(["trace disabled"]);
+    });
+
+    test("passes a request to each export only once, even if a mapping closes a cycle", async () => {
+      const account = (own: JsonObject | undefined, other: string) => ({
+        ...own,
+        exports: [{ service: "in.>" }],
+        mappings: { "in.>": "out.>" },
+        imports: ["x.y", "*.y", "x.*"].map((tail) => ({
+          service: { account: other, subject: `in.${tail}` },
+          to: `out.${tail}`,
+        })),
+      });
+      const [a, b] = await clientsOf({ A: account(A, "B"), B: account(B, "A") });
+      const copies = await collect(b, "out.>");
+      a.publish("out.x.y");
+      await a.flush();
+      await b.flush();
+      expect(copies.messages).toHaveLength(3);
+    });
+  });
+}
