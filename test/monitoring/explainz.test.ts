@@ -9,6 +9,7 @@ import type { Explainz } from "../../src/monitoring/api/shapes/explainz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
 import { inUrl } from "../../src/monitoring/query/options.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
+import { service, traffic } from "../support/traffic.ts";
 import { dialing, MonitoredInstance, OPTIONS } from "./support.ts";
 
 let instance: MonitoredInstance;
@@ -278,5 +279,24 @@ describe("between accounts", () => {
     expect(ask("subject=news.eu")).toMatchObject({
       imported_clients: [{ account: "SHOP", subject: "g.news.eu", cid: sam.id, sid: "3" }],
     });
+  });
+
+  test("says where a cycle of imports ends", () => {
+    const services = (account: string) => ({ services: [service(account, "x", "x")] });
+    instance = new MonitoredInstance({
+      ...OPTIONS,
+      traffic: [traffic("$G", services("SHOP")), traffic("SHOP", services("$G"))],
+    });
+    const ended = { account: "SHOP", ends: "the request has already reached this export" };
+    expect(ask("subject=x")).toMatchObject({ services: [{ services: [{ services: [ended] }] }] });
+  });
+
+  test("says that a leaf node's message without a reply does not reach an imported JetStream API", () => {
+    const services = [service("SHOP", "$JS.shop.API.>", "alias.>")];
+    instance = new MonitoredInstance({ ...OPTIONS, traffic: [traffic("$G", { services })] });
+    instance.spoke("EDGE", "ann");
+    const ends = (query: string) => ask(`subject=alias.INFO&${query}`).services![0]!.ends;
+    expect(ends("from=leaf")).toStartWith("a leaf node can call JetStream");
+    expect([ends("from=leaf&reply=inbox"), ends("from=client")]).toEqual([undefined, undefined]);
   });
 });

@@ -9,6 +9,8 @@ import { isPublishable } from "../../protocol/subject/subject.ts";
 import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
 import type { Subscription } from "../../router/client/subscriptions.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
+import type { ServiceImport } from "../../router/routing/imports/imports.ts";
+import { type Addresses, isJetStreamCallOnBehalf } from "../../router/routing/imports/on-behalf.ts";
 import {
   isMemberSkipped,
   isSkipped,
@@ -116,7 +118,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const message = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };
   const tagged = taggingRegions(core, account, message.reply, FROM[from]);
   const sender = from === "leaf" ? senderOf(core, account, leaf) : null;
-  const explainer = new Explainer(core, message, sender);
+  const explainer = new Explainer(core, subject, message, sender);
   const explained = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
   // In a sidecar, `from=client` means a client of the cluster. The cluster's stream imports do not affect
   // messages from our own leaf nodes.
@@ -165,14 +167,21 @@ function leadsToHub(link: LeafSession): boolean {
 class Explainer {
   readonly cost = new Cost();
   readonly #resolver: Resolver;
+  readonly #published: Addresses;
+  /** The `exportKey` of each service import that the message has passed so far. */
+  readonly #exports = new Set<string>();
   #left = EXPLAINED_MAX;
 
   constructor(
     private readonly core: Core,
+    subject: string,
     private readonly message: ExplainedMessage,
     private readonly sender: LeafSession | null,
   ) {
     this.#resolver = new Resolver(core);
+    const buf = Buffer.concat([bytesOf(subject), message.reply]);
+    const subjectTo = buf.length - message.reply.length;
+    this.#published = { buf, subjectFrom: 0, subjectTo, replyFrom: subjectTo, replyTo: buf.length };
   }
 
   /** `depth` is the number of service imports that the message has passed so far. `isMapped` is true if the
@@ -197,6 +206,13 @@ class Explainer {
       }
       return { mapping: { by: textOf(mapping.source), to: mapped } };
     }
+    const { sender } = this;
+    if (
+      depth > 0 &&
+      sender !== null &&
+      isJetStreamCallOnBehalf(subject, this.#published, this.#published, sender)
+    )
+      return { ends: "a leaf node can call JetStream through an import only with an ordinary reply subject" };
     const except = this.#exceptAt(depth);
     const all = this.#resolver.resolve(
       account,
@@ -316,6 +332,19 @@ class Explainer {
     ];
   }
 
+  /** Explains the message as one of the exporting account, with that account's mappings. */
+  *#service(
+    { exporter, exportKey }: ServiceImport,
+    subject: Uint8Array,
+    depth: number,
+  ): Sliced<ExplainedSubject> {
+    if (this.#exports.has(exportKey)) return { ends: "the request has already reached this export" };
+    this.#exports.add(exportKey);
+    const explained = yield* this.explain(exporter, subject, Source.Local, depth + 1);
+    this.#exports.delete(exportKey);
+    return explained;
+  }
+
   *#imports(imports: ImportTargets, depth: number): Sliced<ExplainedSubject> {
     const { core } = this;
     const { services, answers, clients, leafs } = imports;
@@ -327,8 +356,7 @@ class Explainer {
         account: core.accounts.text(service.exporter),
         subject: textOf(subject),
         by: textOf(service.local),
-        // From here on, it is a message of the exporting account, with that account's mappings.
-        ...(yield* this.explain(service.exporter, subject, Source.Local, depth + 1)),
+        ...(yield* this.#service(service, subject, depth)),
       });
     }
     return omitEmpty({
