@@ -4,12 +4,14 @@
 // ACCESS_SEED=7 ACCESS_ROUNDS=200 bun run test test/interop/accounts/access-random.test.ts tries more cases.
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
+import { Draw } from "../../lab/draw.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { shrink } from "../../lab/shrink.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { replay } from "./access-replay.ts";
-import { Draw, drawScene, drawSteps, type Scene, type Step } from "./access-scene.ts";
+import { drawScene, drawSteps, type Scene, type Step } from "./access-scene.ts";
 
 const SEED = Number(process.env["ACCESS_SEED"] ?? 1);
 const ROUNDS = Number(process.env["ACCESS_ROUNDS"] ?? 1);
@@ -32,22 +34,8 @@ describeWith("Isthmus and nats-server 2.15 with the same accounts and users", ["
     return at < 0 ? null : { at, told: `isthmus\n  ${isthmus![at]}\nnats-server\n  ${real![at]}` };
   }
 
-  /** Removes steps as long as there is still a difference. */
-  async function shortest(steps: readonly Step[]): Promise<readonly Step[]> {
-    let kept = steps;
-    for (let size = kept.length >> 1; size > 0; size >>= 1) {
-      for (let from = 0; from < kept.length; ) {
-        const fewer = kept.toSpliced(from, size);
-        const found = fewer.length === 0 ? null : await difference(fewer);
-        if (found === null) from += size;
-        else kept = fewer.slice(0, found.at + 1);
-      }
-    }
-    return kept;
-  }
-
   async function report(seed: number, scene: Scene, steps: readonly Step[]): Promise<string> {
-    const few = await shortest(steps);
+    const few = await shrink(steps, async (fewer) => (await difference(fewer)) !== null);
     const found = await difference(few);
     const done = few.map(({ user, text }) => `${user} ${text}`).join("\n");
     const users = new Set(few.map(({ user }) => user.slice(0, -1)));

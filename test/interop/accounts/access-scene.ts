@@ -1,7 +1,7 @@
 // Random accounts with users, permissions, exports, imports and mappings, and random steps of their clients.
 // Two servers that get the same scene must behave alike.
 
-import { SeededRandom } from "../../../src/lib/random.ts";
+import type { Draw } from "../../lab/draw.ts";
 import type { Json, JsonObject } from "../../lab/member.ts";
 
 /** One action of a client: `SUB a.* q 3`, `UNSUB 3 2`, `PUB a.b reply`, or `ANSWER` to the latest request. */
@@ -34,32 +34,8 @@ const ODD = [
 const QUEUES = ["q", "q.a", "q.*", "r"];
 const USERS = 3;
 
-export class Draw {
-  readonly #random: SeededRandom;
-
-  constructor(seed: number) {
-    this.#random = new SeededRandom(seed);
-  }
-
-  below(count: number): number {
-    return this.#random.uint32() % count;
-  }
-
-  chance(percent: number): boolean {
-    return this.below(100) < percent;
-  }
-
-  of<T>(list: readonly T[]): T {
-    return list[this.below(list.length)]!;
-  }
-
-  some<T>(max: number, one: () => T): T[] {
-    return Array.from({ length: 1 + this.below(max) }, one);
-  }
-
-  subject(): string {
-    return this.chance(50) ? this.of(LITERALS) : this.of(PATTERNS);
-  }
+function drawSubject(draw: Draw): string {
+  return draw.chance(50) ? draw.of(LITERALS) : draw.of(PATTERNS);
 }
 
 /** Draws three accounts. Each imports only from the one before it, so there are no import cycles. */
@@ -93,10 +69,11 @@ function drawPermissions(draw: Draw): JsonObject {
     ...(draw.chance(70) ? { allow: draw.some(3, entry) } : {}),
     ...(draw.chance(50) ? { deny: draw.some(2, entry) } : {}),
   });
-  const queued = (): string => (draw.chance(70) ? draw.subject() : `${draw.subject()} ${draw.of(QUEUES)}`);
+  const queued = (): string =>
+    draw.chance(70) ? drawSubject(draw) : `${drawSubject(draw)} ${draw.of(QUEUES)}`;
   const responses = draw.chance(50) ? true : { max: 1 + draw.below(3), expires: "1m" };
   return {
-    ...(draw.chance(80) ? { publish: rule(() => draw.subject()) } : {}),
+    ...(draw.chance(80) ? { publish: rule(() => drawSubject(draw)) } : {}),
     ...(draw.chance(60) ? { subscribe: rule(queued) } : {}),
     ...(draw.chance(40) ? { allow_responses: responses } : {}),
   };
@@ -163,7 +140,7 @@ export function drawSteps(draw: Draw, { users }: Scene, count: number): Step[] {
       if (isFree) queues.add(queue);
       const before = isBound && last.has(user) ? `UNSUB ${last.get(user)}\r\n` : "";
       last.set(user, i);
-      const subject = isBound ? draw.subject().replace(">", "*") : draw.subject();
+      const subject = isBound ? drawSubject(draw).replace(">", "*") : drawSubject(draw);
       return { user, text: `${before}SUB ${subject} ${isFree ? `${queue} ` : ""}${i}` };
     }
     if (kind < 42) {
