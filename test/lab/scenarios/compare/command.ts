@@ -1,14 +1,12 @@
 // `bun run lab compare`: see docs/develop/compare.md.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { compileExecutable } from "../../../../packaging/executable.ts";
 import { whyNoCertificates } from "../../certificates.ts";
-import { seededInteger } from "../../seed.ts";
 import { REPO_ROOT, whyMissing } from "../../tools/nats-server.ts";
 import { whyNoWan } from "../../wan/wan.ts";
+import { executableToTest, integerOf, SEED_HELP, SEED_OPTIONS, seedsOf } from "../seeded-command.ts";
 import { type ComparisonPlan, describePlan, planFor, serverNamesOf } from "./plan.ts";
 import { runPlan } from "./run.ts";
 import { tradeOffsFor } from "./trade-offs.ts";
@@ -21,9 +19,7 @@ that is worse off with tunnels. The exit code is 1 if a run fails, or if a diffe
 replay and is not a deliberate trade-off. It needs root.
 
 options
-  --seeds N     the number of seeds (default 1); they are random unless --first is given
-  --first S     runs the seeds S, S+1, …
-  --seed S…     runs these seeds
+${SEED_HELP}
   --replays N   how often a seed with a difference is replayed (default 1)
   --stretch F   multiplies the length of each fault (default 1)
   --control     uses plain gateways in both systems, so that every difference is noise
@@ -34,9 +30,7 @@ options
 $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources are compiled.`;
 
 const OPTIONS = {
-  seeds: { type: "string", default: "1" },
-  first: { type: "string" },
-  seed: { type: "string", multiple: true },
+  ...SEED_OPTIONS,
   replays: { type: "string", default: "1" },
   stretch: { type: "string", default: "1" },
   control: { type: "boolean" },
@@ -45,8 +39,6 @@ const OPTIONS = {
   out: { type: "string", default: join(REPO_ROOT, "bench/out/compare") },
   help: { type: "boolean" },
 } as const;
-
-const SEED_LIMIT = 2 ** 31;
 
 interface Settings {
   readonly executable: string;
@@ -66,13 +58,7 @@ export async function compareCommand(args: string[]): Promise<boolean> {
     console.log(HELP);
     return true;
   }
-  if (positionals.length > 0 && values.seed === undefined) throw new Error(`unexpected "${positionals[0]}"`);
-  const first = values.first === undefined ? undefined : integerOf("first", values.first, 0);
-  const seeds =
-    values.seed?.concat(positionals).map((text) => integerOf("seed", text, 0)) ??
-    Array.from({ length: integerOf("seeds", values.seeds, 1) }, (_, index) =>
-      first === undefined ? seededInteger(SEED_LIMIT) : first + index,
-    );
+  const seeds = seedsOf(values, positionals);
   const [replays, stretch] = [
     integerOf("replays", values.replays, 0),
     integerOf("stretch", values.stretch, 1),
@@ -180,18 +166,4 @@ function tableOf(judged: readonly Judged[], sent: readonly number[]): string {
   return [...lines, "! is worse with tunnels, ~ is a deliberate trade-off."]
     .map((line) => `  ${line.trimEnd()}`)
     .join("\n");
-}
-
-async function executableToTest(): Promise<string> {
-  const given = process.env["ISTHMUS_TEST_EXECUTABLE"];
-  if (given !== undefined) return given;
-  const folder = mkdtempSync(join(tmpdir(), "isthmus-compare-"));
-  process.on("exit", () => rmSync(folder, { recursive: true }));
-  await compileExecutable({ outfile: join(folder, "isthmus") });
-  return join(folder, "isthmus");
-}
-
-function integerOf(option: string, text: string, min: number): number {
-  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) < SEED_LIMIT) return Number(text);
-  throw new Error(`--${option}: expected a whole number from ${min} to ${SEED_LIMIT - 1}, got "${text}"`);
 }

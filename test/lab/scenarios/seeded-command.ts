@@ -1,0 +1,48 @@
+// What the commands that search with random seeds have in common: their seeds, and the executable to test.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { compileExecutable } from "../../../packaging/executable.ts";
+import { seededInteger } from "../seed.ts";
+
+const SEED_LIMIT = 2 ** 31;
+
+export const SEED_OPTIONS = {
+  seeds: { type: "string", default: "1" },
+  first: { type: "string" },
+  seed: { type: "string", multiple: true },
+} as const;
+
+export const SEED_HELP = `  --seeds N     the number of seeds (default 1); they are random unless --first is given
+  --first S     runs the seeds S, S+1, …
+  --seed S…     runs these seeds`;
+
+/** The seeds that the options of `SEED_OPTIONS` select. `positionals` continue the list of `--seed`. */
+export function seedsOf(
+  values: { seeds: string; first?: string; seed?: string[] },
+  positionals: string[],
+): number[] {
+  if (values.seed !== undefined)
+    return [...values.seed, ...positionals].map((text) => integerOf("seed", text, 0));
+  if (positionals.length > 0) throw new Error(`unexpected "${positionals[0]}"`);
+  const first = values.first === undefined ? undefined : integerOf("first", values.first, 0);
+  return Array.from({ length: integerOf("seeds", values.seeds, 1) }, (_, index) =>
+    first === undefined ? seededInteger(SEED_LIMIT) : first + index,
+  );
+}
+
+/** `$ISTHMUS_TEST_EXECUTABLE`, or else an executable that is compiled from the sources. */
+export async function executableToTest(): Promise<string> {
+  const given = process.env["ISTHMUS_TEST_EXECUTABLE"];
+  if (given !== undefined) return given;
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-executable-"));
+  process.on("exit", () => rmSync(folder, { recursive: true }));
+  await compileExecutable({ outfile: join(folder, "isthmus") });
+  return join(folder, "isthmus");
+}
+
+export function integerOf(option: string, text: string, min: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) < SEED_LIMIT) return Number(text);
+  throw new Error(`--${option}: expected a whole number from ${min} to ${SEED_LIMIT - 1}, got "${text}"`);
+}
