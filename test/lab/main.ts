@@ -6,6 +6,7 @@ import { compareCommand } from "./scenarios/compare/command.ts";
 import { calmCommand } from "./scenarios/delivery/calm.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
+import { meaningCommand } from "./scenarios/meaning/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { quietCommand } from "./scenarios/quiet/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
@@ -19,6 +20,7 @@ const USAGE = `bun run lab SCENARIO [options]
   calm      runs tunnels without a fault for an hour, and fails if the view of the super-cluster has an alarm
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
+  meaning   runs random configurations and operations with nats-server and with Isthmus, and compares them
   soak      causes random faults among sidecars for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
@@ -31,6 +33,7 @@ const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["calm", calmCommand],
   ["quiet", quietCommand],
   ["compare", compareCommand],
+  ["meaning", meaningCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],
 ]);

@@ -18,7 +18,7 @@ export const SEED_HELP = `  --seeds N     the number of seeds (default 1); they 
   --first S     runs the seeds S, S+1, …
   --seed S…     runs these seeds`;
 
-/** The seeds that the options of `SEED_OPTIONS` select. `positionals` continue the list of `--seed`. */
+/** The seeds that the options select. `positionals` continue the list of `--seed`. */
 export function seedsOf(
   values: { seeds: string; first?: string; seed?: string[] },
   positionals: string[],

@@ -1,0 +1,60 @@
+// Writes down what an application sees, without the ids and times that differ from run to run.
+
+import type { MsgHdrs } from "@nats-io/transport-node";
+import type { Client } from "./plan.ts";
+
+/** The fields of `Nats-Request-Info` whose presence is compared, but not their value. */
+const VOLATILE_FIELDS = ["start", "id", "rtt"];
+const PAYLOAD_BYTES_SHOWN = 200;
+
+const VOLATILE_TEXTS: readonly (readonly [RegExp, string])[] = [
+  [/_R_\.[\w.]+/g, "_R_.<id>"],
+  [/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>"],
+  [/\b\d{19}\b/g, "<time>"],
+  [/(?<= ver:)2\.[\w.-]+/g, "<server version>"],
+  [/(?<=Nats-Stream-Source=(?:\S+ ){5})\w+/g, "<id>"],
+  [/\bN[A-Z2-7]{55}\b/g, "<server id>"],
+  [/(?<![A-Za-z0-9])[A-Za-z0-9]{22}(?![A-Za-z0-9])/g, "<id>"],
+];
+
+/** `names` replaces the keys and JWTs of a run. */
+export function normalize(text: string, names: ReadonlyMap<string, string>): string {
+  let result = text;
+  for (const [key, name] of names) result = result.replaceAll(key, name);
+  for (const [pattern, placeholder] of VOLATILE_TEXTS) result = result.replace(pattern, placeholder);
+  return result;
+}
+
+export function describeClient({ account, user, server }: Client): string {
+  return `${account}-${user}@${server}`;
+}
+
+export function describeError(error: unknown): string {
+  return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+}
+
+interface Message {
+  readonly subject: string;
+  readonly reply?: string | undefined;
+  readonly headers?: MsgHdrs | undefined;
+  readonly data: Uint8Array;
+}
+
+export function describeMessage({ subject, reply, headers, data }: Message): string {
+  const fields = [...(headers ?? [])].map(([key, values]) => {
+    return `${key}=${key === "Nats-Request-Info" ? values.map(describeRequestInfo) : values}`;
+  });
+  const payload =
+    data.length > PAYLOAD_BYTES_SHOWN ? `${data.length} bytes` : `'${Buffer.from(data).toString()}'`;
+  const status = headers?.code ? `status=${headers.code} ${headers.description}` : "";
+  return [subject, reply && `reply=${reply}`, status, ...fields.sort(), payload].filter(Boolean).join(" ");
+}
+
+/** Sorts the fields, and the alternate clusters, which nats-server orders by their round-trip time. */
+function describeRequestInfo(json: string): string {
+  const fields = Object.entries(JSON.parse(json) as object).map(([key, value]) => {
+    if (VOLATILE_FIELDS.includes(key)) return key;
+    return `${key}:${key === "alts" ? value.toSorted() : value}`;
+  });
+  return `{${fields.sort().join(" ")}}`;
+}

@@ -1,0 +1,129 @@
+// The operations of core NATS. Each returns whether its message reached the intended receiver, and whether
+// the responses came back.
+
+import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/transport-node";
+import { ACCOUNTS, siteOf } from "../deployments.ts";
+import { describeClient, describeMessage } from "../observations.ts";
+import type { Client, ExchangeStep, Listener } from "../plan.ts";
+import type { Run } from "../run.ts";
+
+const QUEUE_MESSAGES = 6;
+
+type Handler = (message: Msg, connection: NatsConnection) => void;
+
+export const EXCHANGES = {
+  async publish(run: Run, step: ExchangeStep): Promise<boolean> {
+    const received = await listen(run, step.receivers[0]!);
+    await send(run, step);
+    return received.length > 0;
+  },
+
+  async request(run: Run, step: ExchangeStep): Promise<boolean> {
+    return (await request(run, step, ["response"])) > 0;
+  },
+
+  /** An empty message ends a chunked response. A singleton export passes only the first message. */
+  async "streamed response"(run: Run, step: ExchangeStep): Promise<boolean> {
+    return (await request(run, step, ["first", "second", "", "after the end"])) > 1;
+  },
+
+  async "no responders"(run: Run, step: ExchangeStep): Promise<boolean> {
+    const responses = await listen(run, { client: step.client, subject: inboxOf(step) });
+    await send(run, step, inboxOf(step));
+    return responses.some((response) => response.headers?.code === 503);
+  },
+
+  async "response with a reply"(run: Run, step: ExchangeStep): Promise<boolean> {
+    const receiver = step.receivers[0]!;
+    const reply = `${inboxOf(step)}.responder`;
+    await listen(run, receiver, (message) => message.respond("response", { reply }));
+    await listen(run, { client: step.client, subject: inboxOf(step) }, (message) =>
+      message.respond("thanks"),
+    );
+    const thanks = await listen(run, { client: receiver.client, subject: reply });
+    await send(run, step, inboxOf(step));
+    await run.awaitMessages(step.accounts.toReversed());
+    await run.awaitMessages(step.accounts);
+    return thanks.length > 0;
+  },
+
+  /** The member is chosen at random, so only the number of copies and the preferred location are compared. */
+  async "queue group"(run: Run, step: ExchangeStep): Promise<boolean> {
+    const locations: string[] = [];
+    for (const member of step.receivers)
+      await run.subscribe({ ...member, queue: "workers" }, ({ subject }) => {
+        locations.push(locationOf(run, step, member.client));
+        run.observe(`a member ${locations.at(-1)} receives`, subject);
+      });
+    await send(run, step, undefined, QUEUE_MESSAGES);
+    return locations.length > 0;
+  },
+};
+
+/** A client's attempt to pass as a user of the account `account`. */
+export function forgedHeaders(account: string): MsgHdrs {
+  const info = {
+    acc: account,
+    svc: account,
+    user: "forged",
+    server: "forged",
+    reply: "forged",
+    tags: ["forged"],
+  };
+  const forged = headers();
+  forged.set("Nats-Request-Info", JSON.stringify(info));
+  return forged;
+}
+
+/** Observes the messages of a subscription, and collects them in the returned list. */
+async function listen(run: Run, listener: Listener, handle?: Handler): Promise<Msg[]> {
+  const received: Msg[] = [];
+  await run.subscribe(listener, (message, connection) => {
+    run.observe(
+      `${describeClient(listener.client)} on ${listener.subject} receives`,
+      describeMessage(message),
+    );
+    received.push(message);
+    handle?.(message, connection);
+  });
+  return received;
+}
+
+/** Adds the step's observers, publishes its message, and waits until that has arrived everywhere. */
+async function send(run: Run, step: ExchangeStep, reply?: string, count = 1): Promise<void> {
+  for (const observer of step.observers) await listen(run, observer);
+  const publisher = await run.client(step.client);
+  await run.awaitInterest(ACCOUNTS);
+  const fields = step.headers === "forged" ? forgedHeaders("A") : headers();
+  for (const color of ["red", "green"]) fields.append("Color", color);
+  const options = { ...(reply && { reply }), ...(step.headers !== "none" && { headers: fields }) };
+  for (let sent = 0; sent < count; sent++) publisher.publish(step.subject, step.id, options);
+  await run.awaitMessages(step.accounts);
+}
+
+/** Returns the number of responses that arrive. */
+async function request(run: Run, step: ExchangeStep, payloads: readonly string[]): Promise<number> {
+  await listen(run, step.receivers[0]!, (message) => {
+    const options =
+      message.headers === undefined || step.headers === "none" ? {} : { headers: message.headers };
+    for (const payload of payloads) message.respond(payload, payload === "" ? {} : options);
+  });
+  const responses = await listen(run, { client: step.client, subject: inboxOf(step) });
+  await send(run, step, inboxOf(step));
+  await run.awaitMessages(step.accounts.toReversed());
+  return responses.filter((response) => !response.headers?.code).length;
+}
+
+function inboxOf({ id }: ExchangeStep): string {
+  return `_INBOX.${id}`;
+}
+
+/** Where a member is, as precisely as nats-server's preference determines it. nats-server chooses at random
+ *  among the servers of a cluster, and among leaf node connections. */
+function locationOf(run: Run, { client, path }: ExchangeStep, member: Client): string {
+  const { sites } = run.plan;
+  const [from, to] = [siteOf(sites, client.server), siteOf(sites, member.server)];
+  const isOwn = from === to && path === "direct";
+  const isDistinct = to.isTested || to.gateway !== undefined || run.plan.deployment === "sidecars";
+  return isOwn || isDistinct ? `at ${to.name}` : "behind a leaf node connection";
+}

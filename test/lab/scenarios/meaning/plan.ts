@@ -1,0 +1,241 @@
+// What a seed means: the servers, their configuration, and the steps of their clients. A plan is plain data,
+// so a shrunken plan can be printed and run again.
+
+import { Draw } from "../../draw.ts";
+import {
+  ACCOUNTS,
+  DEPLOYMENTS,
+  type Deployment,
+  drawSites,
+  type Site,
+  SYSTEM_ACCOUNT,
+  serversOf,
+  sharesJetStream,
+} from "./deployments.ts";
+import { EXCHANGES } from "./operations/exchanges.ts";
+import { JETSTREAM_OPERATIONS } from "./operations/jetstream.ts";
+import { SYSTEM_OPERATIONS } from "./operations/system.ts";
+import {
+  type Channel,
+  drawChannel,
+  drawJetStreamImports,
+  drawRestrictions,
+  type JetStreamImport,
+  type Name,
+  type Rule,
+} from "./rules.ts";
+
+const RANDOM_STEPS = 44;
+
+export interface Plan {
+  readonly seed: number;
+  readonly deployment: Deployment;
+  readonly sites: readonly Site[];
+  readonly rules: readonly Rule[];
+  readonly steps: readonly Step[];
+}
+
+export interface Client {
+  readonly server: string;
+  readonly account: string;
+  /** Only the user `limited` has permissions. The test itself uses `admin`. */
+  readonly user: "app" | "limited" | "admin";
+}
+
+/** How a step reaches its receiver or its stream. */
+type Path = "direct" | "import" | "mapping" | "domain";
+
+interface Action<Operation> {
+  /** Makes the step's subjects, consumers and payloads unique. */
+  readonly id: string;
+  readonly operation: Operation;
+  readonly path: Path;
+  readonly client: Client;
+}
+
+export interface Listener {
+  readonly client: Client;
+  readonly subject: string;
+  /** The subscription stays until the end of the run, and so has to survive reloads. */
+  readonly stays?: boolean;
+}
+
+export interface ExchangeStep extends Action<keyof typeof EXCHANGES> {
+  readonly kind: "exchange";
+  readonly subject: string;
+  /** The accounts through which imports can carry the message, in this order. */
+  readonly accounts: readonly string[];
+  readonly headers: "none" | "plain" | "forged";
+  /** The intended receivers: one responder, or the members of a queue group. */
+  readonly receivers: readonly Listener[];
+  /** Further subscribers, which never respond. */
+  readonly observers: readonly Listener[];
+}
+
+export interface JetStreamStep extends Action<keyof typeof JETSTREAM_OPERATIONS> {
+  readonly kind: "jetstream";
+  /** The account and the site of the stream on which the step is meant to act. */
+  readonly owner: string;
+  readonly home: string;
+  readonly apiPrefix: string;
+}
+
+export interface SystemStep extends Action<keyof typeof SYSTEM_OPERATIONS> {
+  readonly kind: "system";
+  /** The server and account that the step asks about. */
+  readonly target: Client;
+}
+
+interface ReloadStep {
+  readonly kind: "reload";
+  /** Only Isthmus gets an idle reload, which changes nothing in its file and should have no effect. */
+  readonly operation: "reload" | "idle reload";
+  readonly path: "direct";
+  /** The rules that the configuration lacks from now on. It has all others. */
+  readonly without: readonly Rule[];
+}
+
+export type Step = ExchangeStep | JetStreamStep | SystemStep | ReloadStep;
+
+/** Every combination of an operation and a path that the plans of a deployment are meant to exercise. */
+export function combinationsOf(deployment: Deployment): Pick<Step, "kind" | "operation" | "path">[] {
+  const all = (kind: Step["kind"], operations: string[], paths: readonly Path[]) =>
+    (operations as Step["operation"][]).flatMap((operation) =>
+      paths.map((path) => ({ kind, operation, path })),
+    );
+  return [
+    ...all("exchange", Object.keys(EXCHANGES), ["direct", "import", "mapping"]),
+    ...all("jetstream", Object.keys(JETSTREAM_OPERATIONS), ["direct", "import", "domain"]),
+    // Sidecars do not connect the system accounts of their regions.
+    ...all("system", deployment === "sidecars" ? [] : Object.keys(SYSTEM_OPERATIONS), ["direct"]),
+    ...all("reload", ["reload", "idle reload"], ["direct"]),
+  ];
+}
+
+/** A plan has about half of the combinations, and more exchanges through imports. */
+export function planFor(seed: number): Plan {
+  // The seed alone decides the deployment, so that a report needs to name nothing else.
+  const deployment = DEPLOYMENTS[seed % DEPLOYMENTS.length]!;
+  const draw = new Draw(seed);
+  const author = new StepAuthor(draw, drawSites(draw, deployment));
+  const combinations = combinationsOf(deployment).filter(({ operation }) => operation !== "next worker");
+  const imported = combinations.filter(({ kind, path }) => kind === "exchange" && path === "import");
+  const reloads = combinations.filter(({ kind }) => kind === "reload");
+  const chosen = draw.shuffled([...combinations, ...imported]).slice(0, RANDOM_STEPS);
+  const steps = draw
+    .shuffled([...chosen, ...reloads])
+    .map((combination, index) => author.step(combination, `s${index + 1}`));
+  for (const step of steps.filter((each) => each.kind === "jetstream"))
+    if (step.operation === "worker leaves") steps.push({ ...step, operation: "next worker" });
+  return { seed, deployment, sites: author.sites, rules: author.rules, steps: inOrder(steps, author.sites) };
+}
+
+/** When a nats-server without JetStream reloads its file, it stops forwarding JetStream requests. Isthmus
+ *  should not do the same, so at such a site the JetStream steps come before the first reload. */
+function inOrder(steps: readonly Step[], sites: readonly Site[]): readonly Step[] {
+  if (!sites.some(({ allowsJetStream, hasOperator }) => allowsJetStream && !hasOperator)) return steps;
+  const firstReload = steps.findIndex(({ operation }) => operation === "reload");
+  const early = steps.filter(({ kind }, index) => index < firstReload || kind === "jetstream");
+  return [...early, ...steps.filter((step) => !early.includes(step))];
+}
+
+/** Draws the rules for some sites, and then steps that use them. */
+class StepAuthor {
+  readonly rules: readonly Rule[];
+  readonly #channels: readonly Channel[];
+  readonly #jetStreamImports: readonly JetStreamImport[];
+  readonly #hasSidecars: boolean;
+
+  constructor(
+    private readonly draw: Draw,
+    readonly sites: readonly Site[],
+  ) {
+    const kinds = ["stream", "stream", "service", "service", "service"] as const;
+    this.#hasSidecars = sites.some(({ isSidecar }) => isSidecar);
+    this.#channels = kinds.map((kind, index) => drawChannel(draw, sites, kind, `${kind}${index}`));
+    this.#jetStreamImports = drawJetStreamImports(draw, sites);
+    this.rules = [
+      ...[...this.#channels, ...this.#jetStreamImports].flatMap(({ rules }) => rules),
+      ...drawRestrictions(draw, sites, this.#channels),
+    ];
+  }
+
+  step({ kind, operation, path }: Pick<Step, "kind" | "operation" | "path">, id: string): Step {
+    const parts = {
+      exchange: () => this.#exchange(operation, path),
+      jetstream: () => this.#jetStream(operation, path),
+      system: () => this.#system(),
+      reload: () => (operation === "reload" ? this.#reload() : { without: [] }),
+    };
+    return { id, kind, operation, path, ...parts[kind]() } as Step;
+  }
+
+  #exchange(operation: Step["operation"], path: Path) {
+    const { draw } = this;
+    const needsReplies = operation !== "publish" && operation !== "queue group" && draw.chance(90);
+    const channel = draw.of(this.#channels.filter(({ kind }) => kind === "service" || !needsReplies));
+    const { names, alias, diverted, kind } = channel;
+    const [exporter, importer] = [names[0]!, draw.of(names.slice(1))];
+    const [near, far] = kind === "stream" ? [exporter, importer] : [importer, diverted[0] ?? exporter];
+    const order = (kind === "stream" ? names : names.toReversed()).map(({ account }) => account);
+    const own = draw.of(names);
+    const mapped = draw.of([far, names.find(({ account }) => account === alias.account)!]);
+    const [from, to] = path === "import" ? [near, far] : path === "mapping" ? [alias, mapped] : [own, own];
+    // A sidecar keeps an importer's messages in the region that has the import, as concepts.md explains.
+    const clientOf = ({ account }: Name): Client =>
+      this.#client(account, this.#hasSidecars && account !== exporter.account ? channel.at : undefined);
+    const listener = (name: Name): Listener => {
+      const subject = draw.of([name.subject, name.pattern, name.subject.replace(/\.\w$/, ".>")]);
+      return { client: clientOf(name), subject };
+    };
+    const observer = () => ({ ...listener(draw.of([...names, alias, ...diverted])), stays: draw.chance(20) });
+    return {
+      client: clientOf(from),
+      subject: from.subject,
+      accounts: order.slice(order.indexOf(from.account)),
+      headers: draw.of(["none", "plain", "forged"] as const),
+      receivers:
+        operation === "queue group" ? [listener(to), ...draw.some(3, () => listener(to))] : [listener(to)],
+      observers: draw.some(operation === "no responders" ? 2 : 4, observer).slice(1),
+    };
+  }
+
+  #jetStream(operation: Step["operation"], path: Path) {
+    const { draw, sites } = this;
+    const namesOf = (filter: (site: Site) => unknown): string[] =>
+      sites.filter(filter).map(({ name }) => name);
+    // The client creates a copy in the JetStream of its own site.
+    const isCopy = operation === "mirror" || operation === "source";
+    if (path === "import") {
+      const { account, owner, home, at, apiPrefix } = draw.of(this.#jetStreamImports);
+      const allowed = this.#hasSidecars ? at : namesOf(({ store }) => store || !isCopy);
+      return { client: this.#client(account, allowed), owner, home: home.name, apiPrefix };
+    }
+    const owner = draw.of(ACCOUNTS);
+    const home = draw.of(sites.filter(({ store, domain }) => store && (domain || path === "direct")));
+    const allowed = namesOf((site) =>
+      path === "direct" ? sharesJetStream(site, home) : site !== home && (site.store || !isCopy),
+    );
+    const apiPrefix = path === "direct" ? "$JS.API" : `$JS.${home.domain}.API`;
+    return { client: this.#client(owner, allowed), owner, home: home.name, apiPrefix };
+  }
+
+  #system() {
+    const client: Client = { ...this.#client(SYSTEM_ACCOUNT), user: "app" };
+    return { client, target: this.#client(this.draw.of(ACCOUNTS)) };
+  }
+
+  /** nats-server cannot reload the restrictions of leaf node connections. */
+  #reload() {
+    const permissions = this.rules.filter((rule) => rule.kind === "permissions" && rule.user === "limited");
+    const reloadable = [...this.#channels.flatMap(({ rules }) => rules), ...permissions];
+    return { without: reloadable.filter(() => this.draw.chance(15)) };
+  }
+
+  /** A client at one of these sites, or at any. Clients of Isthmus itself are the most frequent. */
+  #client(account: string, at?: readonly string[]): Client {
+    const sites = this.sites.filter(({ name, isSidecar }) => !isSidecar && (at?.includes(name) ?? true));
+    const site = this.draw.of([...sites, ...sites.filter(({ isTested }) => isTested)]);
+    return { server: this.draw.of(serversOf(site)), account, user: this.draw.chance(20) ? "limited" : "app" };
+  }
+}
