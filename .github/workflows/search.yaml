@@ -1,4 +1,5 @@
-# Searches for new bugs every week, with new seeds of the simulations and of `lab compare`, and with the newest Bun.
+# Searches for new bugs every week, with new seeds of the simulations, `lab meaning` and `lab compare`,
+# and with the newest Bun.
 name: Search
 
 on:
@@ -38,6 +39,19 @@ jobs:
         run: |
           bun test/lab/tools/fetch.ts 2.15
           bun test/run.ts test/interop/sockets test/interop/tls test/interop/memory
+
+  meaning:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npx -y bun@1.5.0 install --frozen-lockfile
+      - name: Build the newest nats-server
+        run: GOTOOLCHAIN=auto GOBIN="$RUNNER_TEMP" go install github.com/nats-io/nats-server/v2@latest
+      - name: Compare boxes, hubs, spokes and sidecars with nats-server
+        run: NATS_SERVER="$RUNNER_TEMP/nats-server" npm run lab -- meaning --seeds 200
 
   compare:
     runs-on: ubuntu-24.04

@@ -3,7 +3,7 @@
 import { parseArgs } from "node:util";
 import { whyMissing } from "../../tools/nats-server.ts";
 import { executableToTest, integerOf, SEED_HELP, SEED_OPTIONS, seedsOf } from "../seeded-command.ts";
-import { judge, type Settings, smallestCase } from "./comparison.ts";
+import { judge, REPLAYS, type Settings, smallestCase } from "./comparison.ts";
 import { DEPLOYMENTS } from "./deployments.ts";
 import { type Plan, planFor } from "./plan.ts";
 import { Coverage, describeDifference, describePlan, describeStage } from "./report.ts";
@@ -16,7 +16,7 @@ whatever an application can tell apart. The exit code is 1 if a difference is re
 options
 ${SEED_HELP}
   --deployment D  uses only seeds of one deployment: ${DEPLOYMENTS.join(", ")}
-  --replays N   how often a seed with a difference is replayed (default 2)
+  --replays N   how often a seed with a difference is replayed (default ${REPLAYS})
   --jobs N      how many seeds run at once (default 2)
   --no-shrink   lists a seed's differences instead of reducing the first one to a small case
   --control     runs nats-server on both sides, so that every difference is a fault of the test
@@ -28,7 +28,7 @@ $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources a
 const OPTIONS = {
   ...SEED_OPTIONS,
   deployment: { type: "string" },
-  replays: { type: "string", default: "2" },
+  replays: { type: "string", default: String(REPLAYS) },
   jobs: { type: "string", default: "2" },
   "no-shrink": { type: "boolean" },
   control: { type: "boolean" },

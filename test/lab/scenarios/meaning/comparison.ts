@@ -17,6 +17,8 @@ const TIMEOUT_MILLIS = { first: 3_000, confirming: 6_000 };
 /** A comparison ends after this many differences, because each of them may cost a timeout. */
 const DIFFERENCES_MAX = 6;
 const SHRINKING_RUNS_MAX = 40;
+/** The default of `Settings.replays`. */
+export const REPLAYS = 2;
 
 export interface Settings {
   /** What runs at the tested sites. With a nats-server, every difference is a fault of the test. */

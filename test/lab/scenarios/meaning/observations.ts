@@ -52,7 +52,10 @@ export function describeMessage({ subject, reply, headers, data }: Message): str
 
 /** Sorts the fields, and the alternate clusters, which nats-server orders by their round-trip time. */
 function describeRequestInfo(json: string): string {
-  const fields = Object.entries(JSON.parse(json) as object).map(([key, value]) => {
+  const info = JSON.parse(json) as { kind?: string; rtt?: number };
+  // A leaf node connection has no round-trip time until its first PONG, a second or so after it has opened.
+  if (info.kind !== "Client") delete info.rtt;
+  const fields = Object.entries(info as object).map(([key, value]) => {
     if (VOLATILE_FIELDS.includes(key)) return key;
     return `${key}:${key === "alts" ? value.toSorted() : value}`;
   });

@@ -6,6 +6,11 @@ import { until } from "../../../wait.ts";
 import { SYSTEM_ACCOUNT, serversOf, siteOf, systemNetworkOf } from "../deployments.ts";
 import type { Client } from "../plan.ts";
 import type { Run } from "../run.ts";
+import { UNSUPPORTED } from "../unsupported.ts";
+
+const ENDPOINTS = "IDZ VARZ SUBSZ CONNZ ROUTEZ GATEWAYZ LEAFZ ACCOUNTZ JSZ HEALTHZ PROFILEZ IPQUEUESZ".split(
+  " ",
+);
 
 /** The parts of responses and events that are compared. */
 interface Report {
@@ -28,6 +33,21 @@ export const SYSTEM_OPERATIONS = {
     const reports = await ask(run, client, "$SYS.REQ.SERVER.PING", id);
     for (const { server } of reports) run.observe("response", serverOf(server));
     return reports.length > 1;
+  },
+
+  async "server endpoints"(run: Run, { client, target }: Roles): Promise<boolean> {
+    if (!areConnected(run, client, target)) return false;
+    const serverId = (await run.admin(target.server, SYSTEM_ACCOUNT)).info!.server_id;
+    const connection = await run.client(client);
+    const unsupported = UNSUPPORTED.flatMap(({ endpoints = [] }) => endpoints);
+    for (const endpoint of ENDPOINTS.filter((each) => !unsupported.includes(each))) {
+      const subject = `$SYS.REQ.SERVER.${serverId}.${endpoint}`;
+      const { server, data, error } = (
+        await connection.request(subject, "", { timeout: run.timeoutMillis })
+      ).json<Report>();
+      run.observe(endpoint, { server: server?.name, hasData: data !== undefined, error: error?.code });
+    }
+    return true;
   },
 
   async "account connections"(run: Run, { client, target, id }: Roles): Promise<boolean> {

@@ -1,0 +1,46 @@
+// The fixed seeds of `bun run lab meaning`: applications cannot tell Isthmus from a nats-server in its place.
+// See docs/develop/meaning.md.
+
+import { beforeAll, expect, test } from "bun:test";
+import { whyNoIsthmus } from "../../lab/member.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { judge, REPLAYS } from "../../lab/scenarios/meaning/comparison.ts";
+import { planFor } from "../../lab/scenarios/meaning/plan.ts";
+import { Coverage, describeDifference } from "../../lab/scenarios/meaning/report.ts";
+import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { whyMissing } from "../../lab/tools/nats-server.ts";
+
+/** Together, these seeds cover every combination. A change to the plans may need other seeds. */
+const SEEDS = [0, 1, 2, 3, 4];
+
+guardProcesses();
+
+describeUnless(whyNoIsthmus() ?? whyMissing("2.15"), "random configurations and operations", () => {
+  const coverage = new Coverage();
+  let executable: string;
+  beforeAll(async () => {
+    executable = await executableToTest();
+  });
+
+  for (const plan of SEEDS.map(planFor))
+    test(`seed ${plan.seed} (${plan.deployment}) gives the same results as with nats-server`, async () => {
+      const { result, differences, successes } = await judge(plan, {
+        tested: "isthmus",
+        executable,
+        replays: REPLAYS,
+      });
+      coverage.add(plan.deployment, successes);
+      const report = [
+        `bun run lab meaning --seed ${plan.seed}: ${result}`,
+        ...differences.map(describeDifference),
+      ].join("\n");
+      if (result !== "same") console.log(report);
+      expect(result, report).not.toBe("DIFFERENT");
+    });
+
+  test("each operation has succeeded with nats-server on each of its paths, in each deployment", () => {
+    console.log(String(coverage));
+    expect(coverage.gaps).toEqual([]);
+  });
+});

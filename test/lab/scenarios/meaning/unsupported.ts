@@ -1,0 +1,19 @@
+// The features of nats-server that Isthmus lacks, and that the plans therefore leave out. A test checks that
+// this is the list in docs/reference/limits.md. A bug does not belong here.
+
+interface Unsupported {
+  /** The bold words with which the entry in limits.md begins. */
+  readonly title: string;
+  /** The endpoints of `$SYS.REQ.SERVER.<id>` that the plans would otherwise call. */
+  readonly endpoints?: readonly string[];
+}
+
+export const UNSUPPORTED: readonly Unsupported[] = [
+  { title: "MQTT, OCSP, auth callout and latency tracking for services" },
+  { title: "Post-quantum keys (ML-DSA) and optional client certificates" },
+  { title: "A client cannot change its login on an open connection." },
+  { title: "Most account limits do not apply when Isthmus connects to a hub as a leaf node." },
+  { title: "`allow_responses` has no effect when a nats-server connects to Isthmus as a leaf node" },
+  { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
+  { title: "Message traces are incomplete." },
+];
