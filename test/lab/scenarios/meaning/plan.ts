@@ -11,6 +11,8 @@ import {
   SYSTEM_ACCOUNT,
   serversOf,
   sharesJetStream,
+  siteOf,
+  superClusterOf,
 } from "./deployments.ts";
 import { EXCHANGES } from "./operations/exchanges.ts";
 import { JETSTREAM_OPERATIONS } from "./operations/jetstream.ts";
@@ -188,7 +190,10 @@ class StepAuthor {
       const subject = draw.of([name.subject, name.pattern, name.subject.replace(/\.\w$/, ".>")]);
       return { client: clientOf(name), subject };
     };
-    const observer = () => ({ ...listener(draw.of([...names, alias, ...diverted])), stays: draw.chance(20) });
+    const observer = (): Listener => {
+      const candidate = listener(draw.of([...names, alias, ...diverted]));
+      return { ...candidate, stays: draw.chance(25) && this.#survivesReloads(candidate.client, channel) };
+    };
     return {
       client: clientOf(from),
       subject: from.subject,
@@ -198,6 +203,13 @@ class StepAuthor {
         operation === "queue group" ? [listener(to), ...draw.some(3, () => listener(to))] : [listener(to)],
       observers: draw.some(operation === "no responders" ? 2 : 4, observer).slice(1),
     };
+  }
+
+  /** When nats-server reloads its stream imports, it updates the subscriptions of its own clients, but not
+   *  those of its leaf nodes. Isthmus updates both. */
+  #survivesReloads({ server, account }: Client, { kind, names, at }: Channel): boolean {
+    if (kind === "service" || account === names[0]!.account) return true;
+    return at.every((name) => superClusterOf(siteOf(this.sites, server)).includes(name));
   }
 
   #jetStream(operation: Step["operation"], path: Path) {
