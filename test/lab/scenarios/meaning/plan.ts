@@ -2,6 +2,7 @@
 // so a shrunken plan can be printed and run again.
 
 import { Draw } from "../../draw.ts";
+import { isDeadEnd } from "./dead-ends.ts";
 import {
   ACCOUNTS,
   DEPLOYMENTS,
@@ -28,6 +29,7 @@ import {
 } from "./rules.ts";
 
 const RANDOM_STEPS = 44;
+const ATTEMPTS_MAX = 10;
 
 export interface Plan {
   readonly seed: number;
@@ -80,6 +82,8 @@ export interface JetStreamStep extends Action<keyof typeof JETSTREAM_OPERATIONS>
   readonly owner: string;
   readonly home: string;
   readonly apiPrefix: string;
+  /** The site whose imports the step uses. */
+  readonly importedAt?: string;
 }
 
 export interface SystemStep extends Action<keyof typeof SYSTEM_OPERATIONS> {
@@ -126,7 +130,7 @@ export function planFor(seed: number): Plan {
   const chosen = draw.shuffled([...combinations, ...imported]).slice(0, RANDOM_STEPS);
   const steps = draw
     .shuffled([...chosen, ...reloads])
-    .map((combination, index) => author.step(combination, `s${index + 1}`));
+    .flatMap((combination, index) => author.step(combination, `s${index + 1}`) ?? []);
   for (const step of steps.filter((each) => each.kind === "jetstream"))
     if (step.operation === "worker leaves") steps.push({ ...step, operation: "next worker" });
   return { seed, deployment, sites: author.sites, rules: author.rules, steps: inOrder(steps, author.sites) };
@@ -162,14 +166,19 @@ class StepAuthor {
     ];
   }
 
-  step({ kind, operation, path }: Pick<Step, "kind" | "operation" | "path">, id: string): Step {
+  /** Returns undefined if the sites and rules leave only dead ends. */
+  step({ kind, operation, path }: Pick<Step, "kind" | "operation" | "path">, id: string): Step | undefined {
     const parts = {
       exchange: () => this.#exchange(operation, path),
       jetstream: () => this.#jetStream(operation, path),
       system: () => this.#system(),
       reload: () => (operation === "reload" ? this.#reload() : { without: [] }),
     };
-    return { id, kind, operation, path, ...parts[kind]() } as Step;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const step = { id, kind, operation, path, ...parts[kind]() } as Step;
+      if (step.kind !== "jetstream" || !isDeadEnd(this.sites, step)) return step;
+    }
+    return undefined;
   }
 
   #exchange(operation: Step["operation"], path: Path) {
@@ -221,7 +230,7 @@ class StepAuthor {
     if (path === "import") {
       const { account, owner, home, at, apiPrefix } = draw.of(this.#jetStreamImports);
       const allowed = this.#hasSidecars ? at : namesOf(({ store }) => store || !isCopy);
-      return { client: this.#client(account, allowed), owner, home: home.name, apiPrefix };
+      return { client: this.#client(account, allowed), owner, home: home.name, apiPrefix, importedAt: at[0] };
     }
     const owner = draw.of(ACCOUNTS);
     const home = draw.of(sites.filter(({ store, domain }) => store && (domain || path === "direct")));

@@ -1,0 +1,31 @@
+// JetStream steps to which nats-server itself gets no response. They would cost a timeout and prove little,
+// so the plans leave them out.
+
+import { type Site, siteOf } from "./deployments.ts";
+import type { JetStreamStep } from "./plan.ts";
+
+/** These read messages directly, and their requests reach a queue subscription of the stream. */
+const DIRECT_GETS = ["direct get", "key-value store"];
+/** These send requests in the client's account instead of the system account. */
+const ACCOUNT_REQUESTS = [...DIRECT_GETS, "pull consumer", "ordered consumer", "worker leaves"];
+
+export function isDeadEnd(sites: readonly Site[], step: JetStreamStep): boolean {
+  const { operation, path } = step;
+  const named = (name?: string) => sites.find((site) => site.name === name);
+  const [client, home, importer] = [
+    siteOf(sites, step.client.server),
+    named(step.home)!,
+    named(step.importedAt),
+  ];
+  const isAtOrBehind = (site: Site, hub: Site): boolean => site === hub || site.hub === hub.name;
+
+  // A spoke never sends a message from its hub back to that hub, not even in another account.
+  if (importer?.hub && !isAtOrBehind(client, importer) && !isAtOrBehind(home, importer)) return true;
+  // A client's response to flow control that came through a gateway does not pass through the import.
+  if (operation === "flow control" && path === "import" && client.gateway && client !== home) return true;
+  // An edge server addresses no queue group when it sends to the domain of a box, which then reaches none.
+  if (DIRECT_GETS.includes(operation) && path === "domain" && home.gateway && client.hub) return true;
+  // A spoke that extends its hub's JetStream forwards only what passes through the system account.
+  const isExtended = sites.some((site) => site.hub === home.name && site.domain === home.domain);
+  return isExtended && ACCOUNT_REQUESTS.includes(operation) && (importer ?? client) !== home;
+}
