@@ -71,17 +71,21 @@ export async function judge(plan: Plan, settings: Settings): Promise<Verdict> {
   return { result, differences, successes };
 }
 
-/** Removes the other steps, and then rules, as long as the stage of the difference still differs. */
+/** Removes the other steps, and then rules, as long as the stage still differs and the control still
+ *  gets as far with it. */
 export async function smallestCase(plan: Plan, first: Difference, settings: Settings) {
   let smallest = { plan, difference: first };
   let runs = 0;
+  const hasFailed = (observations: readonly string[]) =>
+    observations.some((line) => line.startsWith("fails"));
   const stillDiffers = async (changes: Partial<Plan>): Promise<boolean> => {
     if (++runs > SHRINKING_RUNS_MAX) return false;
     const smaller = { ...smallest.plan, ...changes };
     const { differences } = await compare(smaller, settings, TIMEOUT_MILLIS.first, first.stage);
     const difference = differences.find(({ stage }) => stage === first.stage);
-    if (difference !== undefined) smallest = { plan: smaller, difference };
-    return difference !== undefined;
+    if (difference === undefined || hasFailed(difference.control) !== hasFailed(first.control)) return false;
+    smallest = { plan: smaller, difference };
+    return true;
   };
   const last = plan.steps.filter((step) => step === first.stage);
   const end = first.stage === "final state" ? plan.steps.length : plan.steps.indexOf(last[0]!);

@@ -183,7 +183,9 @@ class StepAuthor {
 
   #exchange(operation: Step["operation"], path: Path) {
     const { draw } = this;
-    const needsReplies = operation !== "publish" && operation !== "queue group" && draw.chance(90);
+    // A stream import carries no responses. With sidecars, it is not compared how such a request fails.
+    const expectsResponse = operation !== "publish" && operation !== "queue group";
+    const needsReplies = expectsResponse && (draw.chance(90) || this.#hasSidecars);
     const channel = draw.of(this.#channels.filter(({ kind }) => kind === "service" || !needsReplies));
     const { names, alias, diverted, kind } = channel;
     const [exporter, importer] = [names[0]!, draw.of(names.slice(1))];

@@ -11,6 +11,8 @@ interface Unsupported {
 export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "MQTT, OCSP, auth callout and latency tracking for services" },
   { title: "Post-quantum keys (ML-DSA) and optional client certificates" },
+  { title: "`max_connect_line` and `websocket.ping_interval`" },
+  { title: "Renewing an operator's JWT needs a restart." },
   { title: "A client cannot change its login on an open connection." },
   { title: "Most account limits do not apply when Isthmus connects to a hub as a leaf node." },
   { title: "`allow_responses` has no effect when a nats-server connects to Isthmus as a leaf node" },

@@ -16,7 +16,7 @@ const ENDPOINTS = "IDZ VARZ SUBSZ CONNZ ROUTEZ GATEWAYZ LEAFZ ACCOUNTZ JSZ HEALT
 interface Report {
   readonly server?: { name: string; cluster?: string; domain?: string };
   readonly client?: { name?: string; acc: string; user?: string; kind?: string };
-  readonly data?: { user?: string; account?: string; permissions?: object; connections?: { name: string }[] };
+  readonly data?: { user?: string; account?: string; connections?: { name: string }[] };
   readonly error?: { code: number };
   readonly reason?: string;
 }
@@ -64,11 +64,14 @@ export const SYSTEM_OPERATIONS = {
     return reports.length > 1;
   },
 
+  /** The neighbors of a nats-server respond too, and describe their leaf node connection. Only the responses
+   *  about the client itself are compared, because limits.md lists this difference. */
   async "user info"(run: Run, { target, id }: Roles): Promise<boolean> {
     const reports = await ask(run, target, "$SYS.REQ.USER.INFO", id);
-    for (const { server, data } of reports)
-      run.observe(`response of ${server?.name}`, { user: data?.user, account: data?.account });
-    return reports.length > 0;
+    const isOwn = (user = "") => (run.configuration.names.get(user) ?? user).endsWith(`-${target.user}`);
+    const { user, account } = reports.find(({ data }) => isOwn(data?.user))?.data ?? {};
+    run.observe("response", { user, account });
+    return user !== undefined;
   },
 
   async "connection events"(run: Run, { client, target, id }: Roles): Promise<boolean> {
