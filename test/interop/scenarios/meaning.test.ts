@@ -11,8 +11,8 @@ import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 
-/** Together, these seeds cover every combination. A change to the plans may need other seeds. */
-const SEEDS = [0, 1, 2, 3, 4];
+/** Six seeds of each deployment, which together cover every combination. */
+const SEEDS = Array.from({ length: 30 }, (_, seed) => seed);
 
 guardProcesses();
 

@@ -28,7 +28,6 @@ import {
   type Rule,
 } from "./rules.ts";
 
-const RANDOM_STEPS = 44;
 const ATTEMPTS_MAX = 10;
 
 export interface Plan {
@@ -103,8 +102,10 @@ interface ReloadStep {
 
 export type Step = ExchangeStep | JetStreamStep | SystemStep | ReloadStep;
 
+type Combination = Pick<Step, "kind" | "operation" | "path">;
+
 /** Every combination of an operation and a path that the plans of a deployment are meant to exercise. */
-export function combinationsOf(deployment: Deployment): Pick<Step, "kind" | "operation" | "path">[] {
+export function combinationsOf(deployment: Deployment): Combination[] {
   const all = (kind: Step["kind"], operations: string[], paths: readonly Path[]) =>
     (operations as Step["operation"][]).flatMap((operation) =>
       paths.map((path) => ({ kind, operation, path })),
@@ -118,22 +119,28 @@ export function combinationsOf(deployment: Deployment): Pick<Step, "kind" | "ope
   ];
 }
 
-/** A plan has about half of the combinations, and more exchanges through imports. */
 export function planFor(seed: number): Plan {
   // The seed alone decides the deployment, so that a report needs to name nothing else.
   const deployment = DEPLOYMENTS[seed % DEPLOYMENTS.length]!;
   const draw = new Draw(seed);
   const author = new StepAuthor(draw, drawSites(draw, deployment));
-  const combinations = combinationsOf(deployment).filter(({ operation }) => operation !== "next worker");
-  const imported = combinations.filter(({ kind, path }) => kind === "exchange" && path === "import");
-  const reloads = combinations.filter(({ kind }) => kind === "reload");
-  const chosen = draw.shuffled([...combinations, ...imported]).slice(0, RANDOM_STEPS);
   const steps = draw
-    .shuffled([...chosen, ...reloads])
+    .shuffled(combinationsFor(seed, deployment))
     .flatMap((combination, index) => author.step(combination, `s${index + 1}`) ?? []);
   for (const step of steps.filter((each) => each.kind === "jetstream"))
     if (step.operation === "worker leaves") steps.push({ ...step, operation: "next worker" });
   return { seed, deployment, sites: author.sites, rules: author.rules, steps: inOrder(steps, author.sites) };
+}
+
+/** A plan has every exchange, some reloads, and half of the other combinations. Of two consecutive seeds of
+ *  a deployment, the second gets the half that the first has left out. */
+function combinationsFor(seed: number, deployment: Deployment): Combination[] {
+  const turn = Math.floor(seed / DEPLOYMENTS.length);
+  const all = combinationsOf(deployment).filter(({ operation }) => operation !== "next worker");
+  const always = all.filter(({ kind }) => kind === "exchange" || kind === "reload");
+  const others = new Draw(turn >> 1).shuffled(all.filter((each) => !always.includes(each)));
+  const secondReload = all.filter(({ operation }) => operation === "reload");
+  return [...always, ...secondReload, ...others.filter((_, index) => index % 2 === turn % 2)];
 }
 
 /** When a nats-server without JetStream reloads its file, it stops forwarding JetStream requests. Isthmus
@@ -167,7 +174,7 @@ class StepAuthor {
   }
 
   /** Returns undefined if the sites and rules leave only dead ends. */
-  step({ kind, operation, path }: Pick<Step, "kind" | "operation" | "path">, id: string): Step | undefined {
+  step({ kind, operation, path }: Combination, id: string): Step | undefined {
     const parts = {
       exchange: () => this.#exchange(operation, path),
       jetstream: () => this.#jetStream(operation, path),
@@ -206,7 +213,11 @@ class StepAuthor {
       return { ...candidate, stays: draw.chance(25) && this.#survivesReloads(candidate.client, channel) };
     };
     return {
-      client: clientOf(from),
+      // Only the server that applies the rules can tell that nobody listens behind them.
+      client:
+        operation === "no responders" && draw.chance(70)
+          ? this.#client(from.account, channel.at)
+          : clientOf(from),
       subject: from.subject,
       accounts: order.slice(order.indexOf(from.account)),
       headers: draw.of(["none", "plain", "forged"] as const),

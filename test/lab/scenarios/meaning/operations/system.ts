@@ -53,15 +53,24 @@ export const SYSTEM_OPERATIONS = {
   async "account connections"(run: Run, { client, target, id }: Roles): Promise<boolean> {
     const account = run.configuration.accountId(siteOf(run.plan.sites, target.server), target.account);
     await run.client(target);
-    const reports = [
-      ...(await ask(run, client, `$SYS.REQ.ACCOUNT.${account}.CONNZ`, `${id}.system`)),
-      ...(await ask(run, { ...target, user: "app" }, "$SYS.REQ.ACCOUNT.PING.CONNZ", `${id}.own`)),
-    ];
-    for (const { server, data, error } of reports) {
-      const names = data?.connections?.map(({ name }) => name).filter((name) => name?.includes("@"));
-      run.observe(`response of ${server?.name}`, error?.code ?? names?.sort() ?? "nothing");
-    }
-    return reports.length > 1;
+    const requests = [
+      [client, `$SYS.REQ.ACCOUNT.${account}.CONNZ`],
+      [{ ...target, user: "app" }, "$SYS.REQ.ACCOUNT.PING.CONNZ"],
+    ] as const;
+    // A request can reach a nats-server on several paths, whose number changes when its neighbor reloads.
+    const responses = new Map<string, unknown>();
+    for (const [requester, subject] of requests)
+      for (const { server, data, error } of await ask(
+        run,
+        requester,
+        subject,
+        `${id}.${requester.account}`,
+      )) {
+        const names = data?.connections?.map(({ name }) => name).filter((name) => name?.includes("@"));
+        responses.set(`${server?.name} responds to ${subject}`, error?.code ?? names?.sort() ?? "nothing");
+      }
+    for (const [title, response] of responses) run.observe(title, response);
+    return responses.size > requests.length;
   },
 
   /** The neighbors of a nats-server respond too, and describe their leaf node connection. Only the responses
