@@ -143,12 +143,15 @@ function combinationsFor(seed: number, deployment: Deployment): Combination[] {
   return [...always, ...secondReload, ...others.filter((_, index) => index % 2 === turn % 2)];
 }
 
-/** When a nats-server without JetStream reloads its file, it stops forwarding JetStream requests. Isthmus
- *  should not do the same, so at such a site the JetStream steps come before the first reload. */
+/** A reload breaks two things in nats-server that Isthmus should keep: the responses of other servers to an
+ *  account's system requests, and the forwarding of JetStream requests by a server without JetStream. The
+ *  steps that depend on them therefore come before the first reload. */
 function inOrder(steps: readonly Step[], sites: readonly Site[]): readonly Step[] {
-  if (!sites.some(({ allowsJetStream, hasOperator }) => allowsJetStream && !hasOperator)) return steps;
+  const forwardsJetStream = sites.some(({ allowsJetStream, hasOperator }) => allowsJetStream && !hasOperator);
+  const isFragile = ({ kind, operation }: Step): boolean =>
+    operation === "account connections" || (kind === "jetstream" && forwardsJetStream);
   const firstReload = steps.findIndex(({ operation }) => operation === "reload");
-  const early = steps.filter(({ kind }, index) => index < firstReload || kind === "jetstream");
+  const early = steps.filter((step, index) => index < firstReload || isFragile(step));
   return [...early, ...steps.filter((step) => !early.includes(step))];
 }
 
@@ -158,6 +161,8 @@ class StepAuthor {
   readonly #channels: readonly Channel[];
   readonly #jetStreamImports: readonly JetStreamImport[];
   readonly #hasSidecars: boolean;
+  /** The rules that the latest reload has removed. */
+  #removed: readonly Rule[] = [];
 
   constructor(
     private readonly draw: Draw,
@@ -204,6 +209,7 @@ class StepAuthor {
     // A sidecar keeps an importer's messages in the region that has the import, as concepts.md explains.
     const clientOf = ({ account }: Name): Client =>
       this.#client(account, this.#hasSidecars && account !== exporter.account ? channel.at : undefined);
+    const requesterSites = expectsResponse ? this.#requesterSites(operation, channel) : undefined;
     const listener = (name: Name): Listener => {
       const subject = draw.of([name.subject, name.pattern, name.subject.replace(/\.\w$/, ".>")]);
       return { client: clientOf(name), subject };
@@ -213,11 +219,7 @@ class StepAuthor {
       return { ...candidate, stays: draw.chance(25) && this.#survivesReloads(candidate.client, channel) };
     };
     return {
-      // Only the server that applies the rules can tell that nobody listens behind them.
-      client:
-        operation === "no responders" && draw.chance(70)
-          ? this.#client(from.account, channel.at)
-          : clientOf(from),
+      client: requesterSites === undefined ? clientOf(from) : this.#client(from.account, requesterSites),
       subject: from.subject,
       accounts: order.slice(order.indexOf(from.account)),
       headers: draw.of(["none", "plain", "forged"] as const),
@@ -225,6 +227,15 @@ class StepAuthor {
         operation === "queue group" ? [listener(to), ...draw.some(3, () => listener(to))] : [listener(to)],
       observers: draw.some(operation === "no responders" ? 2 : 4, observer).slice(1),
     };
+  }
+
+  /** The sites from which a request should come, if that matters for a "no responders" status. */
+  #requesterSites(operation: Step["operation"], { rules, at }: Channel): readonly string[] | undefined {
+    // When a reload removes an import or mapping, nats-server fails to withdraw its interest from leaf nodes.
+    const tested = this.sites.find(({ name, isTested }) => isTested && at.includes(name));
+    if (tested && rules.some((rule) => this.#removed.includes(rule))) return superClusterOf(tested);
+    // Only the server that applies the rules can tell that nobody listens behind them.
+    return operation === "no responders" && this.draw.chance(70) ? at : undefined;
   }
 
   /** When nats-server reloads its stream imports, it updates the subscriptions of its own clients, but not
@@ -263,7 +274,8 @@ class StepAuthor {
   #reload() {
     const permissions = this.rules.filter((rule) => rule.kind === "permissions" && rule.user === "limited");
     const reloadable = [...this.#channels.flatMap(({ rules }) => rules), ...permissions];
-    return { without: reloadable.filter(() => this.draw.chance(15)) };
+    this.#removed = reloadable.filter(() => this.draw.chance(15));
+    return { without: this.#removed };
   }
 
   /** A client at one of these sites, or at any. Clients of Isthmus itself are the most frequent. */

@@ -57,8 +57,7 @@ export const SYSTEM_OPERATIONS = {
       [client, `$SYS.REQ.ACCOUNT.${account}.CONNZ`],
       [{ ...target, user: "app" }, "$SYS.REQ.ACCOUNT.PING.CONNZ"],
     ] as const;
-    // A request can reach a nats-server on several paths, whose number changes when its neighbor reloads.
-    const responses = new Map<string, unknown>();
+    let count = 0;
     for (const [requester, subject] of requests)
       for (const { server, data, error } of await ask(
         run,
@@ -67,10 +66,10 @@ export const SYSTEM_OPERATIONS = {
         `${id}.${requester.account}`,
       )) {
         const names = data?.connections?.map(({ name }) => name).filter((name) => name?.includes("@"));
-        responses.set(`${server?.name} responds to ${subject}`, error?.code ?? names?.sort() ?? "nothing");
+        count++;
+        run.observe(`${server?.name} responds to ${subject}`, error?.code ?? names?.sort() ?? "nothing");
       }
-    for (const [title, response] of responses) run.observe(title, response);
-    return responses.size > requests.length;
+    return count > requests.length;
   },
 
   /** The neighbors of a nats-server respond too, and describe their leaf node connection. Only the responses
