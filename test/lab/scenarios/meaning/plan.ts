@@ -14,6 +14,7 @@ import {
   sharesJetStream,
   siteOf,
   superClusterOf,
+  systemNetworkOf,
 } from "./deployments.ts";
 import { EXCHANGES } from "./operations/exchanges.ts";
 import { JETSTREAM_OPERATIONS } from "./operations/jetstream.ts";
@@ -267,7 +268,11 @@ class StepAuthor {
 
   #system() {
     const client: Client = { ...this.#client(SYSTEM_ACCOUNT), user: "app" };
-    return { client, target: this.#client(this.draw.of(ACCOUNTS)) };
+    const network = systemNetworkOf(this.sites, siteOf(this.sites, client.server));
+    const connected = this.sites
+      .filter((site) => systemNetworkOf(this.sites, site) === network)
+      .map(({ name }) => name);
+    return { client, target: this.#client(this.draw.of(ACCOUNTS), connected) };
   }
 
   /** nats-server cannot reload the restrictions of leaf node connections. */

@@ -3,7 +3,7 @@
 
 import type { Msg } from "@nats-io/transport-node";
 import { until } from "../../../wait.ts";
-import { SYSTEM_ACCOUNT, serversOf, siteOf, systemNetworkOf } from "../deployments.ts";
+import { SYSTEM_ACCOUNT, serversOf, siteOf } from "../deployments.ts";
 import type { Client } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { UNSUPPORTED } from "../unsupported.ts";
@@ -21,7 +21,8 @@ interface Report {
   readonly reason?: string;
 }
 
-/** A client in the system account, and a client of the server and account that it asks about. */
+/** A client in the system account, and a client of the server and account that it asks about. The
+ *  system accounts of their servers are connected. */
 interface Roles {
   readonly id: string;
   readonly client: Client;
@@ -36,7 +37,6 @@ export const SYSTEM_OPERATIONS = {
   },
 
   async "server endpoints"(run: Run, { client, target }: Roles): Promise<boolean> {
-    if (!areConnected(run, client, target)) return false;
     const serverId = (await run.admin(target.server, SYSTEM_ACCOUNT)).info!.server_id;
     const connection = await run.client(client);
     const unsupported = UNSUPPORTED.flatMap(({ endpoints = [] }) => endpoints);
@@ -93,15 +93,14 @@ export const SYSTEM_OPERATIONS = {
       });
     await run.awaitInterest([SYSTEM_ACCOUNT]);
     await (await run.connect(target, id)).close();
-    if (areConnected(run, client, target))
-      await until("both events arrive", () => count >= 2, run.timeoutMillis);
+
+    await until("both events arrive", () => count >= 2, run.timeoutMillis);
     await awaitReports(run, [SYSTEM_ACCOUNT]);
-    return count > 0;
+    return true;
   },
 
   /** A server sends its statistics to their usual subject at once, or within a second. */
   async "server statistics"(run: Run, { client, target }: Roles): Promise<boolean> {
-    if (!areConnected(run, client, target)) return false;
     const admin = await run.admin(target.server, SYSTEM_ACCOUNT);
     const serverId = admin.info!.server_id;
     const reply = `$SYS.SERVER.${serverId}.STATSZ`;
@@ -117,10 +116,6 @@ export const SYSTEM_OPERATIONS = {
 
 function serverOf(server: Report["server"]) {
   return { name: server?.name, cluster: server?.cluster, domain: server?.domain };
-}
-
-function areConnected({ plan: { sites } }: Run, ...clients: Client[]): boolean {
-  return new Set(clients.map(({ server }) => systemNetworkOf(sites, siteOf(sites, server)))).size === 1;
 }
 
 /** Returns the responses of all servers to a request. */
