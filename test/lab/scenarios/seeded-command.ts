@@ -14,9 +14,11 @@ export const SEED_OPTIONS = {
   seed: { type: "string", multiple: true },
 } as const;
 
-export const SEED_HELP = `  --seeds N     the number of seeds (default 1); they are random unless --first is given
-  --first S     runs the seeds S, S+1, …
-  --seed S…     runs these seeds`;
+export const SEED_HELP = [
+  "  --seeds N     the number of seeds (default 1); they are random unless --first is given",
+  "  --first S     runs the seeds S, S+1, …",
+  "  --seed S…     runs these seeds",
+].join("\n");
 
 /** The seeds that the options select. `positionals` continue the list of `--seed`. */
 export function seedsOf(
