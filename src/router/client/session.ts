@@ -368,7 +368,9 @@ function violationOf(
   isInSystemAccount: boolean,
 ): readonly [what: string, subject: string] | null {
   const { buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
-  const isServers = isReservedForServers(buf, subjectFrom, subjectTo, isInSystemAccount);
+  const isServers =
+    forbiddenSubject(buf, subjectFrom, subjectTo) ||
+    (!isInSystemAccount && isRaftSubject(buf, subjectFrom, subjectTo));
   if (isServers || !mayPublish(from, buf, subjectFrom, subjectTo)) {
     // Allocates only for a refusal.
     return ["Publish to", textOf(buf, subjectFrom, subjectTo)];
@@ -377,37 +379,20 @@ function violationOf(
     // Allocates only for a refusal.
     return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
   }
-  if (frame.headerBytes <= 0 || !frame.subjectHeaders().isTraced) return null;
-  return traceViolationOf(from, frame, isInSystemAccount);
-}
-
-/** @hot */
-function isReservedForServers(
-  buf: Uint8Array,
-  from: number,
-  to: number,
-  isInSystemAccount: boolean,
-): boolean {
-  return forbiddenSubject(buf, from, to) || (!isInSystemAccount && isRaftSubject(buf, from, to));
+  return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
 }
 
 /** A client needs permission to publish to each trace destination in the headers. As in nats-server, it needs
  *  no permission for the subjects in the headers of a message schedule. */
-function traceViolationOf(
-  from: ClientSession,
-  frame: Frame,
-  isInSystemAccount: boolean,
-): readonly [string, string] | null {
-  const { count, bounds, traceBits, isOverLimit } = frame.subjectHeaders();
+function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, string] | null {
+  const { count, bounds, traceBits, isTraced, isOverLimit } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {
-    if ((traceBits & (1 << i)) === 0) continue;
     const [start, end] = [bounds[2 * i]!, bounds[2 * i + 1]!];
-    const isDenied = !from.in.isOpen && !allowsDestination(from.in, frame.buf, start, end);
     // An invalid value may contain a line end, which must not get into the -ERR.
-    if (isDenied || isReservedForServers(frame.buf, start, end, isInSystemAccount))
+    if (traceBits & (1 << i) && !allowsDestination(from.in, frame.buf, start, end))
       return ["Publish to", textOf(frame.buf, start, end).replaceAll(/\p{Cc}/gu, " ")];
   }
-  if (from.in.isOpen || !isOverLimit) return null;
+  if (!isTraced || !isOverLimit) return null;
   return [
     "Publish with too many or too long trace headers to",
     textOf(frame.buf, frame.subjectFrom, frame.subjectTo),

@@ -149,7 +149,7 @@ describe("a message that is traced and delivered", () => {
 });
 
 describe("trace events", () => {
-  test.each(["a.*", "a b", "", "a..b", "trace disabled"])(
+  test.each(["a.*", "a b", "", "$GR.1234.x", "$NRG.*", "a..b", "trace disabled"])(
     "are not sent to the invalid destination %p, and the message is delivered",
     (destination) => {
       const isthmus = new TestServer();
@@ -163,15 +163,19 @@ describe("trace events", () => {
     },
   );
 
-  test.each(["_GR_.aaaaaa.bbbbbb.x", "$GR.1234.x", "$NRG.x"])(
+  test.each(["_GR_.aaaaaa.bbbbbb.x", "$NRG.x"])(
     "to the reserved subject %p are a permissions violation, and the message is not delivered",
     (destination) => {
       const isthmus = new TestServer();
       speaking(isthmus);
       const [client, other] = [isthmus.client(A), isthmus.client(A)];
       other.send("SUB > 1");
-      client.send(message("HPUB foo", { "Nats-Trace-Dest": destination }));
-      expect(client.received()).toEqual([`-ERR 'Permissions Violation for Publish to "${destination}"'`]);
+      const refusal = `-ERR 'Permissions Violation for Publish to "${destination}"'`;
+      for (const padding of ["", " ".repeat(4_100)]) {
+        client.send(message("HPUB foo", { "Nats-Trace-Dest": padding + destination }));
+        expect(client.received()).toEqual([refusal]);
+      }
+      isthmus.spoke("one", A).send(message("HMSG foo", { "Nats-Trace-Dest": destination }));
       expect(other.received()).toEqual([]);
     },
   );

@@ -7,7 +7,7 @@ import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { headerLines, headerValue } from "../../../protocol/headers.ts";
-import { routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import { hasRoutingPrefix, isRaftSubject } from "../../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../../protocol/subject/subject.ts";
 import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
 
@@ -100,11 +100,23 @@ export class Trace {
 
   /** Reports whether the trace can be published to its destination. */
   get isValid(): boolean {
-    if (this.destination.length > HEADER_SUBJECT_BYTES_MAX) return false;
+    const bytes = this.#literalDestination();
+    return bytes !== null && !hasRoutingPrefix(bytes, 0, bytes.length);
+  }
+
+  /** Reports whether only servers may publish to the destination. nats-server then drops the message. */
+  isReserved(isInSystemAccount: boolean): boolean {
+    const bytes = this.#literalDestination();
+    if (bytes === null) return false;
+    return (
+      this.destination.startsWith("_GR_.") || (!isInSystemAccount && isRaftSubject(bytes, 0, bytes.length))
+    );
+  }
+
+  #literalDestination(): Uint8Array | null {
+    if (this.destination.length > HEADER_SUBJECT_BYTES_MAX) return null;
     const bytes = bytesOf(this.destination);
-    const { length } = bytes;
-    const hasPrefix = routingPrefixBytes(bytes, 0, length) > 0;
-    return !hasPrefix && isValidSubject(bytes, 0, length) && isLiteral(bytes, 0, length);
+    return isValidSubject(bytes, 0, bytes.length) && isLiteral(bytes, 0, bytes.length) ? bytes : null;
   }
 
   /** Whether another server has disabled the trace. */

@@ -1,6 +1,7 @@
 // Handles a message that requests a trace. It delivers the message, records each target, and publishes the
 // trace.
 
+import { Kind } from "../../../connection/session/kind.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import type { Frame } from "../../../protocol/frame.ts";
@@ -23,12 +24,17 @@ export class Tracer {
   constructor(private readonly host: RoutingHost & { readonly system: TracePublisher }) {}
 
   /** Traces a message whose header has a trace destination. `sent` is the message as received, `frame` the
-   *  same message after its account's mappings. The sender's session has checked the destination. */
+   *  same message after its account's mappings. The sender's session has checked its permissions for the
+   *  destination. */
   run(sent: Frame, frame: Frame, from: Sender, now: Millis, deliver: Deliver): void {
     const { host } = this;
     const trace = new Trace(sent, from, host.accounts.text(sent.account), now);
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
     if (trace.isOff) return deliver(null);
+    if (trace.isReserved(host.isSystem(sent.account))) {
+      if (from.kind === Kind.Client) from.denied("Publish to", trace.destination);
+      return;
+    }
     if (!trace.isValid) return trace.only ? undefined : deliver(null);
     const names = {
       queueName: (queue: number) => host.queues.text(queue),
