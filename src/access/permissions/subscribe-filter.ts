@@ -23,7 +23,7 @@ export class SubscribeFilter {
   readonly plain: SubjectFilter;
   readonly #allow: readonly QueueEntry[];
   readonly #deny: readonly QueueEntry[];
-  /** Whether any subscription so far has overlapped a deny entry. */
+  /** Whether any wildcard or queue subscription so far has overlapped a deny entry. */
   #hasOverlap = false;
 
   constructor(private readonly permission: Permission) {
@@ -52,7 +52,8 @@ export class SubscribeFilter {
   }
 
   /** Call it for each permitted subscription. */
-  subscribed(buf: Uint8Array, from: number, to: number): void {
+  subscribed(buf: Uint8Array, from: number, to: number, hasQueue: boolean): void {
+    if (!hasQueue && !hasWildcard(buf, from, to)) return;
     this.#hasOverlap ||= this.permission.deny.some((entry) => {
       const subject = bytesOf(subjectAndQueue(entry)[0]!);
       return collides(subject, 0, subject.length, buf, from, to);
@@ -60,7 +61,8 @@ export class SubscribeFilter {
   }
 
   /** Reports whether a consumer may deliver a message that was stored on this subject. As in nats-server, the
-   *  deny list applies only once a subscription has overlapped it. Source: rewrites.md §5. */
+   *  deny list applies only once a wildcard or queue subscription has overlapped it. Source: rewrites.md
+   *  §5. */
   allowsStored(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
     return !this.#hasOverlap || this.allowsMessage(buf, from, to, queue);
   }

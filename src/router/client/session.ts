@@ -436,7 +436,7 @@ function subscribe(session: ClientSession, now: Millis): void {
     return session.egress.text(`-ERR '${SUBSCRIPTIONS_FULL}'\r\n`);
   }
   subscriptions.add(subscription);
-  if (!session.out.isOpen) session.out.subscribed(buf, from, to);
+  if (!session.out.isOpen) session.out.subscribed(buf, from, to, hasQueue);
   session.acknowledge();
 }
 
@@ -461,7 +461,7 @@ function removeDenied(session: ClientSession): void {
     const subject = session.host.subscriptions.subject(subscription);
     const queue = subscription.queue === 0 ? null : session.core.queues.bytes(subscription.queue);
     if (session.out.allowsSubscription(subject, 0, subject.length, queue)) {
-      session.out.subscribed(subject, 0, subject.length);
+      session.out.subscribed(subject, 0, subject.length, queue !== null);
       continue;
     }
     session.denied("Subscription to", textOf(subject), `${inQueue(queue)} (sid "${subscription.name}")`);

@@ -20,14 +20,14 @@ const user = (name: string, more: object = {}) => ({
   ...more,
 });
 
-const READER = user("reader", { permissions: { subscribe: { deny: ["orders.secret"] } } });
+const READER = user("reader", { permissions: { subscribe: { deny: ["orders.secret", "other workers"] } } });
 
 for (const kind of ["2.15", "isthmus"] as const) {
   describeWith(`a client of ${describeKind(kind)} that is denied a subject`, [kind, "2.15"], () => {
     test.each([
       ["does not get it from a consumer after it has subscribed to a wider one", "orders.*", undefined],
       ["does not get it in a queue group either", "orders.*", "workers"],
-      ["gets it from a consumer if none of its subscriptions overlaps the denial", "other", undefined],
+      ["gets it from a consumer if no wildcard or queue subscription overlaps a denial", "other", undefined],
     ])("%s", async (_, subscribed, queue) => {
       await using world = await World.up({
         clusters: [
