@@ -7,6 +7,7 @@ import type { ConfiguredUsers } from "../auth/configured-users.ts";
 import type { Logins } from "../auth/logins.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import type { ClientOptions } from "../client/options.ts";
+import type { Forwarder } from "../routing/forward.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import type { System } from "../system.ts";
 import type { AccountDisk } from "./resolver.ts";
@@ -23,6 +24,7 @@ export interface OperatorContext
   };
   readonly users: Pick<ConfiguredUsers, "own">;
   readonly logins: Pick<Logins, "members">;
+  readonly forwarder: Pick<Forwarder, "importRouter">;
   readonly system: System;
   readonly gateways: { accountAdded(account: number): void } | null;
 }

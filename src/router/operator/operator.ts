@@ -205,6 +205,7 @@ export class Operator {
     core.world.log.warn(`Account ${key} was deleted`);
     core.logins.members.closeAll(key, "Authentication Expired", "Account Authentication Expired");
     this.#imports.changed(key);
+    this.#closeResponses(key);
   }
 
   /** When tick must be called next. */
@@ -317,7 +318,15 @@ export class Operator {
 
   #changed(key: string, stored: Stored): void {
     if (stored === "added" || stored === "changed") this.#imports.changed(key);
-    if (stored === "changed") this.#review(key);
+    if (stored !== "changed") return;
+    this.#closeResponses(key);
+    this.#review(key);
+  }
+
+  /** Ends the responses of an account whose JWT may have withdrawn an export or an activation. nats-server
+   *  does this for every change of the JWT too. */
+  #closeResponses(key: string): void {
+    this.core.forwarder.importRouter.answers.closeAllOf(this.core.accounts.idOf(key));
   }
 
   #store(jwt: string, claims: AccountClaims): Stored {

@@ -130,8 +130,7 @@ export class ImportRouter {
     const first = previous?.first ?? frame;
     if (subject === null || isJetStreamCallOnBehalf(subject, this.host.frame, first, from)) return 0;
     const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);
-    const path = { exporter: service.exporter, importer: service.importer, service };
-    return this.#cross(frame, path, subject, { service, info, first }, from, now);
+    return this.#cross(frame, service, subject, { service, info, first }, from, now);
   }
 
   /** Reports whether a request that has already been imported must not pass this further import. */
@@ -146,21 +145,13 @@ export class ImportRouter {
   #respond(frame: Frame, subjectFrom: number, from: Sender | null, now: Millis): number {
     const pending = this.answers.find(frame.account, frame.buf, subjectFrom, frame.subjectTo, now);
     if (pending === undefined || this.#passages.length >= IMPORT_DEPTH_MAX) return 0;
-    if (this.#isRevoked(pending.service)) return 0;
     // A response may have a reply of its own, and messages to that reply go the opposite way.
     const back = { ...pending, exporter: pending.importer, importer: pending.exporter };
     const key = frame.buf.slice(subjectFrom, frame.subjectTo);
     const reached = this.#cross(frame, back, pending.reply, "response", from, now);
-    if (pending.service.response === "single" || frame.size === 0 || reached === 0) this.answers.close(key);
+    if (pending.response === "single" || frame.size === 0 || reached === 0) this.answers.close(key);
     else this.answers.refresh(key, now);
     return reached;
-  }
-
-  /** Reports whether a JWT has withdrawn the import since the request was sent. As in nats-server, a reload
-   *  of configured accounts lets pending requests finish. */
-  #isRevoked(service: ServiceImport): boolean {
-    const { operator, traffic } = this.host;
-    return operator !== null && !this.host.isSystem(service.exporter) && !traffic.hasService(service);
   }
 
   /** Delivers the message on `subject` in the account `path.exporter`. Its reply is replaced by a subject

@@ -14,8 +14,6 @@ interface Account {
   readonly options: ImportOptions;
   readonly rows: readonly number[];
   readonly tags: readonly number[];
-  /** The `exportKey` of each service import. */
-  readonly exportKeys: ReadonlySet<string>;
 }
 
 export class ImportTable {
@@ -54,11 +52,6 @@ export class ImportTable {
     return this.#services[tag];
   }
 
-  /** Reports whether the importing account still imports from this import's export. */
-  hasService({ importer, exportKey }: ServiceImport): boolean {
-    return this.#accounts.get(importer)?.exportKeys.has(exportKey) === true;
-  }
-
   /** Replaces the options of all accounts. Accounts whose options are unchanged are not affected. */
   replace(all: readonly ImportOptions[]): void {
     const kept = new Set<number>();
@@ -90,8 +83,7 @@ export class ImportTable {
     const mapped = mappings.map((each) => new Mapping(each, this.cluster));
     mapped.sort((a, b) => Number(b.isLiteral) - Number(a.isLiteral));
     for (const { source } of mapped) rows.push(this.#row(account, source, INTEREST_ONLY));
-    const exportKeys = new Set(tags.map((tag) => this.#services[tag]!.exportKey));
-    this.#accounts.set(account, { options, rows, tags, exportKeys });
+    this.#accounts.set(account, { options, rows, tags });
     setOrDelete(this.#mappings, account, mapped);
     const compiled = streams.map((each) => new StreamImport(this.accounts.intern(each.account), each));
     this.#changeStreams(account, compiled);

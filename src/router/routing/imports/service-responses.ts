@@ -10,16 +10,16 @@ import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { ANSWERS_MAX } from "../../../lib/limits.ts";
 import { base62 } from "../../../lib/random.ts";
-import type { ServiceImport } from "./imports.ts";
 import { internalInterest, RESPONSES_TAG } from "./internal-interest.ts";
+import type { ResponseType } from "./options.ts";
 
 /** The way back for the responses to a request. */
 export interface ResponsePath {
   /** The account that responds, and the account that sent the request. */
   readonly exporter: number;
   readonly importer: number;
-  /** The import through which the exchange began. */
-  readonly service: ServiceImport;
+  readonly response: ResponseType;
+  readonly thresholdMillis: Millis;
 }
 
 /** A request that waits for responses. */
@@ -67,7 +67,11 @@ export class ServiceResponses {
   }
 
   /** Adds a pending request and returns its new reply subject in the exporting account. */
-  open({ exporter, importer, service }: ResponsePath, reply: Uint8Array, now: Millis): Uint8Array {
+  open(
+    { exporter, importer, response, thresholdMillis }: ResponsePath,
+    reply: Uint8Array,
+    now: Millis,
+  ): Uint8Array {
     if (now >= this.#sweepAt) this.#sweep(now);
     const requests = this.#pendingOf(importer);
     requests.dropWhile((_, oldest) => {
@@ -77,7 +81,7 @@ export class ServiceResponses {
       return true;
     });
     const subject = this.#prefixOf(exporter, now) + base62(this.core.random, TOKEN_CHARACTERS);
-    const entry = { exporter, importer, service, reply, until: now + service.thresholdMillis };
+    const entry = { exporter, importer, response, thresholdMillis, reply, until: now + thresholdMillis };
     this.#pending.set(subject, entry);
     requests.set(subject, entry);
     return bytesOf(subject);
@@ -97,13 +101,18 @@ export class ServiceResponses {
     const key = textOf(subject);
     const awaited = this.#pending.get(key);
     if (awaited === undefined) return;
-    awaited.until = now + awaited.service.thresholdMillis;
+    awaited.until = now + awaited.thresholdMillis;
     // Setting it again makes the request the newest entry, so that it is evicted last.
     this.#pendingOf(awaited.importer).set(key, awaited);
   }
 
   close(subject: Uint8Array): void {
     this.#drop(textOf(subject));
+  }
+
+  /** Drops all requests that wait for responses from this account. */
+  closeAllOf(exporter: number): void {
+    for (const [subject, awaited] of this.#pending) if (awaited.exporter === exporter) this.#drop(subject);
   }
 
   #drop(subject: string): void {

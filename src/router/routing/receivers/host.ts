@@ -23,8 +23,6 @@ export interface RoutingHost extends SessionCore {
   /** Outbound gateways, nearest first. */
   readonly outbounds: readonly GatewayOutbound[];
   readonly traffic: ImportTable;
-  /** It is null unless JWTs define the accounts. */
-  readonly operator: object | null;
   /** It is null if no leaf nodes are configured. */
   readonly leafs: Pick<LeafHost, "hubAccounts"> | null;
   readonly system: SystemSubscriptions;
