@@ -273,8 +273,9 @@ export const ANSWERS_MAX = 65_536;
 /** Maximum number of service imports that one message may pass. nats-server only stops at cycles. */
 export const IMPORT_DEPTH_MAX = 16;
 
-/** Maximum number of times that copies of one message pass a further service import after their first.
- *  Accounts that import from each other can otherwise multiply a message faster than exponentially. */
+/** Maximum number of times that copies of one message pass a further service import, counted separately
+ *  behind each first import. Accounts that import from each other can otherwise multiply a message faster
+ *  than exponentially. */
 export const CHAINED_IMPORTS_MAX = 256;
 
 /** Messages to a leaf node connection above this size in bytes are tracked one by one, to learn which size

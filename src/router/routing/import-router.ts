@@ -50,7 +50,8 @@ export class ImportRouter {
   readonly counts: ImportCounts = { looped: 0 };
   /** The passages of the current message, outermost first. It is empty for a message as it has arrived. */
   readonly #passages: Passage[] = [];
-  /** How often the copies of the current message have passed a second or later import. */
+  /** How often the copies of the current request have passed a further import. Each first import starts a new
+   *  count, so that one exporter cannot keep the request from the services behind another. */
   #chainedCount = 0;
   /** One frame for each passage, because the frames of the outer passages are still in use. */
   readonly #frames: Frame[] = [];
@@ -77,7 +78,6 @@ export class ImportRouter {
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
     const passage = this.#passages.at(-1);
-    if (passage === undefined) this.#chainedCount = 0;
     let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;
     // A request from a gateway or route has already passed the imports of the server where it was published.
     if ((from?.kind === Kind.Client || from?.kind === Kind.Leaf) && typeof passage !== "string") {
@@ -120,7 +120,8 @@ export class ImportRouter {
     previous: ImportedRequest | null,
     now: Millis,
   ): number {
-    if (previous !== null && this.#endsChain(service)) {
+    if (previous === null) this.#chainedCount = 0;
+    else if (this.#endsChain(service)) {
       this.counts.looped++;
       return 0;
     }

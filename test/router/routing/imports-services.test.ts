@@ -4,7 +4,6 @@
 import { describe, expect, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
-import { ServiceImport } from "../../../src/router/routing/imports/imports.ts";
 import { ServiceResponses } from "../../../src/router/routing/imports/service-responses.ts";
 import { complete, MAPPED, SERVER_ID, start, TestServer } from "../../support/test-server.ts";
 import { maps, service, traffic } from "../../support/traffic.ts";
@@ -21,8 +20,6 @@ const SERVICES = traffic("ACC2", {
     service("ACC", "shared", "shared", { share: true }),
   ],
 });
-
-const BRIEF = new ServiceImport(2, 1, service("ACC", "s", "s", { thresholdMillis: 9 }));
 
 const world = () => new TestServer({ traffic: [SERVICES] });
 
@@ -197,8 +194,9 @@ describe("responses", () => {
       { random: new SeededRandom(1), interest, recentInterest: () => {} },
       3,
     );
+    const response = "single";
     const open = (importer: number, now = 0) =>
-      answers.open({ exporter: 1, importer, service: BRIEF }, new Uint8Array(1), now);
+      answers.open({ exporter: 1, importer, response, thresholdMillis: 9 }, new Uint8Array(1), now);
     const other = open(3);
     const [first] = [open(2), open(2), open(2), open(2)];
     expect([answers.size, answers.counts.displaced, rows.length]).toEqual([4, 1, 1]);
@@ -221,7 +219,7 @@ describe("responses", () => {
       { random: new SeededRandom(1), interest, recentInterest: () => {} },
       100,
     );
-    const rest = { exporter: 1, service: BRIEF };
+    const rest = { exporter: 1, response: "single", thresholdMillis: 9 } as const;
     answers.open({ ...rest, importer: 3 }, new Uint8Array(20), 0);
     for (let i = 0; i < 100; i++) answers.open({ ...rest, importer: 2 }, new Uint8Array(2_560), 0);
     expect([answers.size, answers.counts.displaced]).toEqual([11, 90]);
@@ -262,7 +260,7 @@ describe("import chains", () => {
     expect(server.core.forwarder.importRouter.counts.looped).toBe(1);
   });
 
-  test("that multiply a request pass it on 256 times after the first import", () => {
+  test("that multiply a request pass it on 256 times behind each first import", () => {
     // With these 12 separate exports in each account, there are billions of paths.
     const services = (account: string) =>
       Array.from({ length: 12 }, (_, index) => service(account, "x", "x", { exported: `x${index}` }));
@@ -274,11 +272,9 @@ describe("import chains", () => {
     });
     const [importer, exporter] = [server.client(B), server.client(A)];
     for (const client of [importer, exporter]) client.send("SUB x 1");
-    for (let round = 0; round < 2; round++) {
-      importer.send("PUB x 0\r\n");
-      const copies = [...importer.received(), ...exporter.received()].filter((line) => /^HMSG /.test(line));
-      expect(copies).toHaveLength(12 + 256);
-    }
+    importer.send("PUB x 0\r\n");
+    const copies = [...importer.received(), ...exporter.received()].filter((line) => /^HMSG /.test(line));
+    expect(copies).toHaveLength(12 * (1 + 256));
   });
 });
 
