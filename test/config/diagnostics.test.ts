@@ -18,7 +18,7 @@ describe("keys", () => {
     [
       "jetstream: true",
       [
-        "isthmus.yaml:1:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server",
+        "isthmus.yaml:1:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server, or add enabled: false to only name their domain",
       ],
     ],
     [

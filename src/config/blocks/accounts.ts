@@ -99,7 +99,7 @@ const ACCOUNT = block(
     ),
     jetstream: key(
       jetStream(),
-      "Allows the account to use JetStream on other servers (default: false).",
+      "Allows the account to use JetStream on other servers, which alone enforce its limits (default: false).",
       CLOSES_NOTHING,
     ),
     limits: key(LIMITS, "Limits of the account and of its connections.", {
@@ -114,8 +114,8 @@ const ACCOUNT = block(
   },
   {
     nkey: { what: "an nkey of the account" },
-    msg_trace: { what: "message tracing" },
-    trace_dest: { what: "message tracing" },
+    msg_trace: { what: "starting a trace with a traceparent header" },
+    trace_dest: { what: "starting a trace with a traceparent header" },
   },
 );
 

@@ -14,7 +14,7 @@ const PROFILER = ignored("Isthmus does not have Go's profiler");
 export const OTHER_KEYS: UnsupportedKeys = {
   ocsp: OCSP,
   mqtt: { what: "MQTT", advice: "keep MQTT on a nats-server behind this server" },
-  jetstream: JETSTREAM,
+  jetstream: { ...JETSTREAM, advice: `${JETSTREAM.advice}, or add enabled: false to only name their domain` },
   default_js_domain: JETSTREAM,
   no_system_account: { what: "disabling the system account", off: OFF },
   no_system: { what: "disabling the system account", off: OFF },
