@@ -79,6 +79,13 @@ describeUnless(
       },
     );
 
+    test("let a client of an account that does not cross purge its stream", async () => {
+      const { streams } = await jetstreamManager(await storeInEast("PAY", "PURGED"), {
+        timeout: WAIT_MILLIS,
+      });
+      expect((await streams.purge("PURGED")).purged).toBe(1);
+    });
+
     test("let a direct get, a consumer and a mirror of APP read a stored message", async () => {
       const west = await storeInEast("APP", "READ");
       const { consumers, direct } = await jetstreamManager(west, { timeout: WAIT_MILLIS });
