@@ -127,7 +127,7 @@ describe("auth", () => {
     expect(names(instance, "user=sam")).toEqual(["two"]);
     expect(names(instance, "acc=$G")).toEqual(["one", "three"]);
     expect(ask(instance, "acc=SHOP").total).toBe(1);
-    expect(ask(instance, "acc=nobody")).toMatchObject({ total: 0, connections: [] });
+    expect(ask(instance, "acc=nobody")).toMatchObject({ total: 0, connections: null });
   });
 });
 

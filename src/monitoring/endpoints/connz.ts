@@ -111,13 +111,14 @@ export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Conn
     ...entryFields(source, entry, options, now),
     ...subjects?.get(entry.session.id),
   }));
+  const isKnown = options.account === "" || core.hasAccount(core.accounts.idOf(options.account));
   return {
     ...head(source),
     num_connections: shown.length,
     total,
     offset,
     limit,
-    connections,
+    connections: isKnown ? connections : null,
   };
 }
 

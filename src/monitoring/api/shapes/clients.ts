@@ -7,7 +7,8 @@ export interface Connz extends ResponseHead {
   readonly total: number;
   readonly offset: number;
   readonly limit: number;
-  readonly connections: readonly Client[];
+  /** As in nats-server, it is null if the request names an account that this server does not have. */
+  readonly connections: readonly Client[] | null;
 }
 
 /** A client or leaf node, open or closed. */
