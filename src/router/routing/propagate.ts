@@ -215,7 +215,7 @@ export class Propagator implements SharedInterest {
       this.#sendToGateways(weight > 0, this.#account, this.#pattern, 0, this.#length, queue);
     if (this.#isRoutedReply()) return;
     const origin = subscribers.originOf(kind, owner);
-    if (isForRoutes) this.#sendToRoutes(queue, kind, origin, change);
+    if (isForRoutes) this.#sendToRoutes(queue, subscribers.originForRoutes(kind, owner), change);
     this.#sendToLeafs(queue, holderOf(kind, origin), origin, change);
   }
 
@@ -231,10 +231,9 @@ export class Propagator implements SharedInterest {
     for (const session of this.host.inbounds) session.interestChanged(added, account, buf, from, to, queue);
   }
 
-  #sendToRoutes(queue: number, kind: InterestKind, origin: string, change: number): void {
-    const isLeaf = kind === InterestKind.Spoke || kind === InterestKind.Hub;
+  #sendToRoutes(queue: number, origin: string, change: number): void {
     for (const session of this.host.routes.ready) {
-      const cluster = isLeaf ? session.originFor(origin) : null;
+      const cluster = origin === "" ? null : session.originFor(origin);
       const weight = this.#subscribers.sumForRoute(session, cluster);
       if (queue !== 0 || beginsOrEnds(weight, change))
         session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, weight);

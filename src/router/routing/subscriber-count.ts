@@ -28,6 +28,9 @@ export class SubscriberCount {
    *  rather than cleared, because clearing a map this often would retain gigabytes until a full garbage
    *  collection. */
   readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
+  /** The weights of queue members that are leaf nodes in importing accounts, by their cluster. It is null if
+   *  there are none. */
+  #importingLeafs: Map<string, number> | null = null;
   /** The bit mask of the kinds of subscribers that count() found. Usually there is only one. */
   #present: Holders = 0;
   #node = 0;
@@ -48,6 +51,7 @@ export class SubscriberCount {
     this.#leaving = 0;
     this.#weights.fill(0);
     for (const holder of LEAFS) this.#byOrigin[holder] = null;
+    this.#importingLeafs = null;
     this.#present = 0;
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
@@ -74,6 +78,10 @@ export class SubscriberCount {
     const holder = kind === InterestKind.Route ? holderOf(kind, this.originOf(kind, owner)) : kind;
     this.#present |= 1 << holder;
     this.#weights[holder]! += weight;
+    const origin = kind === InterestKind.Import ? this.originForRoutes(kind, owner) : "";
+    if (origin === "") return;
+    this.#importingLeafs ??= new Map();
+    this.#importingLeafs.set(origin, (this.#importingLeafs.get(origin) ?? 0) + weight);
   }
 
   /** Returns the weights of one kind of subscriber, by leaf node cluster. The kind must be in LEAFS and in
@@ -105,6 +113,14 @@ export class SubscriberCount {
     return hasHolder(WITH_ORIGIN, kind) ? (this.host.leaf(owner)?.originKey ?? "") : "";
   }
 
+  /** Like originOf(), but a queue member in an importing account has its leaf node's cluster too, so that
+   *  other servers prefer clients to it. Its plain interest has none, because it also wants the messages that
+   *  its own cluster publishes in the exporting account. */
+  originForRoutes(kind: InterestKind, owner: number): string {
+    const isImportingMember = kind === InterestKind.Import && this.#queue !== 0;
+    return this.originOf(isImportingMember ? InterestKind.Spoke : kind, owner);
+  }
+
   sum(holders: Holders): number {
     let sum = 0;
     for (let rest = holders & this.#present, holder = 0; rest !== 0; rest >>= 1, holder++)
@@ -131,6 +147,10 @@ export class SubscriberCount {
       for (const [origin, weight] of this.#originsOf(holder))
         if (route.originFor(origin) === cluster) sum += weight;
     }
+    for (const [origin, weight] of this.#importingLeafs ?? []) {
+      if (cluster === null) sum -= weight;
+      if (route.originFor(origin) === cluster) sum += weight;
+    }
     return sum;
   }
 
@@ -143,6 +163,7 @@ export class SubscriberCount {
       if (!hasHolder(holders & this.#present, holder)) continue;
       for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
     }
+    for (const origin of this.#importingLeafs?.keys() ?? []) clusters.add(route.originFor(origin));
     return clusters.add(null);
   }
 
