@@ -28,6 +28,7 @@ import {
   type Name,
   type Rule,
 } from "./rules.ts";
+import { withoutReturn } from "./unsupported.ts";
 
 const ATTEMPTS_MAX = 10;
 
@@ -47,7 +48,7 @@ export interface Client {
 }
 
 /** How a step reaches its receiver or its stream. */
-type Path = "direct" | "import" | "mapping" | "domain";
+export type Path = "direct" | "import" | "mapping" | "domain";
 
 interface Action<Operation> {
   /** Makes the step's subjects, consumers and payloads unique. */
@@ -219,13 +220,14 @@ class StepAuthor {
       const candidate = listener(draw.of([...names, alias, ...diverted]));
       return { ...candidate, stays: draw.chance(25) && this.#survivesReloads(candidate.client, channel) };
     };
+    const client = requesterSites === undefined ? clientOf(from) : this.#client(from.account, requesterSites);
+    const member = () => withoutReturn(this.sites, client, path, listener(to));
     return {
-      client: requesterSites === undefined ? clientOf(from) : this.#client(from.account, requesterSites),
+      client,
       subject: from.subject,
       accounts: order.slice(order.indexOf(from.account)),
       headers: draw.of(["none", "plain", "forged"] as const),
-      receivers:
-        operation === "queue group" ? [listener(to), ...draw.some(3, () => listener(to))] : [listener(to)],
+      receivers: operation === "queue group" ? [member(), ...draw.some(3, member)] : [listener(to)],
       observers: draw.some(operation === "no responders" ? 2 : 4, observer).slice(1),
     };
   }

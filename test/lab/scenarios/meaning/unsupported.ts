@@ -1,6 +1,9 @@
 // The features of nats-server that Isthmus lacks, and that the plans therefore leave out. A test checks that
 // this is the list in docs/reference/limits.md. A bug does not belong here.
 
+import { type Site, siteOf } from "./deployments.ts";
+import type { Client, Listener, Path } from "./plan.ts";
+
 interface Unsupported {
   /** The bold words with which the entry in limits.md begins. */
   readonly title: string;
@@ -18,4 +21,15 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "`allow_responses` has no effect when a nats-server connects to Isthmus as a leaf node" },
   { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
   { title: "Message traces are incomplete." },
+  { title: "A message for a queue group is not sent back." },
 ];
+
+/** Changes a member of a queue group if nats-server could send the publisher's message back because of it. */
+export function withoutReturn(sites: readonly Site[], from: Client, path: Path, member: Listener): Listener {
+  const { client } = member;
+  const site = siteOf(sites, client.server);
+  if (site.isTested && site.isCluster) return { ...member, client: { ...client, user: "app" } };
+  const spoke = sites.find(({ isTested, isSidecar, hub }) => isTested && !isSidecar && hub === site.name);
+  const returnsToHub = spoke !== undefined && path === "mapping" && siteOf(sites, from.server) === site;
+  return returnsToHub ? { ...member, client: { ...client, server: spoke.name } } : member;
+}
