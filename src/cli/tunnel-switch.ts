@@ -87,7 +87,8 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
   if (earlier !== null && onFailure !== undefined && flags["config"] === undefined) {
     const choices = { ...earlier, onFailure };
     out.line(`If its tunnel fails, ${failureText(name, choices)}.`);
-    out.lines(rulesNote(choices), false);
+    // A reload may have added rules since the tunnel was enabled, so `hasRules` cannot decide this.
+    out.lines(TUNNEL_RULES_NOTE, false);
     if (flags["dry-run"] !== "true") await saveChoices(name, choices);
     return 0;
   }
@@ -107,7 +108,7 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
 /** Returns the lines that `tunnel enable` prints before it asks for confirmation. */
 export function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan): string[] {
   const { name } = unit;
-  const note = rulesNote(plan.choices);
+  const note = plan.choices.hasRules ? TUNNEL_RULES_NOTE : [];
   if (action === "nothing") return [`${name} already runs with its tunnel; see isthmus status.`, ...note];
   const regions = [...new Set([...wanted.outbound, ...wanted.inbound])].join(", ");
   const guess = plan.isGuessed ? " (all regions in nats.conf, since no monitoring port responds)" : "";
@@ -131,10 +132,6 @@ export function planLines({ unit, found, setup, wanted, action, ...plan }: Enabl
     ...(action === "restart" ? restart : [["restarts", noRestart]]),
   ]);
   return [...rows, ...note];
-}
-
-function rulesNote({ hasRules }: TunnelChoices): string[] {
-  return hasRules ? TUNNEL_RULES_NOTE : [];
 }
 
 function failureText(name: string, { onFailure, hasRules }: TunnelChoices): string {
