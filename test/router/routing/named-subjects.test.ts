@@ -17,6 +17,8 @@ const TRACE = "Nats-Trace-Dest";
 type Named = readonly [reply: string, header: string];
 const block = (...lines: string[]): string => `NATS/1.0\r\n${lines.join("\r\n")}\r\n\r\n`;
 
+/** nats-server drops this message from any sender (`allowedToPublishOnMsgTraceDest` in msgtrace.go). */
+const PREFIXED_TRACE: Named = ["", block(`${TRACE}: ${PREFIX}secret.cmd`)];
 /** Each of these names a subject that both lists forbid. */
 const FORBIDDEN: readonly Named[] = [
   ["$JS.west.API.STREAM.DELETE.X", ""],
@@ -28,7 +30,7 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("x", `${TRACE}: public.t`, `${TRACE}: secret.cmd`)],
   ["", block(`a: b\n${TRACE}: trace disabled`, `${TRACE}: secret.cmd`)],
   ["", block("nats-TRACE-dest: secret.cmd")],
-  ["", block(`${TRACE}: ${PREFIX}secret.cmd`)],
+  PREFIXED_TRACE,
   ["", block(`${TRACE}: $JS.API.STREAM.PURGE.X`)],
   ["", block(...Array.from({ length: 8 }, () => `${TRACE}: public.t`), `${TRACE}: secret.cmd`)],
   ["", block(`${TRACE}:${" ".repeat(5_000)}secret.cmd`)],
@@ -151,8 +153,8 @@ describe.each(Object.keys(LINKS).flatMap((name) => ["from", "to"].map((way) => [
       expect(crossing(LINKS[name]!, way, DENY, all)).toEqual([...STORED, ...HARMLESS]);
     });
 
-    test("may name any subject without a list", () => {
-      expect(crossing(LINKS[name]!, way, OPEN, all)).toEqual(all);
+    test("may name any subject without a list, except a trace destination with a routing prefix", () => {
+      expect(crossing(LINKS[name]!, way, OPEN, all)).toEqual(all.filter((each) => each !== PREFIXED_TRACE));
     });
   },
 );
