@@ -30,7 +30,7 @@ import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
 import type { ImportTargets, Sender, ServiceRoute } from "./receivers/targets.ts";
-import { DESTINATION } from "./trace/trace.ts";
+import { DESTINATION, isTraced } from "./trace/trace.ts";
 
 export interface ImportCounts {
   /** The number of messages dropped because they passed through too many imports, or reached one export
@@ -51,7 +51,7 @@ export class ImportRouter {
   /** The passages of the current message, outermost first. It is empty for a message as it has arrived. */
   readonly #passages: Passage[] = [];
   /** How often the copies of the current request have passed a further import. Each first import starts a new
-   *  count, so that one exporter cannot keep the request from the services behind another. */
+   *  count, so that one exporter's imports cannot use up the limit for the other exporters. */
   #chainedCount = 0;
   /** One frame for each passage, because the frames of the outer passages are still in use. */
   readonly #frames: Frame[] = [];
@@ -214,8 +214,7 @@ export class ImportRouter {
  *  disabled, even one that we consider invalid, because the next server would publish to it in that
  *  account. */
 function headerAcross(frame: Frame, info: RequestInfo | null): Uint8Array | null {
-  const isTraced = frame.headerBytes > 0 && frame.subjectHeaders().isTraced;
-  if (!isTraced) return info && withRequestInfo(headerBlockOf(frame), info);
+  if (frame.headerBytes <= 0 || !isTraced(frame)) return info && withRequestInfo(headerBlockOf(frame), info);
   const own = headerBlockOf(frame);
   const untraced = withHeader(own, 0, own.length, DESTINATION, TRACE_DISABLED);
   return info === null ? untraced : withRequestInfo(untraced, info);
