@@ -58,7 +58,7 @@ export abstract class LeafSession extends CompressibleSession {
   /** The name of the peer's cluster. It is the origin of the peer's messages. */
   cluster = "";
   remoteAccount = "";
-  /** The user as whom the peer has logged in, and that user's identity in operator mode. A server that we
+  /** The name of the peer's user, and that user's identity in operator mode. A server that we
    *  dialed has neither. */
   user = "";
   identity: Identity | null = null;

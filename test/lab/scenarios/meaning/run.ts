@@ -102,7 +102,7 @@ export class Run {
     });
     void (async () => {
       for await (const status of connection.status())
-        if (status.type === "error") this.observe(`${name} is told`, describeError(status.error));
+        if (status.type === "error") this.observe(`${name} receives an error`, describeError(status.error));
     })();
     return connection;
   }
