@@ -150,9 +150,8 @@ export class Forwarder {
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
-    // A leaf node knows only the mapping's source subject, so it cannot list the new subject's queue groups.
-    const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
-    this.#forward(from, Source.Local, mapped, listed, now);
+    // A sidecar is a part of its cluster, so the messages that it maps are treated like those of a client.
+    this.#forward(from, Source.Local, mapped, !(from.isSidecarLink && this.#mapper.hidesGroups(mapped)), now);
   }
 
   /** @hot Source: route.md §4. */
@@ -224,7 +223,9 @@ export class Forwarder {
     // Do not queue a request for disconnected links: it would arrive after the client has given up.
     const isDisconnected = wantsStatus(from, frame) && set.imports === null && gateways.every(isUnreachable);
     if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return 0;
-    let reached = this.delivery.fanOut(frame, set, views, origin, listed, now);
+    // If a mapping hides the queue groups, nats-server delivers to all in this region, but to none elsewhere.
+    const isListedHere = listed && !this.#mapper.hidesGroups(frame);
+    let reached = this.delivery.fanOut(frame, set, views, origin, isListedHere, now);
     if (gateways.length > 0 && (!isDisconnected || reached > 0)) {
       const prefixes = this.replyRouter.prefixesFor(frame, now);
       reached += this.delivery.toGateways(frame, forServers, gateways, prefixes, listed);
@@ -395,6 +396,12 @@ class SubjectMapper {
   /** Reports whether the frame is the result of a mapping. */
   hasMapped(frame: Frame): boolean {
     return frame === this.#frame;
+  }
+
+  /** @hot Reports whether the frame is the result of a mapping and names no queue group. A leaf node knows
+   *  only the mapping's source subject, so it cannot name the groups of the new subject. */
+  hidesGroups(frame: Frame): boolean {
+    return this.hasMapped(frame) && frame.queuesTo === frame.queuesFrom;
   }
 
   /** Reports whether the frame is the result of a fixed mapping, which gives all messages with one subject

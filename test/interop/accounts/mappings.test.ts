@@ -105,6 +105,34 @@ describeWith("Isthmus and nats-server 2.15, with the same mappings", ["isthmus",
     });
   });
 
+  /** Sends mapped messages from a leaf node, and counts those that reach a queue group in the other
+   *  region. */
+  async function reachingOtherRegion(from: "ISTHMUS" | "PEER", to: string, groups: string): Promise<number> {
+    const login = { user: "all", pass: "all" };
+    const [near, far] = [await world.client(from, { more: login }), await world.client(to, { more: login })];
+    const [group, end] = [await collect(far, "t.one", "q"), await collect(far, "end")];
+    await reaches(near, far);
+    const leaf = await dialAsSpoke(LEAF_PORTS[from], login);
+    // Each batch is sent separately, so that the later ones can take the fast path.
+    for (let i = 0; i < 4; i++) await said(leaf, `LMSG one ${groups}1\r\nx\r\n`.repeat(5));
+    await said(leaf, "LMSG end 0\r\n\r\n");
+    await end.has(1);
+    leaf.close();
+    await world.closeClients();
+    return group.count;
+  }
+
+  test.each([
+    ["no queue group", "", 0],
+    ["the queue group", "| q ", 20],
+  ])(
+    "a leaf node's mapped message that names %s has the same effect in another region",
+    async (_, groups, count) => {
+      expect(await reachingOtherRegion("PEER", "ISTHMUS", groups)).toBe(count);
+      expect(await reachingOtherRegion("ISTHMUS", "PEER", groups)).toBe(count);
+    },
+  );
+
   /** The responses to three messages, and what a subscriber to everything receives. */
   async function publishes(name: "ISTHMUS" | "PEER", who: string, subject: string, as: "client" | "leaf") {
     const { client } = world.member(name).ports;

@@ -160,8 +160,10 @@ function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Rece
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
   // A client's message is for all queue groups, and a server's message only for those that its line names. If
   // we map the subject, the server cannot know the new subject's groups, so a line without names is then for
-  // all groups too.
-  const isForAll = from.kind === Kind.Client || (mapped !== null && list.queuesTo === list.queuesFrom);
+  // all groups in this region. If it comes from a sidecar's cluster, it is also for those in other regions.
+  const isForAllHere = mapped !== null && list.queuesTo === list.queuesFrom;
+  const isForAll =
+    from.kind === Kind.Client || (isForAllHere && from.kind === Kind.Leaf && from.isSidecarLink);
   const long = isForAll ? null : longListOf(list);
   const isNamed = (name: Uint8Array): boolean => isForAll || isListed(list, name, 0, name.length, long);
   const isOmitted = (leaf: LeafTarget): boolean => from.kind === Kind.Leaf && isSkipped(leaf, from);
@@ -171,7 +173,7 @@ function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Rece
   const groups: FastPathTarget[][] = [];
   let members = 0;
   for (const { name, members: clients, routes: elsewhere, leafs: behind } of queues) {
-    if (!isNamed(name)) continue;
+    if (!isForAllHere && !isNamed(name)) continue;
     members += clients.length;
     if (members > TARGETS_MAX) return null;
     if (elsewhere.length === 0 && clients.length > 0) groups.push(clients.map(toClient));
