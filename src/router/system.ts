@@ -156,8 +156,7 @@ export class System implements SystemSubscriptions {
     const text = this.events?.traced(trace) ?? "";
     if (text === "") return;
     const { forwarder } = this.core;
-    const to = bytesOf(trace.destination);
-    forwarder.importRouter.publish(trace.account, to, NOTHING, bytesOf(text), this.core.now());
+    forwarder.importRouter.publish(trace.account, trace.destination, NOTHING, bytesOf(text), this.core.now());
   }
 
   handler(tag: number): Handler | undefined {

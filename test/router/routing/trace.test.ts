@@ -198,6 +198,25 @@ describe("trace events", () => {
     expect(other.received()).toEqual([]);
   });
 
+  // A trace on `secret` would bypass the permission, which is checked for the bytes in the header.
+  test.each(["\u00a0secret", "\ufeffsecret", "secret\v", "voilà"])(
+    "are sent to exactly the destination %j, because only spaces and tabs are trimmed",
+    (destination) => {
+      const isthmus = new TestServer();
+      speaking(isthmus);
+      const [client, other] = [isthmus.client(A), isthmus.client(A)];
+      other.send("SUB secret 1");
+      other.sendRaw(Buffer.from(`SUB ${destination} 2\r\n`));
+      for (const more of ["", `Long: ${"x".repeat(5_000)}\r\n`]) {
+        const block = `NATS/1.0\r\nNats-Trace-Dest:\r\nNats-Trace-Dest:\t${destination} \r\n${more}\r\n`;
+        const size = Buffer.byteLength(block);
+        client.sendRaw(Buffer.from(`HPUB foo ${size} ${size}\r\n${block}\r\n`));
+        const heard = other.received().filter((line) => line.startsWith("MSG "));
+        expect(heard.map((line) => line.split(" ")[2])).toEqual(["2"]);
+      }
+    },
+  );
+
   test("are not sent for headers with similar names", () => {
     const isthmus = new TestServer();
     speaking(isthmus);

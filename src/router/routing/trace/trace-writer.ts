@@ -2,7 +2,7 @@
 // Clients do not get a trace-only message.
 
 import type { Session } from "../../../connection/session/session.ts";
-import { bytesOf, textOf } from "../../../lib/bytes.ts";
+import { textOf } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
@@ -67,7 +67,7 @@ export class TraceWriter extends MessageWriter {
     const seen = moved(view, frame, traced);
     // Trace reports are sent to the destination as responses are sent to a reply subject. Under an allow
     // list, the destination therefore needs a reply tag too.
-    const destination = bytesOf(this.trace.destination);
+    const { destination } = this.trace;
     const isTraced = frame.account === this.trace.account;
     const tagged = isTraced ? target.state.out.tagLeaving(destination, 0, destination.length) : null;
     const sent = tagged === null ? traced : new HeaderCopy(DESTINATION).with(traced, textOf(tagged));

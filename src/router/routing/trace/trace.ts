@@ -3,10 +3,11 @@
 
 import { Kind } from "../../../connection/session/kind.ts";
 import type { Session } from "../../../connection/session/session.ts";
-import { bytesOf, textOf } from "../../../lib/bytes.ts";
+import { SP, TAB } from "../../../lib/ascii.ts";
+import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import type { Frame } from "../../../protocol/frame.ts";
-import { headerLines, headerValue } from "../../../protocol/headers.ts";
+import { headerBlockOf, headerLineEnd, headerLines, headerValue } from "../../../protocol/headers.ts";
 import { hasRoutingPrefix, isRaftSubject } from "../../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../../protocol/subject/subject.ts";
 import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
@@ -58,7 +59,8 @@ export interface TracedEgress {
 }
 
 export class Trace {
-  readonly destination: string;
+  /** The subject to which the trace is published. It is empty if the header has no value. */
+  readonly destination: Uint8Array;
   /** True if the message is only traced, not delivered. */
   readonly only: boolean;
   readonly account: number;
@@ -78,9 +80,9 @@ export class Trace {
     this.#headers = headersOf(frame);
     this.#bytes = frame.size;
     this.account = frame.account;
-    this.destination = this.#first(frame, DESTINATION);
+    this.destination = destinationIn(headerBlockOf(frame));
     this.only =
-      this.destination !== "" && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
+      this.destination.length > 0 && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
     this.#hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
     const name = nameOf(from);
     this.#events.push({
@@ -100,28 +102,25 @@ export class Trace {
 
   /** Reports whether the trace can be published to its destination. */
   get isValid(): boolean {
-    const bytes = this.#literalDestination();
-    return bytes !== null && !hasRoutingPrefix(bytes, 0, bytes.length);
+    return this.#isLiteral() && !hasRoutingPrefix(this.destination, 0, this.destination.length);
   }
 
   /** Reports whether only servers may publish to the destination. nats-server then drops the message. */
   isReserved(isInSystemAccount: boolean): boolean {
-    const bytes = this.#literalDestination();
-    if (bytes === null) return false;
-    return (
-      this.destination.startsWith("_GR_.") || (!isInSystemAccount && isRaftSubject(bytes, 0, bytes.length))
-    );
+    if (!this.#isLiteral()) return false;
+    const bytes = this.destination;
+    return textOf(bytes).startsWith("_GR_.") || (!isInSystemAccount && isRaftSubject(bytes, 0, bytes.length));
   }
 
-  #literalDestination(): Uint8Array | null {
-    if (this.destination.length > HEADER_SUBJECT_BYTES_MAX) return null;
-    const bytes = bytesOf(this.destination);
-    return isValidSubject(bytes, 0, bytes.length) && isLiteral(bytes, 0, bytes.length) ? bytes : null;
+  #isLiteral(): boolean {
+    const bytes = this.destination;
+    if (bytes.length > HEADER_SUBJECT_BYTES_MAX) return false;
+    return isValidSubject(bytes, 0, bytes.length) && isLiteral(bytes, 0, bytes.length);
   }
 
   /** Whether another server has disabled the trace. */
   get isOff(): boolean {
-    return this.destination === TRACE_DISABLED;
+    return textOf(this.destination) === TRACE_DISABLED;
   }
 
   /** Returns a new hop number. The next server that gets the message labels its part of the trace with it. */
@@ -159,6 +158,22 @@ export class Trace {
       events: this.#events.map((event) => ({ ...event, ts })),
     };
   }
+}
+
+/** Returns a copy of the first trace destination that is not empty. Like nats-server, it trims only spaces
+ *  and tabs, and never decodes the value. The result must be the very bytes for which permissions and rules
+ *  have been checked; see SubjectHeaders. */
+function destinationIn(headers: Uint8Array): Uint8Array {
+  const block = Buffer.from(headers.buffer, headers.byteOffset, headers.length);
+  const lead = `\r\n${DESTINATION}:`;
+  for (let at = block.indexOf(lead); at >= 0; at = block.indexOf(lead, at + lead.length)) {
+    let from = at + lead.length;
+    let to = headerLineEnd(block, from, block.length);
+    while (from < to && (block[from] === SP || block[from] === TAB)) from++;
+    while (to > from && (block[to - 1] === SP || block[to - 1] === TAB)) to--;
+    if (from < to) return new Uint8Array(block.subarray(from, to));
+  }
+  return new Uint8Array(0);
 }
 
 function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, string[]> {

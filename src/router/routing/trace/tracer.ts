@@ -32,7 +32,7 @@ export class Tracer {
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
     if (trace.isOff) return deliver(null);
     if (trace.isReserved(host.isSystem(sent.account))) {
-      if (from.kind === Kind.Client) from.denied("Publish to", trace.destination);
+      if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
     if (!trace.isValid) return trace.only ? undefined : deliver(null);
