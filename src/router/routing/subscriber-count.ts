@@ -20,6 +20,9 @@ const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
  *  counted, because routes get a line for each. */
 const ENOUGH_ORIGINS = 3;
 
+/** An origin that routes get as a leaf node without a cluster name; see RouteSession.originFor(). */
+const NO_CLUSTER = "#";
+
 export class SubscriberCount {
   /** The sum of the subscribers' weights, by kind of subscriber. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
@@ -28,9 +31,8 @@ export class SubscriberCount {
    *  rather than cleared, because clearing a map this often would retain gigabytes until a full garbage
    *  collection. */
   readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
-  /** The weights of queue members that are leaf nodes in importing accounts, by their cluster. It is null if
-   *  there are none. */
-  #importingLeafs: Map<string, number> | null = null;
+  /** The weight of the queue members that are leaf nodes in importing accounts. */
+  #importingLeafs = 0;
   /** The bit mask of the kinds of subscribers that count() found. Usually there is only one. */
   #present: Holders = 0;
   #node = 0;
@@ -51,7 +53,7 @@ export class SubscriberCount {
     this.#leaving = 0;
     this.#weights.fill(0);
     for (const holder of LEAFS) this.#byOrigin[holder] = null;
-    this.#importingLeafs = null;
+    this.#importingLeafs = 0;
     this.#present = 0;
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
@@ -78,10 +80,7 @@ export class SubscriberCount {
     const holder = kind === InterestKind.Route ? holderOf(kind, this.originOf(kind, owner)) : kind;
     this.#present |= 1 << holder;
     this.#weights[holder]! += weight;
-    const origin = kind === InterestKind.Import ? this.originForRoutes(kind, owner) : "";
-    if (origin === "") return;
-    this.#importingLeafs ??= new Map();
-    this.#importingLeafs.set(origin, (this.#importingLeafs.get(origin) ?? 0) + weight);
+    if (this.#isImportingLeaf(kind, owner)) this.#importingLeafs += weight;
   }
 
   /** Returns the weights of one kind of subscriber, by leaf node cluster. The kind must be in LEAFS and in
@@ -113,12 +112,15 @@ export class SubscriberCount {
     return hasHolder(WITH_ORIGIN, kind) ? (this.host.leaf(owner)?.originKey ?? "") : "";
   }
 
-  /** Like originOf(), but a queue member in an importing account has its leaf node's cluster too, so that
-   *  other servers prefer clients to it. Its plain interest has none, because it also wants the messages that
-   *  its own cluster publishes in the exporting account. */
+  /** Like originOf(), but a leaf node's queue member in an importing account counts as a leaf node too, so
+   *  that other servers prefer clients to it. Its cluster is not named, because it also wants the messages
+   *  that this cluster publishes in the exporting account. Source: nats-server 2.15, addShadowSub. */
   originForRoutes(kind: InterestKind, owner: number): string {
-    const isImportingMember = kind === InterestKind.Import && this.#queue !== 0;
-    return this.originOf(isImportingMember ? InterestKind.Spoke : kind, owner);
+    return this.#isImportingLeaf(kind, owner) ? NO_CLUSTER : this.originOf(kind, owner);
+  }
+
+  #isImportingLeaf(kind: InterestKind, owner: number): boolean {
+    return kind === InterestKind.Import && this.#queue !== 0 && this.host.leaf(owner) !== undefined;
   }
 
   sum(holders: Holders): number {
@@ -147,10 +149,8 @@ export class SubscriberCount {
       for (const [origin, weight] of this.#originsOf(holder))
         if (route.originFor(origin) === cluster) sum += weight;
     }
-    for (const [origin, weight] of this.#importingLeafs ?? []) {
-      if (cluster === null) sum -= weight;
-      if (route.originFor(origin) === cluster) sum += weight;
-    }
+    if (cluster === null) sum -= this.#importingLeafs;
+    if (cluster === route.originFor(NO_CLUSTER)) sum += this.#importingLeafs;
     return sum;
   }
 
@@ -163,7 +163,7 @@ export class SubscriberCount {
       if (!hasHolder(holders & this.#present, holder)) continue;
       for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
     }
-    for (const origin of this.#importingLeafs?.keys() ?? []) clusters.add(route.originFor(origin));
+    if (this.#importingLeafs > 0) clusters.add(route.originFor(NO_CLUSTER));
     return clusters.add(null);
   }
 

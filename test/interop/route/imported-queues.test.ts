@@ -54,4 +54,28 @@ describeWith("a queue group in an importing account", ["isthmus", "2.15"], () =>
       /no responders/i.test(await rejectionOf(publisher.request("job"))),
     );
   });
+
+  test.each([
+    ["2.15", "2.15"],
+    ["2.15", "isthmus"],
+    ["isthmus", "isthmus"],
+  ] as const)("gets what its own cluster sends to %s, if it is a leaf node of %s", async (first, second) => {
+    const edgeAccounts = accountsOf(["A", "B"]);
+    await using world = await World.up({
+      clusters: [
+        { name: "hub", kind: [first, second], top: { accounts: ACCOUNTS } },
+        { name: "edge", kind: "2.15", top: { accounts: edgeAccounts, cluster: { name: "edge" } } },
+      ],
+      links: [
+        { from: "edge", to: "hub", only: () => 0, account: "A", login: "A-user:A-pass" },
+        { from: "edge", to: "hub", only: () => 1, account: "B", login: "B-user:B-pass" },
+      ],
+    });
+    const publisher = await world.client("edge", { account: "A" });
+    const worker = await world.client("edge", { account: "B" });
+    const jobs = await collect(worker, "job", "crew");
+    await reaches(publisher, worker);
+    await publishNumbers(publisher, "job", COUNT);
+    await jobs.has(COUNT);
+  });
 });
