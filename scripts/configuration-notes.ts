@@ -9,11 +9,7 @@ export const NOTES: Readonly<Record<string, string>> = {
   becomes \`east/2\`. To find out which URL is its own, a sidecar compares the URLs with the host names in its
   gateway certificate. Each sidecar therefore needs a certificate that is valid for its own host, but not for
   the other sidecar's host.
-- On a sidecar or box, \`max_pending\` limits the queue of each link. The effective limit is at most a quarter
-  of \`budget.memory\`, which is the memory that one remote region may use. For example, with a budget of
-  128MB, raising \`max_pending\` above 32MB has no effect.
-- In a tunnel, the top-level key [\`max_backlog\`](#the-process) limits the queues, and \`max_pending\` does
-  not.
+- The top-level key [\`max_backlog\`](#the-process) limits the queues of all links.
 - \`interest_only_threshold\` affects only connections from nats-servers older than 2.9. With the default of
   0, Isthmus immediately tells such a server to send only messages that have a subscriber (*interest-only
   mode*). With a higher value, the server starts by sending everything, and Isthmus rejects unwanted subjects
@@ -29,8 +25,7 @@ export const NOTES: Readonly<Record<string, string>> = {
 - \`compression: auto\` compresses a link if its round trip exceeds 5 ms, or if \`price_per_gb\` is set.
 `,
   "gateway.budget": `
-These keys limit how much memory each remote region can use. The default for \`memory\` is 16 times
-\`gateway.max_pending\`, with a minimum of 1GB.
+These keys limit how much memory each remote region can use.
 
 If you restrict a region's subjects with an \`allow\` list, Isthmus treats that region as untrusted and gives
 it [smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
@@ -65,8 +60,8 @@ without that setting if both of the following are true:
 - When a tunnel's queue is full, the result depends on the link's speed. On a
   [fast link](../explanation/tunnel-differences.md#when-the-backlog-is-full), by default one that carries
   about 54 Mbit/s or more, the tunnel pauses its nats-server. On a slow link, the tunnel drops messages.
-- When the queue of a sidecar or box is full, Isthmus pauses the senders. If a sender
-  [cannot be paused](limits.md#senders-that-cannot-be-paused), Isthmus drops that sender's messages instead.
+- When the queue of a sidecar or box is full, Isthmus pauses the sender if that delays no other receiver, or
+  if the link is fast. [Otherwise](limits.md#senders-that-are-not-paused), it drops the newest messages.
 - The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
   subscribers. Isthmus estimates this work as the account's
   [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost

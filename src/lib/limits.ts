@@ -67,6 +67,10 @@ export const ROUTE_INTEREST_MAX = 16_000_000;
  *  never waits. */
 export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
 
+/** nats-server's default `write_deadline` in milliseconds. It closes a connection on which a write blocks for
+ *  this long. */
+export const WRITE_DEADLINE_MILLIS = 10_000;
+
 /** Maximum time in milliseconds for which reading from a connection is paused, while a large message waits
  *  for memory or a congested link makes no progress. After that, messages are dropped. The pause must stay
  *  below 10 s, because the sender would then close the connection. 10 s is both nats-server's default

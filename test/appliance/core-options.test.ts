@@ -45,7 +45,8 @@ test("the options have the port that the listener uses", () => {
 max_payload: 2MB
 max_control_line: 8KB
 ping_interval: 30s
-leafnodes: {listen: '127.0.0.1:-1', max_pending: 8MB, min_version: 2.10.0, isolate: true, compression: off}`;
+max_pending: 8MB
+leafnodes: {listen: '127.0.0.1:-1', min_version: 2.10.0, isolate: true, compression: off}`;
   expect(options(text)).toEqual({
     identity: { ...IDENTITY, cluster: "isthmus", maxPayload: 2_097_152 },
     limits: {

@@ -275,10 +275,6 @@ describe("the gateway", () => {
     ],
     [`cluster: {name: a}\n${inGateway("")}`, []],
     [
-      inGateway("max_pending: 64KB"),
-      ["isthmus.yaml:1:42 gateway.max_pending: cannot be smaller than max_payload (1048576)"],
-    ],
-    [
       inGateway("gateways: [{url: 'nats://x'}, {name: b}, {name: b, urls: []}]"),
       [
         "isthmus.yaml:1:40 gateway.gateways[0].name: a remote gateway needs a name; write name: region-b",

@@ -72,10 +72,6 @@ describe("leaf nodes together with other blocks", () => {
       "leafnodes: {host: h, port: 7422}\nwebsocket: {listen: 'h:7422', no_tls: true}",
       ["isthmus.yaml:2:21 websocket.listen: WebSocket peers cannot listen on h:7422, where leaf nodes do"],
     ],
-    [
-      "leafnodes: {listen: 'h:1', max_pending: 64KB}",
-      ["isthmus.yaml:1:41 leafnodes.max_pending: cannot be smaller than max_payload (1048576)"],
-    ],
   ])("%p", (text, expected) => expect(diagnostics(text)).toEqual(expected));
 });
 

@@ -144,12 +144,12 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
 
   test("everything can be changed by a merge", () => {
     const text = rendered({
-      config: { merge: { gateway: { max_pending: "256MB" } } },
+      config: { merge: { gateway: { write_deadline: "25s" } } },
       podTemplate: { merge: { spec: { priorityClassName: "high" } } },
       container: { merge: { resources: { limits: { memory: "4Gi" } } } },
       service: { merge: { spec: { type: "NodePort" } } },
     });
-    for (const part of ["max_pending: 256MB", "priorityClassName: high", "memory: 4Gi", "type: NodePort"])
+    for (const part of ["write_deadline: 25s", "priorityClassName: high", "memory: 4Gi", "type: NodePort"])
       expect(text).toContain(part);
     expect(text).toContain("memory: 256Mi");
   });

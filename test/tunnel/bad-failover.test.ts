@@ -9,7 +9,7 @@ import { message } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
 
-const SMALL_BUDGET = { budget: { memory: "32MB" }, max_pending: "4MB", link: { compression: "off" } };
+const SMALL_BUDGET = { budget: { memory: "32MB" }, link: { compression: "off" } };
 
 /** Also checks that the local tunnel has freed what the connection held. */
 function reasonOf(world: Failing): string {

@@ -216,7 +216,7 @@ describe("after the login", () => {
   });
 
   test("a message over the region's budget is skipped without being stored, and the next one passes", () => {
-    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" }, max_pending: "4MB" } });
+    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" } } });
     const { dialer, acceptor } = direct(world);
     dialer.send(message("APP large", 8_000_000) + message("APP small"));
     world.pass(1_000);
@@ -224,7 +224,7 @@ describe("after the login", () => {
   });
 
   test("invented accounts and queue groups stay within the budget, open no rule, and are freed", () => {
-    const gateway = { budget: { memory: "32MB" }, max_pending: "4MB" };
+    const gateway = { budget: { memory: "32MB" } };
     const world = new Tunneled({}, { gateway, entry: { accounts: { APP: { deny: ["secret"] } } } });
     const { accounts } = world.west.core;
     const before = accounts.count;
@@ -247,7 +247,7 @@ describe("after the login", () => {
   });
 
   test("a region that does not read its interest is closed over its budget, and holds up no other connection", () => {
-    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" }, max_pending: "8MB" } });
+    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" } } });
     const reading = direct(world, "reading");
     const deaf = ["a", "b", "c"].map((id) => direct(world, id));
     for (const { dialer, acceptor } of deaf) {

@@ -50,8 +50,9 @@ const TABLES_SHARE = 1 / 16;
 const WITHHELD_SHARE = 1 / 16;
 /** The additional fraction for a tunnel's cache of the region's interest. */
 const CACHED_SHARE = 1 / 4;
-/** The fraction for our messages that wait on one connection to the region. With the default budget under an
- *  allow list, that is 32 MiB: as much as a JetStream consumer may send before it waits for flow control. */
+/** The fraction for our output that waits on one connection to the region. Messages count only under an
+ *  allow list. With the default budget, that is then 32 MiB: as much as a JetStream consumer may send before
+ *  it waits for flow control. */
 export const PENDING_SHARE = 1 / 4;
 /** The fraction for the region's messages that our cluster has not read yet. */
 const CLUSTER_BACKLOG_SHARE = 1 / 8;

@@ -119,20 +119,13 @@ export function checkRules(settings: Settings, locations: Locations): void {
 }
 
 function checkBounds(settings: Settings, locations: Locations): void {
-  const { max_payload, max_pending, gateway, leafnodes } = settings;
+  const { max_payload, max_pending } = settings;
   if (max_payload > max_pending) {
     const path: Path = locations.isGiven(["max_payload"]) ? ["max_payload"] : ["max_pending"];
     locations.onValue(
       path,
       `max_payload (${max_payload}) cannot be larger than max_pending (${max_pending})`,
     );
-  }
-  for (const [block, egress] of [
-    ["gateway", gateway?.max_pending],
-    ["leafnodes", leafnodes?.max_pending],
-  ] as const) {
-    if (egress === undefined || max_payload <= egress) continue;
-    locations.onValue([block, "max_pending"], `cannot be smaller than max_payload (${max_payload})`);
   }
 }
 

@@ -7,8 +7,6 @@ import { block, key, type ValueOf } from "../schema/schema.ts";
 
 const MIB = 1_024 ** 2;
 const TIB = 1_024 ** 4;
-/** The default memory budget of a trusted region is at least this many times `max_pending`. */
-const BACKLOGS = 16;
 
 export const BUDGET = block({
   memory: key(
@@ -21,16 +19,15 @@ export const BUDGET = block({
   ),
 });
 
-/**
- * Returns a region's budget with defaults. For a trusted region, the default memory grows with `max_pending`,
- * so that its output buffers still fit.
- */
+/** Returns a region's budget with defaults. */
 export function budgetOf(
   { memory, interest }: Partial<ValueOf<typeof BUDGET>>,
   isUntrusted: boolean,
-  pendingMax: number,
 ): BudgetOptions {
   const usual = isUntrusted ? UNTRUSTED_BUDGET : DEFAULT_BUDGET;
-  const memoryBytes = memory ?? Math.max(usual.memoryBytes, isUntrusted ? 0 : pendingMax * BACKLOGS);
-  return { memoryBytes, interestBytes: interest ?? usual.interestBytes, isUntrusted };
+  return {
+    memoryBytes: memory ?? usual.memoryBytes,
+    interestBytes: interest ?? usual.interestBytes,
+    isUntrusted,
+  };
 }

@@ -212,15 +212,14 @@ export function byRemote<T>(
 export function budgetsOf(
   gateway: GatewayEntries,
   entries: readonly RemoteSettings[],
-  pendingMax: number,
 ): ByRemote<BudgetOptions> {
   const rules = buildRules(entries);
   const general = { ...gateway.budget, ...entries.find(({ name }) => name === ALL_OTHERS)?.budget };
   const of = ({ name = "", budget }: RemoteSettings): BudgetOptions =>
-    budgetOf({ ...general, ...budget }, hasAnyAllowList(configuredRules(rules, name)), pendingMax);
+    budgetOf({ ...general, ...budget }, hasAnyAllowList(configuredRules(rules, name)));
   const named = entries.filter(({ name }) => name !== ALL_OTHERS);
   return {
-    others: budgetOf(general, hasAnyAllowList(rules.others), pendingMax),
+    others: budgetOf(general, hasAnyAllowList(rules.others)),
     remotes: new Map(named.map((entry) => [entry.name ?? "", of(entry)])),
   };
 }

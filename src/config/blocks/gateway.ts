@@ -5,7 +5,7 @@ import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
+import { advertise, count, duration, flag, name, SLOW_WRITES } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, list, type ValueOf } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
 import { BUDGET } from "./gateway-budget.ts";
@@ -31,9 +31,6 @@ import type { SettingsWith } from "./other-blocks.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
-
-/** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
-const PENDING_RANGE = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const WRITE_TIME = { min: 1, max: 3_600_000 };
 
@@ -79,10 +76,6 @@ export const GATEWAY = block(
     write_deadline: key(
       duration(WRITE_TIME),
       "Maximum time a write to a gateway may block before it is closed (default: write_deadline).",
-    ),
-    max_pending: key(
-      size(PENDING_RANGE),
-      "Backlog of a link at which a sidecar or box pauses the senders (default: max_pending).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),
@@ -214,7 +207,6 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
   const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
   const hasCredentials = settings.leafnodes?.remotes?.some(({ credentials }) => credentials !== undefined);
-  const pendingMax = gateway.max_pending ?? settings.max_pending;
   const tunnel = buildTunnel(gateway, entries);
   const hosts = knownHosts(entries);
   // A tunnel also accepts certificates for the hosts of its own nats-servers, because those servers dial its
@@ -240,10 +232,10 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
     connectRetries: gateway.connect_retries,
     connectBackoff: gateway.connect_backoff,
     writeDeadlineMillis: gateway.write_deadline ?? settings.write_deadline,
-    pendingMax,
+    pendingMax: settings.max_pending,
     links: byRemote(gateway, entries, linkOf),
     resumable: byRemote(gateway, entries, resumableOf),
-    budgets: budgetsOf(gateway, entries, pendingMax),
+    budgets: budgetsOf(gateway, entries),
     interestOnlyThreshold: gateway.interest_only_threshold,
     remotes: remotes.map((remote) => buildRemote(gateway, remote)),
   };

@@ -12,7 +12,6 @@ import {
   PROXY_REQUIRED,
   SLOW_WRITES,
   secret,
-  size,
   text,
 } from "../schema/kinds.ts";
 import {
@@ -83,9 +82,6 @@ const LEAF_TLS = block(
   },
   UNSUPPORTED_LISTENER_TLS,
 );
-
-/** The range of `max_pending`, in bytes. checkBounds() also requires room for one message of maximum size. */
-const PENDING_RANGE = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const USER = block(
   {
@@ -180,10 +176,6 @@ export const LEAFNODES = block(
     write_deadline: key(
       duration(WAIT_RANGE),
       "Maximum time a write to a leaf node or hub may block before it is closed (default: write_deadline).",
-    ),
-    max_pending: key(
-      size(PENDING_RANGE),
-      "Backlog of a leaf node or hub at which senders are paused (default: max_pending).",
     ),
     link: key(LEAF_LINK, "Queueing, compression and resumption on links to leaf nodes and hubs."),
     remotes: key(
@@ -420,7 +412,7 @@ export function buildLeaf(settings: Settings, leaf: LeafSettings) {
     limits: {
       pingMillis: leaf.ping_interval ?? settings.ping_interval,
       pingMax: leaf.ping_max ?? settings.ping_max,
-      pendingMax: leaf.max_pending ?? settings.max_pending,
+      pendingMax: settings.max_pending,
       link: linkOf(leaf.link),
       maxControlLine: CONTROL_LINE_FACTOR * settings.max_control_line,
     },

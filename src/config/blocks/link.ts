@@ -19,7 +19,7 @@ import { isOperatorMode, knownAccounts } from "./users.ts";
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
 const PRIORITY = { min: -1_000, max: 1_000 };
-/** The range of a traffic class's `max_pending`, in bytes. A whole link has the same range. */
+/** The range of a traffic class's `max_pending`, in bytes. */
 const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 /** The number of traffic classes is limited because each message may be matched against all of them. */
 const TRAFFIC_CLASSES_MAX = 32;

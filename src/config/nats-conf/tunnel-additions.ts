@@ -8,7 +8,7 @@ import type { Locations, Path } from "../schema/diagnostic.ts";
 import { alternative, type ValueKind } from "../schema/schema.ts";
 import type { OpenedValue, WrittenEntry, WrittenValue } from "../schema/written.ts";
 
-const GATEWAY_KEYS = ["link", "budget", "max_pending", "connection_rate", "gateways"];
+const GATEWAY_KEYS = ["link", "budget", "connection_rate", "gateways"];
 const ENTRY_KEYS = ["name", "link", "budget", ...Object.keys(RULES)];
 
 const NOTHING: WrittenValue = {

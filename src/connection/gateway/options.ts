@@ -47,7 +47,7 @@ export interface GatewayOptions {
   /** An implicit remote is removed after this many failed rounds of dials. */
   readonly connectRetries: number;
   readonly connectBackoff: boolean;
-  /** The limit of a link's backlog in bytes, unless the region's budget is smaller; see pendingMaxOf. */
+  /** The top-level `max_pending` in bytes; see pendingMaxOf. */
   readonly pendingMax: number;
   readonly links: ByRemote<LinkOptions>;
   /** The options of resumable links to other Isthmus servers. */
@@ -65,7 +65,8 @@ export function optionsOf<T>({ others, remotes }: ByRemote<T>, remote: string): 
   return configuredFor(remotes, remote) ?? others;
 }
 
-/** Returns the maximum backlog for this gateway, in bytes. */
+/** Returns the number of pending bytes at which a connection to this gateway counts as full. It limits the
+ *  control lines, and under an allow list the messages too. */
 export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: string): number {
   return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_SHARE);
 }

@@ -82,9 +82,9 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
    *  forward. */
   #forward(now: Millis): void {
     const { backpressure } = this.core;
-    backpressure.source = this.source;
+    backpressure.begin(this.source, now);
     this.onMessage(now);
-    backpressure.source = null;
+    backpressure.end();
     if (this.source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
     else this.#tryFastPath(now);
   }

@@ -30,10 +30,12 @@ export class OutboundMemory {
   }
 
   /** Bytes that the connection holds in addition to those already charged to the budget: an incomplete line,
-   *  and the output that the peer has not taken or acknowledged. */
+   *  and the output that the peer has not taken or acknowledged. The queued messages of a trusted region are
+   *  left out, because `max_backlog` limits them. */
   get heldBytes(): number {
-    const { reader, egress, resumable } = this.session;
-    return reader.heldBytes + egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
+    const { reader, egress, resumable, isUntrusted } = this.session;
+    const output = isUntrusted ? egress.pendingBytes : egress.bytesBeforeLines;
+    return reader.heldBytes + output + (resumable?.sent?.unconfirmedBytes ?? 0);
   }
 
   /** Reports interest that a limit has refused. `what` is a plural noun, such as "subscriptions", and `key`

@@ -48,10 +48,23 @@ export class BacklogBound {
     return this.host.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
   }
 
+  /** What a link may hold even if `max_backlog` is used up. It is reduced if these amounts would add up to
+   *  more than half of `max_backlog`. */
+  get #linkBytesMin(): number {
+    return Math.min(LINK_BYTES_MIN, this.bytesMax / (2 * this.queues.size));
+  }
+
   /** Returns one link's share of `max_backlog` in bytes, assuming that `moreBytes` are added to
    *  `usedBytes`. */
   linkBytesMax(moreBytes = 0): number {
-    return Math.max(LINK_BYTES_MIN, FREE_MULTIPLE * (this.bytesMax - this.usedBytes - moreBytes));
+    return Math.max(this.#linkBytesMin, FREE_MULTIPLE * (this.bytesMax - this.usedBytes - moreBytes));
+  }
+
+  /** Returns the size at which the queue would exactly reach its share, given what the others hold now.
+   *  linkBytesMax() differs from this, because it falls while the queue itself grows. */
+  shareOf({ heldBytes }: BoundQueue): number {
+    const availableBytes = this.bytesMax - this.usedBytes + heldBytes;
+    return Math.max(this.#linkBytesMin, (availableBytes * FREE_MULTIPLE) / (FREE_MULTIPLE + 1));
   }
 
   /** Must be called before a message is dropped from a queue that exceeds its share. If another queue is more

@@ -1,7 +1,7 @@
 // The constants that decide when a message is sent, in the order of the steps in README.md.
 
 import type { Millis } from "../../lib/clock.ts";
-import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
+import { GATEWAY_PING_MILLIS_MAX, WRITE_DEADLINE_MILLIS } from "../../lib/limits.ts";
 
 // ---- 1. When output is flushed (output-budget.ts) ----
 
@@ -118,7 +118,8 @@ export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
  *  four fifths of `max_backlog`, and several get equal shares. Source: Choudhury and Hahne, "Dynamic queue
  *  length thresholds for shared-memory packet switches", 1998. */
 export const FREE_MULTIPLE = 4;
-/** A link may always hold this much, so that an ordinary burst passes while other links are congested. */
+/** A link may hold this much even while other links have used up `max_backlog`, so that an ordinary burst
+ *  passes. */
 export const LINK_BYTES_MIN = 256 * 1024;
 /** A tunnel pauses its nats-server only if the link can send this much within that server's write deadline,
  *  which by default means 6.7 MB per second. A paused server still reads up to 64 KB from each publisher
@@ -126,6 +127,13 @@ export const LINK_BYTES_MIN = 256 * 1024;
  *  out. The server also never writes more than this under one deadline. Source: stalledWait and flushOutbound
  *  in client.go of nats-server. */
 export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
+/** A router applies the same threshold, with nats-server's default write deadline: a link is fast for
+ *  FAST_WINDOW_MILLIS after it has sent this much within that time. */
+export const FAST_WINDOW_MILLIS: Millis = 1_000;
+export const FAST_WINDOW_BYTES = (SERVER_PENDING_BYTES * FAST_WINDOW_MILLIS) / WRITE_DEADLINE_MILLIS;
+/** Once sources that are not paused have added this much to a link that is over its limit, a router pauses no
+ *  other source for that link either. */
+export const UNPAUSED_BYTES_MAX = 16 * 1024 * 1024;
 /** A link's rate is averaged over about DRAIN_AVERAGE_MILLIS, and is unknown until it has been measured for
  *  DRAIN_MEASURED_MILLIS_MIN. */
 export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;
@@ -133,7 +141,7 @@ export const DRAIN_MEASURED_MILLIS_MIN: Millis = 3_000;
 /** If the transport accepts nothing for longer than this, the gap counts as a stall. */
 export const STALL_MILLIS: Millis = 2_000;
 /** A router starts dropping when a link exceeds its limit by this fraction, and stops when the link is back
- *  at the limit. Before it drops, it pauses sources and sends queue messages to other members. */
+ *  at the limit. Before it drops, it sends queue messages to other members, and may pause sources. */
 export const SURPLUS = 0.25;
 /** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
  *  is over the limit. */

@@ -1,17 +1,33 @@
-// Measures the rate at which a link sends its backlog. Outages and stalls are left out, so that they do not
-// make a fast link look slow.
+// Measures the rate at which a link sends one backlog.
 
 import type { Millis } from "../../lib/clock.ts";
-import { DRAIN_AVERAGE_MILLIS, DRAIN_MEASURED_MILLIS_MIN, STALL_MILLIS } from "./constants.ts";
+import {
+  DRAIN_AVERAGE_MILLIS,
+  DRAIN_MEASURED_MILLIS_MIN,
+  FAST_WINDOW_BYTES,
+  FAST_WINDOW_MILLIS,
+  STALL_MILLIS,
+} from "./constants.ts";
 
 export class DrainRate {
   /** Decaying sums, in which older samples count less. */
   #bytes = 0;
   #millis: Millis = 0;
   #lastAt: Millis = Number.NEGATIVE_INFINITY;
+  #windowFrom: Millis;
+  #windowBytes = 0;
+  /** When the link last completed a window at full speed. A new backlog counts as such a window, because a
+   *  short burst shows nothing about the link. */
+  #fastAt: Millis;
+
+  /** `since` is when the backlog began. */
+  constructor(readonly since: Millis) {
+    this.#windowFrom = this.#fastAt = since;
+  }
 
   /** @hot */
   sent(bytes: number, now: Millis): void {
+    this.#countInWindow(bytes, now);
     const millis = now - this.#lastAt;
     this.#lastAt = now;
     if (millis > STALL_MILLIS) return;
@@ -20,8 +36,26 @@ export class DrainRate {
     this.#millis = this.#millis * decay + millis;
   }
 
-  /** Returns how many bytes the link sends in `millis`, or Infinity until it has been measured for long
-   *  enough. */
+  /** @hot */
+  #countInWindow(bytes: number, now: Millis): void {
+    if (now - this.#windowFrom >= FAST_WINDOW_MILLIS) {
+      this.#windowFrom = now;
+      this.#windowBytes = 0;
+    }
+    this.#windowBytes += bytes;
+    if (this.#windowBytes < FAST_WINDOW_BYTES) return;
+    this.#windowFrom = this.#fastAt = now;
+    this.#windowBytes = 0;
+  }
+
+  /** Whether the link is fast at this moment. Stalls count, so a receiver cannot appear fast by reading in
+   *  short bursts. */
+  isFast(now: Millis): boolean {
+    return now - this.#fastAt < FAST_WINDOW_MILLIS;
+  }
+
+  /** Returns how many bytes the link usually sends in `millis`, or Infinity until it has been measured for
+   *  long enough. Outages and stalls are left out, so that they do not make a fast link look slow. */
   bytesIn(millis: Millis): number {
     if (this.#millis < DRAIN_MEASURED_MILLIS_MIN) return Number.POSITIVE_INFINITY;
     return (this.#bytes / this.#millis) * millis;

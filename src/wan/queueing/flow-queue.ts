@@ -45,12 +45,10 @@ export class FlowQueue {
   bytes = 0;
   /** The memory of the messages and their bookkeeping, as `max_backlog` counts it. */
   heldBytes = 0;
-  /** The bytes that have arrived from sources that cannot be paused since the link went over its limit. */
+  /** The bytes that have arrived from sources that were not paused since the link went over its limit. */
   unpausedBytes = 0;
-  /** The flow of the most recently added message, and whether that message travels in an account other than
-   *  its publisher's, as a call to an imported service does. */
+  /** The flow of the most recently added message. */
   lastFlow: Flow | null = null;
-  isLastImported = false;
   readonly drops: Drops;
   readonly inFlight = new InFlightMessages();
   /** The account id for a link whose lines name no account, or 0 if it is unknown. */
@@ -83,7 +81,7 @@ export class FlowQueue {
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #out = new DequeueBuffer();
-  #drainRate = new DrainRate();
+  #drainRate = new DrainRate(0);
   #lastNumber = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
   #progressAt: Millis = 0;
@@ -132,6 +130,16 @@ export class FlowQueue {
   /** Whether the link has sent nothing for so long that we stop pausing its sources. */
   get isStalled(): boolean {
     return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
+  }
+
+  /** When the queue's present backlog began. */
+  get backlogSince(): Millis {
+    return this.#drainRate.since;
+  }
+
+  /** Whether the link sends its backlog so quickly that a pause of its sources is short. */
+  get isFast(): boolean {
+    return this.#drainRate.isFast(this.host.now());
   }
 
   /** Whether the link holds more than its share of `max_backlog`. */
@@ -268,7 +276,10 @@ export class FlowQueue {
   };
 
   #count(messages: number, bytes: number): void {
-    if (this.#messages === 0) this.host.backlogBound.queues.add(this);
+    if (this.#messages === 0) {
+      this.host.backlogBound.queues.add(this);
+      this.#drainRate = new DrainRate(this.host.now());
+    }
     this.#messages += messages;
     this.bytes += bytes;
     this.#hold(memoryOf(bytes, messages));
@@ -318,7 +329,6 @@ export class FlowQueue {
     const publisher = this.#publisher;
     if (this.isFair) publisher.read(buf, this.#line, this.account);
     else publisher.readNothing();
-    this.isLastImported = publisher.account !== publisher.wireAccount;
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
     if (publisher.isRedelivery(buf) && this.options.sourceDeadlineMillis !== undefined)
       this.lastFlow.redeliveries ??= new Redeliveries(this.#sorted.tables);
@@ -443,7 +453,6 @@ export class FlowQueue {
     this.#count(-1, -bytes);
     if (this.#messages > 0) return this.#countTables();
     this.#reset();
-    this.#drainRate = new DrainRate();
   }
 
   // ---- dropping ----

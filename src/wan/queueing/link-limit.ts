@@ -1,13 +1,21 @@
-// Decides when a router's link has too large a backlog, and which accounts must stop adding to it.
+// Decides when a router's link has too large a backlog, and whether pausing a source is the right response.
 
-import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, SURPLUS } from "./constants.ts";
+import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, UNPAUSED_BYTES_MAX } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
-/** Whether the link exceeds `pendingMax` or its share of `max_backlog`, and the account contributes
+/** A reason not to read from a source: its account has pushed a link's queue over its limit. */
+export interface Pause {
+  readonly queue: FlowQueue;
+  readonly account: string;
+  /** Whether the source also has messages for other receivers, which the pause holds up. */
+  readonly delaysOthers: boolean;
+}
+
+/** Whether the link exceeds `bytesMax` or its share of `max_backlog`, and the account contributes
  *  substantially to that. */
-export function isOverLimit(queue: FlowQueue, account: string, pendingMax: number): boolean {
+export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number.POSITIVE_INFINITY): boolean {
   const { heldBytes, accounts, host } = queue;
-  const limit = Math.min(pendingMax, host.backlogBound.linkBytesMax());
+  const limit = Math.min(bytesMax, host.backlogBound.linkBytesMax());
   const small = limit * SMALL_FRACTION;
   const ownBytes = accounts.get(account)?.bytes ?? 0;
   return (
@@ -16,10 +24,10 @@ export function isOverLimit(queue: FlowQueue, account: string, pendingMax: numbe
   );
 }
 
-/** Whether to pause the account's sources. They are not paused if the pause would never end. That is the case
- *  if the link is stalled, or if other sources that cannot be paused keep it over its limit. */
-export function pauses(queue: FlowQueue, account: string, pendingMax: number): boolean {
-  return (
-    isOverLimit(queue, account, pendingMax) && queue.unpausedBytes <= pendingMax * SURPLUS && !queue.isStalled
-  );
+/** Whether the pause should begin or go on. Only a fast link may hold up messages for other receivers. No
+ *  source is paused if the pause would never end, which is the case if the link is stalled, or if sources
+ *  that are not paused keep it over its limit. */
+export function isDue({ queue, account, delaysOthers }: Pause): boolean {
+  if (!isOverLimit(queue, account) || queue.unpausedBytes > UNPAUSED_BYTES_MAX) return false;
+  return delaysOthers ? queue.isFast : !queue.isStalled;
 }

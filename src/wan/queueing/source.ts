@@ -4,7 +4,7 @@
 import type { ClusterBacklog, Output } from "../../access/budgets/cluster-backlog.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { FlowQueue } from "./flow-queue.ts";
-import { pauses } from "./link-limit.ts";
+import { isDue, type Pause } from "./link-limit.ts";
 
 interface LinkOutput extends Output {
   readonly queue: FlowQueue | null;
@@ -12,6 +12,7 @@ interface LinkOutput extends Output {
 
 /** A connection to which messages are delivered. */
 export interface Receiver {
+  readonly id: number;
   readonly egress: LinkOutput;
   /** False for a client, and for a server of our own cluster. */
   readonly isLongDistance: boolean;
@@ -32,10 +33,11 @@ export class MessageSource {
   isUntrustedRegion = false;
   /** For a gateway: the messages from its region that our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
-  /** The reasons for the pause. Each names a link's queue and the account that has pushed it over its
-   *  limit. */
-  readonly #pauses: { readonly queue: FlowQueue; readonly account: string; readonly pendingMax: number }[] =
-    [];
+  /** When the source last delivered a message to another receiver than its latest one. */
+  otherReceiverAt: Millis = Number.NEGATIVE_INFINITY;
+  #latestReceiver = 0;
+  #latestAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly #pauses: Pause[] = [];
 
   get isPausable(): boolean {
     return !this.isShared && this.canPause();
@@ -50,21 +52,26 @@ export class MessageSource {
   /** Whether no more input should be read for now. */
   get isPaused(): boolean {
     while (this.#pauses.length > 0) {
-      const { queue, account, pendingMax } = this.#pauses.at(-1)!;
-      if (pauses(queue, account, pendingMax)) return true;
+      if (isDue(this.#pauses.at(-1)!)) return true;
       this.#pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;
   }
 
-  /** Pauses this source for as long as the account keeps the queue over its limit. */
-  pauseFor(queue: FlowQueue, account: string, pendingMax: number): void {
-    if (!this.#pauses.some((pause) => pause.queue === queue && pause.account === account))
-      this.#pauses.push({ queue, account, pendingMax });
+  /** Pauses this source for as long as the pause is due. It replaces an earlier pause for the same queue and
+   *  account. */
+  pause(pause: Pause): void {
+    const at = this.#pauses.findIndex(
+      ({ queue, account }) => queue === pause.queue && account === pause.account,
+    );
+    this.#pauses[at < 0 ? this.#pauses.length : at] = pause;
   }
 
   /** @hot */
-  deliveredTo(receiver: Receiver): void {
+  deliveredTo(receiver: Receiver, now: Millis): void {
+    if (receiver.id !== this.#latestReceiver) this.otherReceiverAt = this.#latestAt;
+    this.#latestReceiver = receiver.id;
+    this.#latestAt = now;
     if (this.clusterBacklog === null || receiver.egress.queue === null || receiver.isLongDistance) return;
     this.clusterBacklog.note(receiver.egress);
   }

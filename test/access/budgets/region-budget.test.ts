@@ -246,14 +246,6 @@ test("our messages for an untrusted region that does not read stay within its bu
   expect(us.session.closing).toBeNull();
 });
 
-test("a larger max_pending raises the default memory of a trusted region only", () => {
-  const gateways = [{ name: "us", url: "nats://us:7222", allow: ["public.>"] }];
-  const text = JSON.stringify({ gateway: { name: "east", max_pending: "1GB", gateways } });
-  const options = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration.gateway!;
-  const { others, remotes } = options.budgets;
-  expect([others.memoryBytes / MIB, remotes.get("us")!.memoryBytes / MIB]).toEqual([16_384, 128]);
-});
-
 describe("interest", () => {
   const interestBytes = MIB;
   const subjects = (count: number) => times(count, (at) => `RS+ ACC public.${at}`);

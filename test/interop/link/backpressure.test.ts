@@ -1,5 +1,5 @@
 // JetStream's transfers over a congested link between real nats-servers, with TLS. The limits of the sidecars
-// are scaled down with the transfers, so that each exceeds `max_pending`.
+// are scaled down with the transfers, so that each exceeds the link's share of `max_backlog`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
@@ -25,7 +25,7 @@ describeUnless(
       regions = await startCongestedLink({
         bytesPerSecond: 2_500_000,
         hasSidecars: true,
-        gateway: { max_pending: "2MB" },
+        top: { max_backlog: "3MB" },
         // The guide's advice, which a busy machine needs even for these transfers.
         leafnodes: { write_deadline: "10m" },
       });

@@ -22,6 +22,8 @@ export interface CongestedLinkLayout {
   readonly hasSidecars: boolean;
   /** Added to the gateway block of the sidecars. */
   readonly gateway?: JsonObject;
+  /** Added to the top level of the sidecars. */
+  readonly top?: JsonObject;
   /** Added to the leafnodes block of the nats-servers. */
   readonly leafnodes?: JsonObject;
 }
@@ -47,7 +49,7 @@ export async function startCongestedLink(layout: CongestedLinkLayout): Promise<W
 }
 
 function describe(
-  { hasSidecars, gateway, leafnodes }: CongestedLinkLayout,
+  { hasSidecars, gateway, top, leafnodes }: CongestedLinkLayout,
   sites: Sites,
   tls: Readonly<Record<keyof Sites, JsonObject>>,
   dir: string,
@@ -78,7 +80,7 @@ function describe(
     accounts,
     gateways: ["east", "west"].filter((other) => other !== name),
     gateway: { tls: tls[region], ...gateway },
-    top: { admin: socketOf(name) },
+    top: { admin: socketOf(name), ...top },
   });
   return {
     clusters: [...clusters, ...sidecars.map(([name, region]) => sidecar(name, region))],

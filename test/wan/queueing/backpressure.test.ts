@@ -1,4 +1,5 @@
-// On a congested link, messages pause their source and are not dropped.
+// A congested link queues messages up to its share of `max_backlog`. Beyond that, it pauses a source if the
+// pause delays no other receiver or is short, and otherwise drops the newest messages.
 
 import { describe, expect, test } from "bun:test";
 import { DEFAULT_BUDGET } from "../../../src/access/budgets/region-budget.ts";
@@ -18,7 +19,10 @@ import { RUNNING } from "../../monitoring/support.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../../support/test-server.ts";
 
+/** The links' `max_pending`. `max_backlog` is four times as much, and a single link's share is 80% of
+ *  that. */
 const LIMIT = 2 * 1024 * 1024;
+const SHARE = 3.2 * LIMIT;
 const BODY_BYTES = 10_000;
 const LOGINS = { ACC: { user: "a", pass: "a" }, ACC2: { user: "b", pass: "b" } };
 
@@ -74,15 +78,66 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
       const { server, us, client, drain } = congestedLink([], { fastPath });
       const sender = client();
       let most = 0;
-      for (let sent = 0; sent < 1_500; server.wait(1_000)) {
-        sent += sendUntilPaused(sender, line, 1_500 - sent, sent);
+      for (let sent = 0; sent < 800; server.wait(1_000)) {
+        sent += sendUntilPaused(sender, line, 800 - sent, sent);
         most = Math.max(most, us.session.egress.pendingBytes);
         us.resumeReading(100_000);
       }
-      expect(most).toBeWithin(LIMIT * 0.99, LIMIT * 1.25);
-      expect(drain(100_000)).toEqual(range(1_500));
+      expect(most).toBeWithin(SHARE * 0.98, SHARE * 1.02);
+      expect(drain(1_000_000)).toEqual(range(800));
     },
   );
+
+  /** Sends 1 MB in each of 20 seconds, of which the congested link takes a tenth. Returns the number of
+   *  messages that could be sent without a pause. */
+  function flood(
+    { server, us }: ReturnType<typeof congestedLink>,
+    sender: Peer<Session>,
+    also = (): void => {},
+  ) {
+    let sent = 0;
+    for (let seconds = 0; seconds < 20; seconds++, server.wait(1_000)) {
+      sent += sendUntilPaused(sender, "PUB feed", 100, sent);
+      also();
+      us.resumeReading(100_000);
+    }
+    return sent;
+  }
+
+  test.each(["client", "leaf node"])("a %s gets all of a feed that a slow region cannot take", (kind) => {
+    const link = congestedLink([], { fastPath, leaf: {} });
+    const { server, us, client, drain } = link;
+    const healthy = kind === "client" ? client() : server.spoke("edge", LOGINS.ACC);
+    // Searching megabytes of input for PINGs after each message would take minutes.
+    healthy.answersPings = false;
+    healthy.send(kind === "client" ? "SUB feed 1" : "LS+ feed");
+    expect(flood(link, client())).toBe(2_000);
+    expect(idsOf(healthy.receivedRaw())).toEqual(range(2_000));
+    expect(server.core.backlogBound.usedBytes).toBeWithin(SHARE * 0.95, 4 * LIMIT);
+    const ids = drain(LIMIT);
+    expect(ids).toEqual(ids.toSorted((a, b) => a - b));
+    expect([ids.length + dropped(us), dropped(us) > 1_000]).toEqual([2_000, true]);
+  });
+
+  test("a sender that floods a slow region is not paused if it has a few messages for others", () => {
+    const link = congestedLink([], { fastPath });
+    const [sender, service] = [link.client(), link.client()];
+    link.us.send("RS+ ACC feed", "RS- ACC >");
+    service.send("SUB service 1");
+    expect(flood(link, sender, () => sender.send("PUB service 3", "#1#"))).toBe(2_000);
+    expect(idsOf(service.receivedRaw()).length).toBe(20);
+  });
+
+  test("what a sender had for others before the backlog began does not cost it its upload", () => {
+    const link = congestedLink([], { fastPath });
+    const [sender, service] = [link.client(), link.client()];
+    link.us.send("RS+ ACC feed", "RS- ACC >");
+    service.send("SUB service 1");
+    sender.send("PUB service 3", "#1#");
+    link.server.wait(1_000);
+    const sent = flood(link, sender);
+    expect([sent < 1_000, link.drain(LIMIT)]).toEqual([true, range(sent)]);
+  });
 
   test("a region is not read while its messages wait for our own cluster", () => {
     const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 8 * LIMIT }, remotes: new Map() };
@@ -95,6 +150,71 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
     route.resumeReading();
     expect([idsOf(route.receivedRaw()), inbound.session.awaitsRoom]).toEqual([range(sent), false]);
   });
+});
+
+describe("a sender that also has messages for others", () => {
+  /** The sender sends as fast as it is read, for 3 s in steps of 100 ms. In each step, the link takes as many
+   *  bytes as `bytesAt` returns. Returns the longest time for which the sender could send nothing. */
+  function longestPause(bytesAt: (step: number) => number) {
+    const link = congestedLink([], { backlogBytesMax: LIMIT });
+    const [sender, other] = [link.client(), link.client()];
+    other.answersPings = link.us.answersPings = false;
+    other.send("SUB feed 1");
+    let [sent, pausedMillis, longest] = [0, 0, 0];
+    for (let step = 0; step < 30; step++, link.server.wait(100)) {
+      const count = sendUntilPaused(sender, "PUB feed", step === 0 ? 300 : 100, sent);
+      sent += count;
+      pausedMillis = count === 0 ? pausedMillis + 100 : 0;
+      longest = Math.max(longest, pausedMillis);
+      link.us.resumeReading(bytesAt(step));
+    }
+    return { ...link, sender, sent, longest };
+  }
+
+  test("is paused for a link of 8 MB per second, which loses nothing", () => {
+    const { drain, sent, longest } = longestPause(() => 800_000);
+    expect([longest, sent < 3_000]).toEqual([0, true]);
+    expect(drain(4 * LIMIT)).toEqual(range(sent));
+  });
+
+  test.each<[string, (step: number) => number]>([
+    ["takes nothing", () => 0],
+    ["takes 4 MB per second", () => 400_000],
+    ["takes 1 MB at once, and then nothing for a second", (step) => (step % 10 === 0 ? 1_000_000 : 0)],
+  ])("is held up for at most a second by a link that %s", (_, bytesAt) => {
+    const { us, sender, longest } = longestPause(bytesAt);
+    expect(longest).toBeLessThanOrEqual(1_000);
+    expect([sender.session.awaitsRoom, dropped(us) > 500]).toEqual([false, true]);
+  });
+});
+
+test("a thousand slow leaf nodes do not hold up a healthy one, and exceed max_backlog by at most a message each", () => {
+  const backlogBytesMax = 64 * 1024 * 1024;
+  const server = new TestServer({ backlogBytesMax, leaf: {} });
+  const [healthy, ...slow] = range(1_001).map((at) => server.spoke(`edge${at}`, LOGINS.ACC));
+  healthy!.send("LS+ feed");
+  for (const leaf of slow) {
+    leaf.send("LS+ feed");
+    leaf.readableBytes = 0;
+  }
+  const sender = pausable(server.client(LOGINS.ACC));
+  let [sent, mostBytes] = [0, 0];
+  for (let step = 0; step < 10; step++, server.wait(400)) {
+    sent += sendUntilPaused(sender, "PUB feed", 2, sent);
+    mostBytes = Math.max(mostBytes, server.core.backlogBound.usedBytes);
+  }
+  expect(idsOf(healthy!.receivedRaw())).toEqual(range(20));
+  expect(mostBytes).toBeWithin(0.9 * backlogBytesMax, backlogBytesMax + slow.length * (BODY_BYTES + 100));
+  expect(slow.every((leaf) => dropped(leaf) > 0)).toBe(true);
+});
+
+test("a trusted region's backlog is limited by max_backlog, and not by the region's budget", () => {
+  const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 4 * LIMIT }, remotes: new Map() };
+  const { server, us, client, drain } = congestedLink([], { gateway: { budgets } });
+  const sent = sendUntilPaused(client(), "PUB upload", 1_000);
+  server.wait(1_000);
+  expect([us.session.closing, sent * BODY_BYTES > 3 * LIMIT]).toEqual([null, true]);
+  expect(drain(LIMIT)).toEqual(range(sent));
 });
 
 test("events and requests of one sender arrive in their order", () => {
@@ -312,7 +432,7 @@ describe("status", () => {
     expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
       {
         reason:
-          "the link to us is too slow for its traffic: messages wait for 11 s; account ACC has 100 % of the 2.0 MB queued, mostly its clients' messages",
+          "the link to us is too slow for its traffic: messages wait for 11 s; account ACC has 100 % of the 6.6 MB queued, mostly its clients' messages",
       },
     ]);
   });

@@ -41,6 +41,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
+    this.host.backpressure.written(session);
     subscription.delivered++;
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }

@@ -231,7 +231,7 @@ export class FastPath {
     const binds = renamesAccounts || (from.kind === Kind.Leaf && !from.isSidecarLink);
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax, binds);
     this.#metering.end();
-    this.#outputs.release(from.source);
+    this.#outputs.release(from.source, now);
     const messages = this.#table.runMessages;
     if (messages > 0) {
       window.passed(to - layout.ARENA);

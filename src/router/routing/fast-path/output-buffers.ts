@@ -2,6 +2,7 @@
 // each buffer that it writes to. It returns the blocks before any other code writes to those buffers.
 
 import type { Session } from "../../../connection/session/session.ts";
+import type { Millis } from "../../../lib/clock.ts";
 import { Count } from "../../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../../lib/limits.ts";
 import type { MessageSource } from "../../../wan/queueing/source.ts";
@@ -59,7 +60,7 @@ export class OutputBuffers {
   }
 
   /** @hot Returns all held blocks and counts what was written. */
-  release(source: MessageSource): void {
+  release(source: MessageSource, now: Millis): void {
     const { words, layout } = this.memory;
     const held = this.#held;
     for (let i = 0; i < held.length; i++) {
@@ -67,7 +68,7 @@ export class OutputBuffers {
       const at = (layout.OUTPUTS + number * layout.OUTPUT_BYTES) >> 2;
       this.#sessions[number]!.egress.to = words[at]! - layout.ARENA;
       this.#count(number);
-      source.deliveredTo(this.#sessions[number]!);
+      source.deliveredTo(this.#sessions[number]!, now);
     }
     held.length = 0;
   }
