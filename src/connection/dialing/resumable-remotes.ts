@@ -4,14 +4,15 @@
 // When the connection of a link breaks, `remote.session` stays, and the remote is dialed again. The new
 // connection has a session of its own for the handshake, `remote.next`. If that session reaches the same
 // server process, it passes its connection to the link and ends. If it reaches another process, it replaces
-// `remote.session`.
+// `remote.session`. If all addresses refuse connections, the peer has stopped, and the link ends.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import { Ring } from "../../lib/ring.ts";
 import { RECONNECT_MILLIS } from "../../wan/link-progress.ts";
-import { type CloseReason, reasonOfError } from "../session/close.ts";
+import { BALANCED_DIALS, FailedDials } from "../../wan/resumption/failed-dials.ts";
+import { type CloseReason, type DialFailure, reasonOfError } from "../session/close.ts";
 import type { Session } from "../session/session.ts";
 import { Remote, Remotes } from "./remotes.ts";
 
@@ -32,6 +33,15 @@ export interface ReachedServer {
 export interface LinkWords {
   readonly connection: string;
   readonly peer: string;
+}
+
+/** The addresses of a remote, as `host:port`. */
+export interface RemoteAddresses {
+  readonly all: readonly string[];
+  /** The address of the latest dial. */
+  readonly dialed: string;
+  /** Whether the only address may lead to a load balancer in front of several servers. */
+  readonly mayBeBalanced: boolean;
 }
 
 /** A remote whose links can be resumed. A tunnel's destinations use this class too. */
@@ -93,6 +103,10 @@ export abstract class ResumableRemotes<
   /** The word that log lines put before a remote's name, such as "gateway". */
   protected abstract readonly noun: string;
 
+  /** The failed dials of each session whose link has been reset and is not resumed yet. */
+  readonly #failedDials = new WeakMap<Session, FailedDials>();
+
+  protected abstract addressesOf(remote: R): RemoteAddresses;
   protected abstract serverOf(session: S): ReachedServer;
   protected abstract wordsFor(session: S): LinkWords;
   /** Schedules the next dial. Called when the remote's session has ended and no dial is in progress. */
@@ -148,6 +162,8 @@ export abstract class ResumableRemotes<
     // A session that is closing, for example because it was refused, has no link to continue. ended()
     // schedules the next dial for it.
     if (remote?.session !== session || session.closing !== null) return;
+    if (session.disconnectedAt === now && reasonOfError(why) !== "Stale Connection")
+      this.#failedDials.set(session, new FailedDials());
     const isRefused = remote.next?.isReplaced === true;
     if (!isRefused || session.disconnectedAt === now)
       remote.paused(session, this.wordsFor(remote.session), why, now);
@@ -155,6 +171,24 @@ export abstract class ResumableRemotes<
     remote.outage.closed(why, session.lastActivity, now);
     remote.reason = reasonOfError(why) ?? "Read Error";
     this.renew(remote, now);
+  }
+
+  /** Also ends a link that waits to be resumed, once all of the remote's addresses refuse connections. */
+  override dialFailed(remote: R, failure: DialFailure, now: Millis): void {
+    const { session, state } = remote;
+    const failedDials = session === null ? undefined : this.#failedDials.get(session);
+    if (session === null || failedDials === undefined || state !== "dialing")
+      return super.dialFailed(remote, failure, now);
+    const { all, dialed, mayBeBalanced } = this.addressesOf(remote);
+    const count = failedDials.failed(dialed, failure.kind);
+    // The dials that judge a load balancer follow each other without a pause, and count as one attempt.
+    if (mayBeBalanced && failure.kind === "refused" && count < BALANCED_DIALS) return this.dial(remote);
+    if (failedDials.outcome(all, mayBeBalanced) === "refused") {
+      this.#failedDials.delete(session);
+      session.lastError = `"${this.serverOf(session).name}" has stopped: ${failure.why}`;
+      session.refuse("Not Resumed", session.lastError, null);
+    }
+    super.dialFailed(remote, failure, now);
   }
 
   /** Dials the resumable link's server at once: either after the connection was lost, or to log in again
@@ -179,6 +213,7 @@ export abstract class ResumableRemotes<
   resumed(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote?.session !== session) return;
+    this.#failedDials.delete(session);
     remote.resumed(session, this.wordsFor(remote.session), now);
     remote.next = null;
     remote.enter("connected");

@@ -7,6 +7,7 @@
 import type { RemotesContext } from "../../connection/dialing/remotes.ts";
 import {
   type ReachedServer,
+  type RemoteAddresses,
   type RemoteEvent,
   ResumableRemote,
   ResumableRemotes,
@@ -308,6 +309,13 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     const hasLasted = session.confirmed && now - session.startedAt >= REDIAL_MILLIS;
     const isSoon = hasLasted && (!explicit || reason === "Not Resumed");
     this.wait(remote, now + (isSoon ? REDIAL_SOON_MILLIS : REDIAL_MILLIS));
+  }
+
+  protected addressesOf({ name, urls, round }: GatewayRemote): RemoteAddresses {
+    const [all, dialed] = [urls.all.map(urlKey), round.at(-1)];
+    // A name such as `west/1` belongs to a single process.
+    const mayBeBalanced = all.length === 1 && !namesServer(name);
+    return { all, dialed: dialed === undefined ? "" : urlKey(dialed), mayBeBalanced };
   }
 
   protected serverOf({ serverId, serverName }: GatewayOutbound): ReachedServer {

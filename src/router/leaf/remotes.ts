@@ -5,6 +5,7 @@ import { pauseFactor } from "../../connection/dialing/outage.ts";
 import type { RemotesContext } from "../../connection/dialing/remotes.ts";
 import {
   type ReachedServer,
+  type RemoteAddresses,
   ResumableRemote,
   ResumableRemotes,
 } from "../../connection/dialing/resumable-remotes.ts";
@@ -263,6 +264,11 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     if (extra === 0 && hasOtherHub(remote, session, now)) return this.wait(remote, now, OTHER_HUB_MILLIS);
     const pause = pauseOf(remote);
     this.wait(remote, now + pause + extra, Math.floor(pause / 10) + 1);
+  }
+
+  protected addressesOf({ urls }: LeafRemote): RemoteAddresses {
+    const all = urls.order.map(leafUrlKey);
+    return { all, dialed: leafUrlKey(urls.current!), mayBeBalanced: all.length === 1 };
   }
 
   protected serverOf({ remoteServerId, remoteName }: LeafSolicited): ReachedServer {

@@ -348,10 +348,8 @@ export class TunnelFailover implements SocketFailover {
     session.logIn(connection, now);
   }
 
-  /** Closes the connection at once if the whole region is down, so that clients get "no responders" as they
-   *  do with plain gateways. This applies only after the peer's socket has failed or the peer was abandoned.
-   *  While the peer is merely silent, refused dials prove nothing: a firewall's ICMP error can look the
-   *  same as a refusal. */
+  /** Closes the connection at once if the whole region is down; see FailedDials. This applies only after the
+   *  peer's socket has failed or the peer was abandoned. */
   dialFailed(now: Millis): void {
     const outcome = this.#search?.outcome ?? "open";
     const isDown = this.state === "Failed" ? outcome !== "open" : this.wasReset && outcome === "refused";

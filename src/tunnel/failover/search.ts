@@ -11,6 +11,7 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { urlKey } from "../../connection/gateway/options.ts";
 import type { DialFailure } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { BALANCED_DIALS, type DialOutcome, FailedDials } from "../../wan/resumption/failed-dials.ts";
 import type { Destination } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
@@ -30,11 +31,6 @@ const PENDING_MILLIS: Millis = 1_000;
 /** How many other URLs are dialed per round, and how many dials to the current peer may be in progress. */
 const OTHERS_PER_ROUND = 2;
 const PEER_DIALS_MAX = 4;
-
-/** How many dials it takes to judge a URL, which may lead to a load balancer. The current peer is abandoned
- *  only after this many dials have not reached it. Likewise, a region with one URL is down only after this
- *  many have failed. All dials after the first are made in parallel. */
-const BALANCED_DIALS = 8;
 
 /** The current peer gets this much more time to answer than another peer needed. */
 const GRACE_MILLIS: Millis = 800;
@@ -67,9 +63,7 @@ export class PeerSearch {
   readonly #peerDials = new Set<Dial>();
   /** The dials to other URLs that are in progress, with their start times. */
   readonly #otherDials = new Map<Dial, Millis>();
-  /** For each `urlKey`, the number of consecutive failed dials and whether the last one was refused. A
-   *  timeout resets the count. */
-  readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
+  readonly #failedDials = new FailedDials();
   /** The URLs that are left for the next rounds. */
   #untried: ServerUrl[] = [];
   /** The most recent acceptable failover target, and when it answered. */
@@ -121,14 +115,10 @@ export class PeerSearch {
     return candidate.session;
   }
 
-  /** Summarizes the latest dials. It is "refused" if every URL refused, "failed" if every URL failed in some
-   *  way other than a timeout, and "open" if a URL has answered or may still answer. */
-  get outcome(): "refused" | "failed" | "open" {
+  /** Summarizes the latest dials to the region's URLs. */
+  get outcome(): DialOutcome {
     const urls = this.#usable(this.destination.urls);
-    const countMin = urls.length === 1 ? BALANCED_DIALS : 1;
-    const failures = urls.map((url) => this.#failedDials.get(urlKey(url)));
-    if (failures.some((each) => each === undefined || each.count < countMin)) return "open";
-    return failures.every((each) => each?.isRefused) ? "refused" : "failed";
+    return this.#failedDials.outcome(urls.map(urlKey), urls.length === 1);
   }
 
   #beginRound(now: Millis): void {
@@ -175,7 +165,7 @@ export class PeerSearch {
     const { dial: first, resumeLine } = this.session;
     const greeted = (next: GreetedSession, now: Millis): void => {
       this.#peerDials.delete(dial);
-      this.#failedDials.delete(urlKey(first.url));
+      this.#failedDials.answered(urlKey(first.url));
       this.#peerUrlAnswered(next, now);
     };
     const failed = (failure: DialFailure, now: Millis): void => {
@@ -203,7 +193,8 @@ export class PeerSearch {
     else if (failover.isRedialingPeer && failover.mayLeavePeer(now)) this.#missed(now);
   }
 
-  /** Counts a dial that a load balancer did not route to the current peer. */
+  /** Counts a dial that a load balancer did not route to the current peer. The peer is abandoned after
+   *  BALANCED_DIALS of them, and all after the first are made in parallel. */
   #missed(now: Millis): void {
     const { session, failover } = this;
     if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialPeer(now);
@@ -230,7 +221,7 @@ export class PeerSearch {
     const { session, failover } = this;
     const greeted = (next: GreetedSession, now: Millis): void => {
       this.#otherDials.delete(dial);
-      this.#failedDials.delete(urlKey(url));
+      this.#failedDials.answered(urlKey(url));
       if (session.hasPeerOf(next) && failover.isRedialingPeer) return this.#peerAnswered(next, now);
       this.hasOtherAnswered = true;
       if (failover.accepts(next) && !this.#mustWait(now)) this.#found(next, now - dialedAt, now);
@@ -247,9 +238,8 @@ export class PeerSearch {
   #dialFailed(url: ServerUrl, failure: DialFailure, now: Millis): void {
     const kept = this.failure?.reason;
     if (kept !== "Wrong Gateway" && kept !== "TLS Handshake Failure") this.failure = failure;
-    if (failure.kind === "timeout") return void this.#failedDials.delete(urlKey(url));
-    const count = (this.#failedDials.get(urlKey(url))?.count ?? 0) + 1;
-    this.#failedDials.set(urlKey(url), { count, isRefused: failure.kind === "refused" });
+    const count = this.#failedDials.failed(urlKey(url), failure.kind);
+    if (count === 0) return;
     // Once the peer is lost, the nats-server must learn quickly whether the whole region is down, so the next
     // dials do not wait for the next round.
     if (count === 1 && this.#usable(this.destination.urls).length === 1 && this.failover.mayLeavePeer(now))

@@ -1,19 +1,22 @@
 // A resumable link has lost its connection, and the remote is dialed again. Whatever ends first, there is
 // exactly one dial or session afterwards. Regions stand for hubs too: they share the code.
 
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import { resumableField } from "../../../src/protocol/resumable-field.ts";
 import { PLAIN_LINK } from "../../../src/wan/options.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose resumable link to region B was just cut. Its first dial is under way. */
-function cut() {
+function cut(hosts = ["b"], why = "Read Error", name = "B") {
   const resumable = { others: { ...PLAIN_LINK, resumeMillisMax: 30_000 }, remotes: new Map() };
-  const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }], resumable } });
-  const disconnected = server.outbound("B");
+  const server = new TestServer({
+    gateway: { remotes: [{ name, urls: hosts.map((host) => url(host)) }], resumable },
+  });
+  const disconnected = server.outbound(name);
   disconnected.session.resumable ??= new ResumableState();
-  disconnected.session.linkPaused("Read Error", server.now);
+  disconnected.session.linkPaused(why, server.now);
   server.wait(1);
   /** The dial reaches the same process, and hands its connection to the resumable link, as the network
    *  does. */
@@ -24,7 +27,7 @@ function cut() {
     next.session.isReplaced = true;
     next.disconnect();
   };
-  return { server, disconnected, transfer, remote: server.core.remotes!.all.get("B")! };
+  return { server, disconnected, transfer, remote: server.core.remotes!.all.get(name)! };
 }
 
 test("a failed handshake and a refused resumption are failed dials, and the link continues after them", () => {
@@ -95,3 +98,47 @@ test.each(["Authorization Violation", "any other text"])(
     expect(remote.nextAt - server.now).toBeWithin(1_000, 1_100);
   },
 );
+
+describe("a link whose peer has stopped", () => {
+  test.each([
+    ["each of its three addresses has refused one dial", ["a", "b", "c"], "B", 3],
+    ["its only address, which may be a load balancer, has refused eight", ["b"], "B", 8],
+    ["the address of one sidecar of a pair has refused one", ["b"], "B/1", 1],
+  ])("ends without a wait when %s", (_, hosts, name, dials) => {
+    const { server, disconnected, remote } = cut(hosts, "Read Error", name);
+    for (let i = 0; i < dials; i++) {
+      expect(disconnected.ended).toBeNull();
+      server.failDial(name);
+    }
+    expect([disconnected.ended, remote.outage.attempts]).toEqual(["Not Resumed", 1]);
+    server.wait(1_200);
+    expect(server.outbound(name).ended).toBeNull();
+  });
+
+  test.each([
+    [
+      "the connection fell silent, so that the refusals may come from a firewall",
+      "Stale Connection",
+      "refused",
+    ],
+    ["one address times out", "Read Error", "timeout"],
+    ["one address cannot be reached", "Read Error", "other"],
+  ] as const)("is not given up if %s", (_, why, kind) => {
+    const { server, disconnected } = cut(["a", "b"], why);
+    for (let round = 0; round < 10; round++, server.wait(250))
+      for (let i = 0; i < 2; i++)
+        server.failDial("B", server.dials[0]!.url.host === "a" ? { ...REFUSED_DIAL, kind } : REFUSED_DIAL);
+    expect(disconnected.ended).toBeNull();
+  });
+
+  test("is judged only by the dials of the present outage", () => {
+    const { server, disconnected, transfer } = cut();
+    for (let i = 0; i < 7; i++) server.failDial("B");
+    transfer();
+    disconnected.session.linkResumed(server.now);
+    server.wait(1_000);
+    disconnected.session.linkPaused("Read Error", server.now);
+    for (let i = 0; i < 7; i++) server.failDial("B");
+    expect(disconnected.ended).toBeNull();
+  });
+});
