@@ -166,17 +166,13 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.remoteEnd?.tick(now);
   }
 
-  /** Steers queue messages away from a congested region. A nats-server normally does that itself: it prefers
-   *  the region with the lowest RTT, and its PINGs wait behind any backlog. In a tunnel, PINGs overtake the
-   *  backlog, so the server no longer sees the congestion. */
+  /** Steers queue messages away from a congested region. */
   #watchDelay(this: AdmittedOutbound, now: Millis): void {
     const { queue } = this;
     const { interest, toAcceptor } = this.relay;
     this.queueMonitor.tick(queue, toAcceptor.roundTrips, now);
     if (!queue.isHeld)
-      interest.setHealth(
-        this.queueMonitor.isCongested(now) ? ConnectionHealth.Congested : ConnectionHealth.Good,
-      );
+      interest.setHealth(this.queueMonitor.isCongested ? ConnectionHealth.Congested : ConnectionHealth.Good);
   }
 
   // ---- the handshake ----

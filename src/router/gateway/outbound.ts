@@ -22,6 +22,7 @@ import type { Report } from "../../protocol/report.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
+import { Congestion } from "../../wan/queueing/congestion.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import type { GatewayHost } from "./host.ts";
@@ -63,6 +64,7 @@ export class GatewayOutbound extends ProtocolSession {
   readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
+  readonly congestion = new Congestion();
   readonly memory: OutboundMemory;
   readonly pausedConsumers: PausedConsumers;
   readonly #interest: RemoteInterest;

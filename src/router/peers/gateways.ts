@@ -39,7 +39,9 @@ import { closeOlderInbounds } from "./returning-peers.ts";
 import { reviewGateways } from "./review-gateways.ts";
 import type { Routes } from "./routes.ts";
 
-/** The round trip time assumed for an unreachable gateway; longer than any real one. */
+/** Added to the round-trip time of a congested gateway, and assumed for an unreachable one. Both are longer
+ *  than any real round trip. */
+const CONGESTED_DISTANCE: Millis = 1e6;
 const UNREACHABLE_DISTANCE: Millis = 1e9;
 
 /** The longest time that a leaf node takes from connecting to exchanging interest. */
@@ -159,6 +161,8 @@ export class Gateways implements GatewayHost {
     this.#stateLog.tick(this.core.now());
     this.budgets.tick(this.core.now());
     this.regions.suspectReplacedServers();
+    for (const { congestion, egress } of [...this.outbounds])
+      if (congestion.update(egress.queue!, this.core.now())) this.distanceMeasured();
     if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
     this.core.forwarder.flushCounters();
     this.countUsage();
@@ -393,8 +397,9 @@ function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
   return { session, gateway, budget: memory.budget, heldBytes: memory.heldBytes };
 }
 
-/** The distance by which queue groups choose a cluster. A cluster that does not answer counts as farthest, so
- *  it is chosen only as a last resort. */
-function distanceOf({ keepalive, isUnreachable, isOverdue, isSuspect }: GatewayOutbound): Millis {
-  return isUnreachable || isOverdue || isSuspect ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
+/** The distance by which queue groups choose a cluster. A congested cluster comes after all others, except
+ *  those that do not answer, which are chosen only as a last resort. */
+function distanceOf({ keepalive, congestion, isUnreachable, isOverdue, isSuspect }: GatewayOutbound): Millis {
+  if (isUnreachable || isOverdue || isSuspect) return UNREACHABLE_DISTANCE;
+  return keepalive.distanceMillis + (congestion.isCongested ? CONGESTED_DISTANCE : 0);
 }

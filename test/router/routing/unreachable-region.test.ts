@@ -56,6 +56,32 @@ test("another region serves a queue group that both have", () => {
   expect(served()).toEqual([0, 4]);
 });
 
+test("a queue group prefers an idle region to a congested one, until the backlog has been gone for 5 s", () => {
+  const server = new TestServer({ fastPath: true });
+  const far = regionWith(server, "FAR", "jobs workers 1");
+  const near = regionWith(server, "NEAR", "jobs workers 1");
+  near.send("RS+ $G bulk");
+  far.answersPings = false;
+  server.wait(2_000);
+  far.send("PONG");
+  const client = server.client();
+  const servedFar = (): number => {
+    for (let i = 0; i < 4; i++) client.send("PUB jobs 2\r\nhi");
+    return far.received().filter((line) => line.startsWith("RMSG")).length;
+  };
+  near.readableBytes = 0;
+  for (let i = 0; i < 20; i++) client.send("PUB bulk 10000", ".".repeat(10_000));
+  server.wait(400);
+  expect(servedFar()).toBe(0);
+  server.wait(1_000);
+  expect(servedFar()).toBe(4);
+  near.resumeReading();
+  server.wait(4_000);
+  expect(servedFar()).toBe(4);
+  server.wait(1_500);
+  expect(servedFar()).toBe(0);
+});
+
 test("a request through a service import fails at once too", () => {
   const server = new TestServer({
     traffic: [traffic("ACC", { services: [service("$G", "service", "my")] })],
