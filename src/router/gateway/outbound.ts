@@ -341,6 +341,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   override linkOverdue(isOverdue: boolean): void {
     this.isOverdue = isOverdue;
+    this.pausedConsumers.linkOverdue(isOverdue);
     this.host.distanceMeasured();
   }
 

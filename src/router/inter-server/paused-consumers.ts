@@ -46,6 +46,7 @@ export class PausedConsumers {
 
   /** Call it with the reason whenever the link loses a connection. */
   linkPaused(why: string, now: Millis): void {
+    this.session.egress.queue?.noteOutage(true);
     this.#closesAt = Math.min(this.#closesAt, why === SILENT ? now + SILENT_GRACE_MILLIS : now);
     if (now >= this.#closesAt) this.#discardExpiredPulls(NEVER);
   }
@@ -64,7 +65,14 @@ export class PausedConsumers {
       if (row !== 0 && store.rowWeight(row) > 0) this.#restores.push(this.interest.withdraw(row));
   }
 
+  /** Call it when the peer's acknowledgement becomes overdue, and when it no longer is. A silent outage
+   *  begins in this way, long before the connection is given up. */
+  linkOverdue(isOverdue: boolean): void {
+    this.session.egress.queue?.noteOutage(isOverdue || this.#closesAt !== NEVER);
+  }
+
   linkResumed(now: Millis): void {
+    this.session.egress.queue?.noteOutage(false);
     if (now >= this.#closesAt) this.#discardExpiredPulls(now);
     this.#closesAt = NEVER;
     this.restore();

@@ -329,6 +329,10 @@ export abstract class LeafSession extends CompressibleSession {
     this.egress.mark();
   }
 
+  override linkOverdue(isOverdue: boolean): void {
+    this.pausedConsumers.linkOverdue(isOverdue);
+  }
+
   override linkResumed(now: Millis): void {
     this.#disconnectedQueues.resumed();
     this.pausedConsumers.linkResumed(now);

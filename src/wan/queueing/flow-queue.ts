@@ -11,7 +11,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
-import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
+import { INPUT_PAUSE_MILLIS, WRITE_DEADLINE_MILLIS } from "../../lib/limits.ts";
 import { printableName } from "../../lib/printable.ts";
 import { memoryOf } from "./backlog-bound.ts";
 import {
@@ -109,8 +109,13 @@ export class FlowQueue {
 
   /** Starts or stops holding messages for an outage. */
   hold(isHeld: boolean): void {
-    if (isHeld !== this.#isHeld) this.#publisher.noteOutage(isHeld, this.host.now());
+    this.noteOutage(isHeld);
     this.#isHeld = isHeld;
+  }
+
+  /** Records whether the link is down. Consumers that fall behind because of that keep their priority. */
+  noteOutage(isDown: boolean): void {
+    this.#publisher.noteOutage(isDown, this.host.now());
   }
 
   get isFair(): boolean {
@@ -330,8 +335,7 @@ export class FlowQueue {
     if (this.isFair) publisher.read(buf, this.#line, this.account);
     else publisher.readNothing();
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
-    if (publisher.isRedelivery(buf) && this.options.sourceDeadlineMillis !== undefined)
-      this.lastFlow.redeliveries ??= new Redeliveries(this.#sorted.tables);
+    if (publisher.isRedelivery(buf)) this.lastFlow.redeliveries ??= new Redeliveries(this.#sorted.tables);
     this.#countTables();
     return this.lastFlow;
   }
@@ -484,7 +488,7 @@ export class FlowQueue {
     const key = publisher.deliveryKey(buf);
     if (key === null) return false;
     const { nextNumber: number, nextSince, lastNumber } = flow;
-    const deadlineMillis = this.options.sourceDeadlineMillis ?? Number.POSITIVE_INFINITY;
+    const deadlineMillis = this.options.sourceDeadlineMillis ?? WRITE_DEADLINE_MILLIS;
     redeliveries.isDropping ||= this.waitedMillis(nextSince) > deadlineMillis;
     const mayDrop = redeliveries.isDropping && this.drops.obsoleteMessages < lastDrop;
     if (!mayDrop || !publisher.isRedelivery(buf) || !redeliveries.isRedundant(key, number)) {

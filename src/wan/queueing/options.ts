@@ -29,7 +29,8 @@ export interface LinkOptions {
   /** The bytes per second that the connection may send. There is no limit if it is absent. */
   readonly rateMax?: number | undefined;
   /** The write deadline of a tunnel's nats-server, which closes the connection if a write blocks for this
-   *  long. A router leaves it unset. See `sheds` in flow-queue.ts. */
+   *  long. A router leaves it unset, so it does not shed load, and assumes the default deadline for
+   *  redeliveries. See `sheds` in flow-queue.ts. */
   readonly sourceDeadlineMillis?: Millis;
   /** The price of 10^9 bytes on the wire, or 0 if it is unknown. */
   readonly pricePerGb: number;

@@ -119,7 +119,7 @@ export class Publisher {
   /** When the link's last outage began, and when its consumers should have recovered, in milliseconds since
    *  1970. */
   #outageFrom = Number.POSITIVE_INFINITY;
-  #recoveredAt = Number.POSITIVE_INFINITY;
+  #recoveredAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly host: FlowHost) {}
 
@@ -191,13 +191,15 @@ export class Publisher {
     return `${latin1TextOf(buf, this.subjectFrom, this.subjectTo)} ${consumer} ${sequence} ${storedAt}`;
   }
 
-  /** Must be called when an outage starts or ends. An outage makes even an up-to-date consumer fall behind,
-   *  and its deliveries should not lose priority for that. So messages stored since the outage began do not
-   *  count as catch-up traffic, until the link has been back for about as long as it was down. */
-  noteOutage(hasStarted: boolean, now: Millis): void {
+  /** Must be called when an outage starts or ends, and ignores repeated calls. An outage makes even an
+   *  up-to-date consumer fall behind, and its deliveries should not lose priority for that. So messages
+   *  stored since the outage began do not count as catch-up traffic, until the link has been back for about
+   *  as long as it was down. */
+  noteOutage(isDown: boolean, now: Millis): void {
+    if (isDown === (this.#recoveredAt === Number.POSITIVE_INFINITY)) return;
     const date = this.host.dateOf(now);
-    if (hasStarted) this.#outageFrom = date - CATCH_UP_MILLIS;
-    this.#recoveredAt = hasStarted ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
+    if (isDown) this.#outageFrom = date - CATCH_UP_MILLIS;
+    this.#recoveredAt = isDown ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
   }
 
   /** @hot Classifies a message that is not a consumer's delivery. */

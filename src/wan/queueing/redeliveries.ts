@@ -1,7 +1,7 @@
 // Detects redundant redeliveries. JetStream repeats every delivery that waits longer than the consumer's
 // `ack_wait`. On a congested link the copies delay newer messages, which are repeated in turn, and the
 // consumer never recovers. A plain gateway ends this cycle by closing the connection at its write deadline,
-// which drops every application's messages. A tunnel drops only the copies that were made while an earlier
+// which drops every application's messages. Isthmus drops only the copies that were made while an earlier
 // copy was still queued.
 
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
+import type { Session } from "../../../src/connection/session/session.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const ACK = "$JS.ACK.ORDERS.A.1.1.1.1.0";
@@ -49,6 +50,33 @@ describe.each(["region", "leaf node"] as const)("a disconnected %s", (kind) => {
     expect(send("inbox.a")).toEqual(["LS- inbox.*", "LS- inbox.a"]);
     expect(resume()).toEqual(["LS+ inbox.*", "LS+ inbox.a"]);
     expect(send("inbox.a")).toEqual([]);
+  });
+
+  test.each<[string, (session: Session, now: number) => void, (session: Session, now: number) => void]>([
+    [
+      "reset",
+      (session, now) => session.linkPaused("Read Error", now),
+      (session, now) => session.linkResumed(now),
+    ],
+    ["silence", (session) => session.linkOverdue(true), (session) => session.linkOverdue(false)],
+  ])("gets what a stream has stored during a %s as live traffic", (_, begin, end) => {
+    const server = new TestServer();
+    const { peer } = connect(server, kind, "FAR", SUBSCRIPTIONS);
+    const cluster = server.spoke("CLUSTER");
+    peer.session.resumable ??= new ResumableState();
+    begin(peer.session, server.now);
+    const storedAt = BigInt(Math.round(server.core.dateOf(server.now) + 1_000)) * 1_000_000n;
+    server.wait(8_000);
+    end(peer.session, server.now);
+    peer.received();
+    peer.readableBytes = 0;
+    const body = `1000\r\n${".".repeat(1_000)}`;
+    for (let i = 0; i < 600; i++) cluster.send(`LMSG news ${body}`);
+    for (let i = 0; i < 600; i++) cluster.send(`LMSG inbox.a $JS.ACK.ORDERS.A.1.1.1.${storedAt}.999 ${body}`);
+    server.wait(200);
+    peer.resumeReading(600_000);
+    // Two live flows get equal shares. Catch-up traffic would get an eighth, which is fewer than 75 messages.
+    expect(peer.received().filter((line) => line.includes("inbox.a")).length).toBeGreaterThan(200);
   });
 
   test("loses its members of a deliver group", () => {

@@ -404,8 +404,11 @@ describe("a consumer that repeats deliveries which still wait", () => {
 
   const ALL_COPIES = [1_000, 2_000, 3_000].flatMap((first) => range(100, first));
 
-  test("sends each message once after the write deadline, and counts no loss", () => {
-    const link = withCopies();
+  test.each([
+    ["tunnel", undefined],
+    ["router", ONE_TRAFFIC_CLASS],
+  ])("in a %s, sends each message once after the write deadline, and counts no loss", (_, options) => {
+    const link = withCopies(options);
     deliver(link, 1, range(10, 100));
     crawl(link, DEADLINE + 2_000);
     link.takeAll();
@@ -450,7 +453,6 @@ describe("a consumer that repeats deliveries which still wait", () => {
   test.each([
     ["before the deadline", withCopies, (link: Link) => crawl(link, DEADLINE - 3_000)],
     ["after an outage", withCopies, (link: Link) => (link.now += 3 * DEADLINE)],
-    ["in a router", () => withCopies(ONE_TRAFFIC_CLASS), (link: Link) => crawl(link, 3 * DEADLINE)],
   ])("keeps all copies %s", (_, start, wait) => {
     const link = start();
     wait(link);
