@@ -188,6 +188,23 @@ test("offset and limit select a page, whatever their values", () => {
   expect(ask(instance, "cid=18446744073709551615").connections).toEqual([]);
 });
 
+test("the closed connections of an account that a reload has removed are neither listed nor counted", () => {
+  const { instance, two } = peopled();
+  const { options } = instance.core;
+  const { names: all, users } = options.accounts;
+  const rest = {
+    names: all.filter((name) => name !== "SHOP"),
+    users: users.filter(({ account }) => account !== "SHOP"),
+  };
+  instance.core.reconfigure({ ...options, accounts: { ...options.accounts, ...rest } });
+  two.lost("Client Closed", instance.now);
+  expect(ask(instance, "acc=SHOP&state=closed")).toMatchObject({
+    total: 0,
+    num_connections: 0,
+    connections: null,
+  });
+});
+
 test("a closed connection has its time and reason of closing and its statistics", () => {
   const { instance, two } = peopled();
   instance.now += 4_000;

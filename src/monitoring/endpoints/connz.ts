@@ -90,9 +90,10 @@ export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Conn
   const { core } = source;
   const now = core.now();
   const { offset, limit } = page(options.offset, options.cid > 0 ? 1 : options.limit);
+  const isKnown = options.account === "" || core.hasAccount(core.accounts.idOf(options.account));
   const ofAccount = inAccount(core, options.account);
   const isListed = ({ session }: Listed): boolean =>
-    (options.kind === null || session.kind === options.kind) && ofAccount(session);
+    isKnown && (options.kind === null || session.kind === options.kind) && ofAccount(session);
   const open = options.state === "closed" ? [] : yield* openEntries(core, isListed);
   const closed = options.state === "open" ? [] : closedEntries(core).filter(isListed);
   const { cid, user, mqttClient, filterSubject, sort, subs } = options;
@@ -111,7 +112,6 @@ export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Conn
     ...entryFields(source, entry, options, now),
     ...subjects?.get(entry.session.id),
   }));
-  const isKnown = options.account === "" || core.hasAccount(core.accounts.idOf(options.account));
   return {
     ...head(source),
     num_connections: shown.length,
