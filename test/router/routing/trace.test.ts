@@ -217,6 +217,17 @@ describe("trace events", () => {
     },
   );
 
+  test("are not sent for a message with the obsolete header Nats-Trace-Origin-Account", () => {
+    const isthmus = new TestServer();
+    speaking(isthmus);
+    const [client, other] = [isthmus.client(A), isthmus.client(A)];
+    other.send("SUB > 1");
+    const block = "NATS/1.0\r\nNats-Trace-Dest: traces\r\nNats-Trace-Origin-Account: B\r\n\r\n";
+    client.send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
+    const heard = other.received().filter((line) => /^H?MSG /.test(line));
+    expect(heard.map((line) => line.split(" ")[1])).toEqual(["foo"]);
+  });
+
   test("are not sent for headers with similar names", () => {
     const isthmus = new TestServer();
     speaking(isthmus);

@@ -14,6 +14,8 @@ import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subj
 
 export const DESTINATION = "Nats-Trace-Dest";
 const ONLY = "Nats-Trace-Only";
+/** Older nats-servers added this header. Current ones do not trace a message that has it. */
+const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
 /** The header with the hop number under which the next server reports its part of a trace. */
 export const HOP = "Nats-Trace-Hop";
 /** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
@@ -63,6 +65,8 @@ export class Trace {
   readonly destination: Uint8Array;
   /** True if the message is only traced, not delivered. */
   readonly only: boolean;
+  /** True if the message must not be traced, because it has an obsolete header. */
+  readonly isObsolete: boolean;
   readonly account: number;
   readonly #headers: Readonly<Record<string, string[]>>;
   readonly #hop: string;
@@ -83,6 +87,7 @@ export class Trace {
     this.destination = destinationIn(headerBlockOf(frame));
     this.only =
       this.destination.length > 0 && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
+    this.isObsolete = this.#first(frame, ORIGIN_ACCOUNT) !== "";
     this.#hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
     const name = nameOf(from);
     this.#events.push({

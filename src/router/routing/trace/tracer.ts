@@ -35,7 +35,7 @@ export class Tracer {
       if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
-    if (!trace.isValid) return trace.only ? undefined : deliver(null);
+    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(null);
     const names = {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
