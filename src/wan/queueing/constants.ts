@@ -131,9 +131,9 @@ export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
  *  FAST_WINDOW_MILLIS after it has sent this much within that time. */
 export const FAST_WINDOW_MILLIS: Millis = 1_000;
 export const FAST_WINDOW_BYTES = (SERVER_PENDING_BYTES * FAST_WINDOW_MILLIS) / WRITE_DEADLINE_MILLIS;
-/** Once sources that are not paused have added this much to a link that is over its limit, a router pauses no
- *  other source for that link either. */
-export const UNPAUSED_BYTES_MAX = 16 * 1024 * 1024;
+/** Once sources that are not paused have added this fraction of `max_backlog` to a link that is over its
+ *  limit, a router pauses no other source for that link either. */
+export const UNPAUSED_FRACTION = 1 / 32;
 /** A link's rate is averaged over about DRAIN_AVERAGE_MILLIS, and is unknown until it has been measured for
  *  DRAIN_MEASURED_MILLIS_MIN. */
 export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;

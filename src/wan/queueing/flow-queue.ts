@@ -360,7 +360,12 @@ export class FlowQueue {
    *  it. */
   noteProgress(bytes = 0): void {
     const now = this.host.now();
+    const wasFast = this.#drainRate.isFast(now);
     if (!this.isHeld) this.#drainRate.sent(bytes, now);
+    // The sources that a slow or stalled link could not pause can be paused from now on.
+    const hasRecovered =
+      now - this.#progressAt >= INPUT_PAUSE_MILLIS || this.#drainRate.isFast(now) !== wasFast;
+    if (hasRecovered) this.unpausedBytes = 0;
     if (now - this.#progressAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#progressAt = now;
   }

@@ -1,6 +1,6 @@
 // Decides when a router's link has too large a backlog, and whether pausing a source is the right response.
 
-import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, UNPAUSED_BYTES_MAX } from "./constants.ts";
+import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, UNPAUSED_FRACTION } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
 /** A reason not to read from a source: its account has pushed a link's queue over its limit. */
@@ -28,6 +28,7 @@ export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number
  *  source is paused if the pause would never end, which is the case if the link is stalled, or if sources
  *  that are not paused keep it over its limit. */
 export function isDue({ queue, account, delaysOthers }: Pause): boolean {
-  if (!isOverLimit(queue, account) || queue.unpausedBytes > UNPAUSED_BYTES_MAX) return false;
+  const isKeptFull = queue.unpausedBytes > queue.host.backlogBound.bytesMax * UNPAUSED_FRACTION;
+  if (isKeptFull || !isOverLimit(queue, account)) return false;
   return delaysOthers ? queue.isFast : !queue.isStalled;
 }

@@ -177,6 +177,24 @@ describe("a sender that also has messages for others", () => {
     expect(drain(4 * LIMIT)).toEqual(range(sent));
   });
 
+  test("is paused again once a link that has lost messages becomes fast", () => {
+    const { server, us, client } = congestedLink();
+    const [sender, other] = [client(), client()];
+    other.answersPings = us.answersPings = false;
+    other.send("SUB feed 1");
+    const run = (steps: number, bytes: number): number => {
+      for (let step = 0; step < steps; step++, server.wait(100)) {
+        sendUntilPaused(sender, "PUB feed", 200);
+        us.resumeReading(bytes);
+        for (const peer of [us, other]) peer.receivedRaw();
+      }
+      return dropped(us);
+    };
+    expect(run(20, 500_000)).toBeGreaterThan(0);
+    const lost = run(20, 1_000_000);
+    expect(run(20, 1_000_000)).toBe(lost);
+  });
+
   test.each<[string, (step: number) => number]>([
     ["takes nothing", () => 0],
     ["takes 4 MB per second", () => 400_000],
@@ -303,6 +321,17 @@ test("a stalled link pauses nobody, and loses the end of an upload as a whole", 
   const ids = drain(LIMIT);
   expect(ids).toEqual(range(ids.length));
   expect([ids.length > before, ids.length + dropped(us)]).toEqual([true, before + 501]);
+});
+
+test("an upload is paused again when a stalled link recovers", () => {
+  const { server, us, client } = congestedLink();
+  const sender = client();
+  sendUntilPaused(sender, "PUB upload", 1_000);
+  server.wait(INPUT_PAUSE_MILLIS);
+  expect(sendUntilPaused(sender, "PUB upload", 100)).toBe(100);
+  const lost = dropped(us);
+  us.resumeReading(LIMIT / 2);
+  expect([sendUntilPaused(sender, "PUB upload", 500) < 500, dropped(us)]).toEqual([true, lost]);
 });
 
 test("a link whose peer acknowledges is not stalled, although its socket takes nothing", () => {
