@@ -10,6 +10,8 @@ import { plansOf, type RegionLayout } from "./layout.ts";
 export const PAUSE_MILLIS_MAX = 1_000;
 /** A server notices a stall of this length. */
 export const STALL_MILLIS = 1_700;
+/** A nats-server of east may pause for this time without any effect but delay. */
+export const HUB_PAUSE_MILLIS_MAX = 8_000;
 /** A fault explains a change for this time after its end: connections must come back first. */
 const AFTERMATH_MILLIS = 4_000;
 /** Less than the 30 seconds for which a leaf node stays disconnected after a loop. */
@@ -31,6 +33,9 @@ export class RegionDeployment extends Deployment {
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
   hasWestChanged = false;
+  /** False if the sidecars may miss each other's heartbeats, or once a nats-server has paused for too
+   *  long. */
+  isHubPauseHarmless = true;
   /** For how long replaced servers did not know it, in sum. null: each knew it before it forwarded more. */
   conflictMillis: Millis | null = null;
   /** Since when a server that still has its role is replaced. */
@@ -104,6 +109,14 @@ export class RegionDeployment extends Deployment {
     process.freeze(millis);
     // Pauses that overlap are a freeze.
     if (process.frozenUntil - process.frozenSince > PAUSE_MILLIS_MAX + 1) this.harm([server], 0);
+  }
+
+  /** A paused nats-server is no reason to lose the role. `isHubPauseHarmless` tells the exceptions. */
+  pauseHub({ process, host }: DeployedServer, millis: Millis): void {
+    this.trace.add(`pause ${host} for ${millis}`);
+    process.freeze(millis);
+    this.isHubPauseHarmless &&= process.frozenUntil - process.frozenSince <= HUB_PAUSE_MILLIS_MAX + 1;
+    if (!this.isHubPauseHarmless) this.harm(this.east, millis);
   }
 
   /** Records that these servers have a reason to lose their role in this time. */

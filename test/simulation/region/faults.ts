@@ -70,6 +70,14 @@ export const REGION_FAULTS = {
   },
   "account refused": { harms: "it", begin: refuseAccount },
   "hub killed": { harms: "all", begin: (world, server, millis) => hubOf(world, server).restart(millis) },
+  "hub paused": {
+    harms: "none",
+    begin: (world, server, millis) => world.pauseHub(hubOf(world, server), millis),
+  },
+  "any hub paused": {
+    harms: "none",
+    begin: (world, _, millis) => world.pauseHub(world.pick(world.hubs), millis),
+  },
   "routes cut": {
     harms: "all",
     begin: (world, server, millis) => world.stall(hubOf(world, server), world.hubs, millis),

@@ -39,7 +39,7 @@ export function violationsOf(trial: Trial, outcome: TrialOutcome): string[] {
   const { falseChanges, twiceMillis, lateMillis, strayed } = outcome;
   const violations = [...outcome.violations];
   if (falseChanges > 0) violations.push(`false change: ${falseChanges}`);
-  if (strayed > 0 && losesNothing(trial)) violations.push(`lost: ${strayed} deliveries`);
+  if (strayed > 0 && losesNothing(trial, outcome)) violations.push(`lost: ${strayed} deliveries`);
   const allowed = allowanceOf(trial, outcome);
   if (twiceMillis > allowed.twiceMillis) violations.push(`twice: for ${twiceMillis} ms`);
   if (lateMillis > allowed.lateMillis) violations.push(`old behind new: by ${lateMillis} ms`);
@@ -49,11 +49,14 @@ export function violationsOf(trial: Trial, outcome: TrialOutcome): string[] {
 const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
   faults.some(({ name }) => names.includes(name));
 
+const pausesHub = (trial: Trial): boolean => has(trial, "hub paused", "any hub paused");
+
 /** Each part of the cluster may then get its own copy, and the routes deliver what they hold later. */
 export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
 
 /** Messages arrive twice or late only while two servers forward, or if the network holds them. */
-function allowanceOf(trial: Trial, { hasWestChanged, conflictMillis }: TrialOutcome) {
+function allowanceOf(trial: Trial, outcome: TrialOutcome) {
+  const { hasWestChanged, conflictMillis } = outcome;
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
   if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
@@ -64,7 +67,9 @@ function allowanceOf(trial: Trial, { hasWestChanged, conflictMillis }: TrialOutc
   const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
   // What has waited passes both servers.
   if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
-  if (isHeld) return { twiceMillis, lateMillis: wholeMillis };
+  // If another fault moves a connection or the role during a pause, the nats-server reads old messages later.
+  if (isHeld || (pausesHub(trial) && !losesNothing(trial, outcome)))
+    return { twiceMillis, lateMillis: wholeMillis };
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + STALL_MILLIS;
   // A paused server holds its messages that much longer, and then reads its connections in any order.
   const pauseMillis = layout.isBusy && hasWestChanged ? PAUSE_MILLIS_MAX : 0;
@@ -72,8 +77,9 @@ function allowanceOf(trial: Trial, { hasWestChanged, conflictMillis }: TrialOutc
 }
 
 /** Whether each message must arrive: no fault gives a reason to change the role. */
-function losesNothing(trial: Trial): boolean {
+function losesNothing(trial: Trial, { isHubPauseHarmless }: TrialOutcome): boolean {
   const { faults } = trial;
+  if (pausesHub(trial) && !isHubPauseHarmless) return false;
   if (has(trial, "old configuration", "replies forged", "machine stalls")) return false;
   return faults.every(({ name }) => REGION_FAULTS[name].harms === "none" || name === "region slow for all");
 }

@@ -29,6 +29,7 @@ export interface TrialOutcome extends Disturbance {
   readonly changes: number;
   readonly falseChanges: number;
   readonly hasWestChanged: boolean;
+  readonly isHubPauseHarmless: boolean;
   readonly conflictMillis: Millis | null;
   /** Number of deliveries that were missing or duplicated. */
   readonly strayed: number;
@@ -38,6 +39,8 @@ export interface TrialOutcome extends Disturbance {
 
 /** Time after the last fault, in which its effects show. */
 const EFFECT_MILLIS = 1_000;
+/** The faults during which both sidecars run, and their direct link works. */
+const KEEP_HEARTBEATS = /^(?:(?:any )?hub|region|presence|date|old|account|cluster|routes|replies|yield)\b/;
 
 /** `prepare` gets the world before its start. */
 export function runTrial(
@@ -46,6 +49,8 @@ export function runTrial(
 ): TrialOutcome {
   const world = new RegionDeployment(seed, layout, periodMillis);
   const { clock, probes, trace, violations } = world;
+  const keepsHeartbeats = ({ name }: TrialFault): boolean => KEEP_HEARTBEATS.test(name);
+  world.isHubPauseHarmless = !layout.hasFirewall && !layout.isBusy && faults.every(keepsHeartbeats);
   prepare?.(world);
   world.start();
   const startedAt = clock.now();
@@ -67,13 +72,14 @@ export function runTrial(
     if (core.leafs!.all.values().some((leaf) => isOfStandby(leaf) && leaf.rows.count > 0))
       world.fail(`interest of the standby: at ${host}`);
   }
-  const { changes, falseChanges, hasWestChanged, conflictMillis } = world;
+  const { changes, falseChanges, hasWestChanged, isHubPauseHarmless, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
   return {
     ...probes.worst,
     changes,
     falseChanges,
     hasWestChanged,
+    isHubPauseHarmless,
     conflictMillis,
     strayed,
     violations,

@@ -12,7 +12,13 @@ import { CLAIMS_MAX } from "../../../lib/limits.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
-import { HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
+import {
+  DEGRADED_MILLIS,
+  HEARTBEAT_MILLIS,
+  HUB_PAUSE_MILLIS,
+  SCAN_MILLIS_PER_HUB,
+  SUSPECT_MILLIS,
+} from "./times.ts";
 
 /** Number of accounts in which each round of probes is sent. */
 const WITNESSES = 4;
@@ -111,6 +117,14 @@ export class Cluster {
 
   get respondingCount(): number {
     return this.count - [...this.#pending].filter((check) => !responds(check)).length;
+  }
+
+  /** The forwarding connections whose hub does not respond, but may only have paused (rule 15). They are no
+   *  reason to give up the role. There are none unless a heartbeat has just shown that the peer hears us,
+   *  because a peer that hears neither our heartbeats nor our replies to its probes takes over. */
+  pausedHubs(now: Millis): Hub[] {
+    if (this.election.peer?.idleHeartbeat(now, SUSPECT_MILLIS) == null) return [];
+    return [...this.#pending].filter(mayBePaused).map(({ hub }) => hub);
   }
 
   /** Whether a connection forwards, and the cluster responds on it. */
@@ -319,6 +333,12 @@ function probeLate(late: readonly Check[], confirmed: readonly string[], now: Mi
 
 function responds(check: Check): boolean {
   return isAlive(check) && !check.isWithdrawing;
+}
+
+function mayBePaused(check: Check): boolean {
+  // The election waits another DEGRADED_MILLIS before it acts on an account that is down.
+  const isInTime = Math.max(check.waitedMillis, check.quietMillis) < HUB_PAUSE_MILLIS - DEGRADED_MILLIS;
+  return check.session.ready && !responds(check) && isInTime;
 }
 
 function isAlive({ waitedMillis, quietMillis }: Check): boolean {

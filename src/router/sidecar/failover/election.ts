@@ -52,11 +52,14 @@ export interface Situation {
   /** All input that arrived before this time has been read. */
   readonly readUntil: Millis;
   readonly reach: Reach;
+  /** Like `reach`, but an account counts as up while its hub may only have paused (rule 15). This decides
+   *  whether the active server gives up its role of its own accord. */
+  readonly lastingReach: Reach;
   /** Whether at least one connection forwards messages and the cluster responds on it. */
   readonly isForwarding: boolean;
   /** When a login at the cluster last succeeded while further logins were queued. */
   readonly loginsAdvancedAt: Millis;
-  /** The names of the accounts that `reach` counts as down. */
+  /** The names of the accounts that `lastingReach` counts as down. */
   downAccounts(): readonly string[];
   /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
   isPresenceGone(name: string): boolean;
@@ -312,7 +315,8 @@ export class Election {
     if (leader?.isForwarding === true && now - leader.seenAt < SUSPECT_MILLIS) this.#unansweredProbes = 0;
     // Without the cluster, our probes cannot reach the active peer, so its silence proves nothing.
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
-    this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
+    const isDegraded = seen.lastingReach.accountsUp === 0 || this.#isWorse(seen);
+    this.#degradedMillis = isDegraded ? this.#degradedMillis + awake : 0;
     const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
     this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
     if (replaced?.isForwarding === false && replaced.seenAt > this.since + SUSPECT_MILLIS)
@@ -369,12 +373,12 @@ export class Election {
   }
 
   /** Returns why the peer may be taking over, or should; null if this server can safely stay active. */
-  #whyUncertain({ now, reach, isForwarding }: Situation): ChangeCause | null {
+  #whyUncertain({ now, reach, lastingReach, isForwarding }: Situation): ChangeCause | null {
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
     // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
     if (now - this.#steppedAt >= REPLACEABLE_MILLIS || isCutOff) return "silent";
-    const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
+    const hasNothingToForward = lastingReach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
     // We lost all connections to the cluster and have just reconnected. The peer may have taken over
     // meanwhile.
@@ -400,7 +404,7 @@ export class Election {
 
   /** If the standby is better, lists the regions and accounts that we are missing. Only a recent heartbeat
    *  counts as evidence. */
-  #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
+  #whyWorse({ now, lastingReach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
     // Ignore down accounts while logins make progress. A failover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
     const standby = this.#eligibleStandby(now, DEGRADED_MILLIS);

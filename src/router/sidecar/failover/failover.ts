@@ -32,6 +32,7 @@
 //  12. Back off exponentially when yields to a better standby repeat for the same cause.
 //  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
 //  14. A change of role needs no login: a server that stands down keeps the connections that it can.
+//  15. A hub whose connections stay open may be silent for 10 s, as long as the peer hears our heartbeats.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { base62 } from "../../../lib/random.ts";

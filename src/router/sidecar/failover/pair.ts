@@ -16,7 +16,7 @@ import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
-import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
+import { accountsBehind, OwnReach, type Reach, regionsBehind, withAccountsUp } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
 import { SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
@@ -244,13 +244,15 @@ export class Pair {
   }
 
   #situation(reach: Reach, now: Millis): Situation {
+    const paused = this.cluster.pausedHubs(now);
     return {
       now,
       readUntil: this.host.readUntil(),
       reach,
+      lastingReach: withAccountsUp(reach, paused.length),
       isForwarding: this.isForwarding && this.cluster.isForwarding,
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
-      downAccounts: () => this.#ownReach.downAccounts(this.isForwarding),
+      downAccounts: () => this.#ownReach.downAccounts(this.isForwarding, paused),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
       isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
     };

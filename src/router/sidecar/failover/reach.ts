@@ -8,6 +8,7 @@ import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { LeafRemote } from "../../leaf/remotes.ts";
 import type { Cluster } from "./cluster.ts";
 import type { FailoverHost } from "./host.ts";
+import type { Hub } from "./hub.ts";
 import { RETURN_MILLIS } from "./times.ts";
 
 /** A newly added account counts as missing on the active server only after this time. Otherwise a standby
@@ -45,6 +46,15 @@ export function regionsBehind(one: Reach, other: Reach): readonly string[] {
   return other.reaches.filter((region) => one.missing.includes(region));
 }
 
+/** Returns the reach as it would be if `count` of the accounts that are down were up. */
+export function withAccountsUp(reach: Reach, count: number): Reach {
+  return {
+    ...reach,
+    accountsUp: reach.accountsUp + count,
+    accountsDown: Math.max(0, reach.accountsDown - count),
+  };
+}
+
 /** Measures this server's reach. */
 export class OwnReach {
   /** On a standby: the regions that the active server is missing. */
@@ -65,9 +75,9 @@ export class OwnReach {
     return { reaches, missing, accountsUp, accountsDown };
   }
 
-  /** The names of the accounts that measure() counts as down. */
-  downAccounts(isForwarding: boolean): string[] {
-    const connected = new Set(this.cluster.responding.map(({ session }) => session.entry));
+  /** The names of the accounts that measure() counts as down, except for those of `excused`. */
+  downAccounts(isForwarding: boolean, excused: readonly Hub[] = []): string[] {
+    const connected = new Set([...this.cluster.responding, ...excused].map(({ session }) => session.entry));
     const down = this.#remotes(isForwarding).filter((remote) => !connected.has(remote));
     return down.map(({ options }) => options.account);
   }

@@ -29,6 +29,7 @@ const FAILURES: readonly Scene[] = [
       ...BASICS,
       steps.CRASH,
       steps.STANDBY_FREEZES,
+      steps.HUB_PAUSES,
       steps.HUB_KILLED,
       steps.KILL_WITH_COPIED_PRESENCE,
       steps.STOP,

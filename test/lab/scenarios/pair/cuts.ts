@@ -18,13 +18,13 @@ export const NO_NETWORK: Step = {
 };
 
 export const NO_CLUSTER: Step = {
-  name: "only its way to the cluster is cut for 3 s",
+  name: "only its way to the cluster is cut, until the standby has taken over",
   changes: 1,
   act: (pair) => during(cut("unplug", toCluster(pair)), outage(pair)),
 };
 
 export const oneWayCut = (way: Way): Step => ({
-  name: `only what it ${way === "forth" ? "sends to" : "gets from"} the cluster is held up for 3 s`,
+  name: `only what it ${way === "forth" ? "sends to" : "gets from"} the cluster is held up, until the standby has taken over`,
   changes: 1,
   act: (pair) => during(stall(pair.world.cables(pair.active.name).hubs, way), outage(pair)),
 });

@@ -11,6 +11,8 @@ import type { Pair, Step } from "./pair.ts";
 export const OUTAGE_MILLIS = 3_000;
 /** The same for a standby. */
 export const LONG_OUTAGE_MILLIS = 5_000;
+/** Long enough for a standby to give up on the same nats-server. */
+const HUB_PAUSE_MILLIS = 6_000;
 
 export const UNNOTICED = { isLossless: true, changes: 0 };
 
@@ -88,6 +90,12 @@ export const HUB_KILLED: Step = {
   name: "the nats-server of the active server is killed",
   changes: 0,
   act: async (pair) => during(kill(pair.world.member("EAST", await pair.hub())), OUTAGE_MILLIS),
+};
+
+export const HUB_PAUSES: Step = {
+  name: "the nats-server of the active server pauses for 6 s",
+  ...UNNOTICED,
+  act: async (pair) => during(freeze(pair.world.member("EAST", await pair.hub())), HUB_PAUSE_MILLIS),
 };
 
 /** The time of a fault of the active server. It lasts longer if the standby has not taken over by then. */

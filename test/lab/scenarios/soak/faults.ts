@@ -156,8 +156,11 @@ const TO_SOUTH: [Part, Part][] = [
 const CUTS: readonly Fault[] = [
   ...at(ACTIVE, "cut: the active server has no network", SILENT_MILLIS, unplugged, { seconds: LONG }),
   ...at(STANDBY, "cut: the standby has no network", "lossless", unplugged, { seconds: LONG }),
-  ...at(ACTIVE, "cut: the active server's way to the cluster is silent", SILENT_MILLIS, hubsCut("unplug"), {
-    seconds: LONG,
+  ...at(ACTIVE, "cut: the active server's way to the cluster is silent", "wait", hubsCut("unplug"), {
+    seconds: SHORT,
+  }),
+  ...at(ACTIVE, "cut: the active server's way to the cluster stays silent", "loss", hubsCut("unplug"), {
+    seconds: [12],
   }),
   ...at(ACTIVE, "cut: the active server's way to the cluster is reset", SILENT_MILLIS, hubsCut("sever"), {
     seconds: SHORT,

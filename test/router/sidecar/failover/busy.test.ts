@@ -28,14 +28,14 @@ test("the active server stays while input arrives, and the peer confirms that th
   expect([scene.role, scene.heartbeat?.accountsUp]).toEqual(["active", 1]);
 });
 
-test("it leaves four seconds after the hub has stopped reading, although input arrives", () => {
-  const scene = sendWithoutPong(Scene.active(), 3_800, false);
+test("it leaves ten seconds after the hub has stopped reading, although input arrives", () => {
+  const scene = sendWithoutPong(Scene.active(), 9_800, false);
   expect([scene.role, sendWithoutPong(scene, 500, false).role]).toEqual(["active", "candidate"]);
 });
 
 test("a confirmation counts once", () => {
   const scene = sendWithoutPong(Scene.active(), 5_000, true);
-  expect(sendWithoutPong(scene, 4_300, false).role).toBe("candidate");
+  expect(sendWithoutPong(scene, 10_300, false).role).toBe("candidate");
 });
 
 test.each([null, { probes: undefined as never }])(

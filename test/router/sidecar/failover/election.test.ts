@@ -227,7 +227,7 @@ describe("the active server", () => {
     scene.hub.readableBytes = 0;
     scene.toRegion.send(...Array.from({ length: 4_000 }, (_, i) => `RS+ $G subject.${i}`));
     for (let i = 0; i < 50; i++) scene.pass(100).hub.resumeReading(1_000);
-    expect([scene.role, scene.pass(3_000).role]).toEqual(["active", "candidate"]);
+    expect([scene.role, scene.pass(11_000).role]).toEqual(["active", "candidate"]);
   });
 
   test("answers the PINGs of a nats-server late as soon as the silent server that it replaced is its standby", () => {
