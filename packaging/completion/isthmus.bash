@@ -31,7 +31,7 @@ _isthmus() {
     drain) words="--json --admin -h --help" ;;
     kick) words="--json --admin -h --help" ;;
     log-level) words="--json --admin -h --help" ;;
-    yield) words="--json --admin -h --help" ;;
+    yield) words="--force --json --admin -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
       if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac

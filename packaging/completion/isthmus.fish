@@ -196,6 +196,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from kick' -s h -l help -d 'Show 
 complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from log-level' -l admin -r -F -d 'Path of the server\'s admin socket'
 complete -c isthmus -n '__fish_seen_subcommand_from log-level' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from yield' -l force -d 'Yield even if that drops a backlog of messages'
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -l admin -r -F -d 'Path of the server\'s admin socket'
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -s h -l help -d 'Show this message'

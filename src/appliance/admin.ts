@@ -138,7 +138,7 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     state: () => stateOf(appliance),
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
-    yieldRole: () => appliance.yieldRole("yield"),
+    yieldRole: (isForced) => appliance.yieldRole("yield", { isForced }),
     activeServer: () => appliance.core?.pair?.status.active ?? "",
     superCluster: () => control.superCluster,
   };

@@ -46,7 +46,7 @@ import { TlsContexts } from "./secrets/tls-contexts.ts";
 import { SelfChecks } from "./self-checks.ts";
 import { stateOf } from "./state.ts";
 import { notifySystemd } from "./systemd.ts";
-import { yieldBeforeReload, yieldRole } from "./yield.ts";
+import { type YieldOptions, yieldBeforeReload, yieldRole } from "./yield.ts";
 
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
 const STOP_GRACE_MILLIS = 2_000;
@@ -243,8 +243,9 @@ export class IsthmusServer {
   }
 
   /** Lets a standby take over. Resolves to null when it has, or else to the reason why it has not. */
-  yieldRole(cause: PlannedCause, rules?: string): Promise<string | null> {
-    return yieldRole(this.core, cause, this.#clock, () => this.#driver.planTurn(), rules);
+  yieldRole(cause: PlannedCause, options?: YieldOptions): Promise<string | null> {
+    const planTurn = (): void => this.#driver.planTurn();
+    return yieldRole({ core: this.core, clock: this.#clock, log: this.log, planTurn }, cause, options);
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */

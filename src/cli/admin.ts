@@ -46,7 +46,7 @@ export const logLevel = adminCommand<{ level: string; before?: string }>(
 );
 
 export const yieldToStandby = adminCommand<{ active: string }>(
-  () => ["POST", "/-/yield"],
+  (_, flags) => ["POST", flags["force"] === "true" ? "/-/yield?force=1" : "/-/yield"],
   ({ active }) => [`"${active}" is active`],
 );
 
@@ -62,12 +62,12 @@ export const dismiss = adminCommand<Dismissal>(
 
 /** Builds a command that sends one request and prints the response. It exits with 1 if the server refuses. */
 function adminCommand<Body>(
-  requestOf: (word: string | undefined) => [method: string, path: string],
+  requestOf: (word: string | undefined, flags: Invocation["flags"]) => [method: string, path: string],
   linesOf: (body: Body) => string[],
 ) {
   return async (server: ServerClient, { words, flags }: Invocation, out: Out): Promise<number> => {
     server.requireAdmin();
-    const [method, path] = requestOf(words[0]);
+    const [method, path] = requestOf(words[0], flags);
     const { status, body } = await server.request(path, { method, timeoutMillis: RESPONSE_MILLIS });
     const { error } = body as { error?: string };
     if (flags["json"] === "true") out.line(JSON.stringify(body));

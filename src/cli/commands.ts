@@ -242,7 +242,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     help: "Hand over to the standby; exit with 1 if it does not take over",
     words: [],
     extraWordAdvice: "a server yields all of its accounts at once, so this command takes no argument",
-    flags: SOCKET_FLAGS,
+    flags: [{ names: ["--force"], help: "Yield even if that drops a backlog of messages" }, ...SOCKET_FLAGS],
     run: withClient(yieldToStandby),
   },
 };

@@ -29,8 +29,9 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets the standby take over. Resolves to null on success, and otherwise to the reason for the failure. */
-  yieldRole(): Promise<string | null>;
+  /** Lets the standby take over. Resolves to null on success, and otherwise to the reason for the failure.
+   *  Unless it is forced, it fails if it would drop a backlog. */
+  yieldRole(isForced: boolean): Promise<string | null>;
   /** The gateway name of our region's active server. */
   activeServer(): string;
   /** null unless the server is a tunnel. */
@@ -165,7 +166,7 @@ function handleTap(actions: AdminActions, query: Query): AdminResponse {
 
 async function handleYield(actions: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const refusal = await actions.yieldRole();
+  const refusal = await actions.yieldRole(new Query(query).flag("force"));
   return refusal === null ? done({ active: actions.activeServer() }) : refused(409, refusal);
 }
 

@@ -118,7 +118,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   test("a yield causes no problem, and a notice only if it closes a stalled connection", async () => {
     const seen = new Set<string>();
     // If the nats-server stalls for 150 ms, the new active server closes its peer's connection to be safe.
-    // If a server of west stalls for 250 ms, the yielding server resets its connection to that server.
+    // If west's standby stalls for 250 ms, the yielding server resets its connection to that server.
     const isOfStall = ({ kind, reason }: { kind: string; reason: string }) =>
       reason.includes("Duplicate Remote LeafNode Connection") ||
       (kind === "server down" && /west\/\d: Standby$/.test(reason));

@@ -4,13 +4,15 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/router/sidecar/failover/times.ts";
+import { isthmus } from "../../lab/admin.ts";
+import { delay, during, freeze } from "../../lab/faults/faults.ts";
 import { describeKind } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { type Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { inTurn, NEW_RULE, RETURN, STOP, UNNOTICED, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
-import { CABLED, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
+import { CABLED, socketOf, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
 import { rejectionOf, until, within } from "../../lab/wait.ts";
@@ -29,7 +31,24 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
   const gateway = { link: { max_rate: BYTES_PER_SECOND } };
   const pair = usePair({ except: { "east/1": { gateway }, "east/2": { gateway } } });
 
-  test.each([YIELD, STOP])("$name: no message arrives twice or behind a newer one", async ({ act }) => {
+  const refusedThenForced = async ({ active }: Pair): Promise<void> => {
+    const run = (...flags: string[]) => isthmus("yield", ...flags, "--admin", socketOf(active.name));
+    const refused = await run();
+    expect(refused.err).toMatch(/the link to "WEST" has a backlog of [\d.]+ [kM]B.*--force/);
+    expect([refused.code, (await regionAt(active)).active]).toEqual([1, active.name]);
+    expect((await run("--force")).code).toBe(0);
+  };
+  /** Unlike `Member.stop`, this does not kill a server that is still waiting for its backlog. */
+  const stopped = async ({ active }: Pair): Promise<void> => {
+    active.process.signal("SIGTERM");
+    await until("it has stopped", () => !active.running, 30_000);
+    expect(active.log).toContain('Stopping will drop messages: the link to "WEST" has a backlog');
+  };
+
+  test.each([
+    { name: "`isthmus yield` needs --force", act: refusedThenForced },
+    { name: STOP.name, act: stopped },
+  ])("$name: no message arrives twice or behind a newer one", async ({ act }) => {
     const { world, active, standby } = pair();
     const east = await world.client("EAST", { account: "APP" });
     const west = await world.client("WEST", { account: "APP" });
@@ -66,6 +85,21 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
     });
     if (active.running) expect(await metricsAt(active)).toMatch(/^isthmus_lost_messages\S* [1-9]/m);
     else await active.start();
+  });
+});
+
+describeWith("a pair at a round trip of 300 ms from the other region", ["2.15"], () => {
+  const pair = usePair({ cabled: true, west: ["west/1"] });
+
+  test("a yield waits for a region that is busy, so that no message overtakes another", async () => {
+    const { world, active } = pair();
+    const west = world.member("west/1");
+    delay(world.cables(west.name).gateways, 150);
+    const log = active.logFromNow();
+    // The yield is forced, or it would not begin before the region responds again.
+    const act = () => Promise.all([during(freeze(west), 1_000), pair().yield(active, "?force=1")]);
+    expect(await pair().run({ act })).toMatchObject({ changes: 1, duplicated: 0, reordered: 0 });
+    expect(log()).not.toContain("Gateway connection closed");
   });
 });
 

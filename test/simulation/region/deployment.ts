@@ -29,6 +29,8 @@ export class RegionDeployment extends Deployment {
   readonly others = this.servers.filter(({ plan }) => plan.region !== "east" && plan.gateway !== undefined);
   /** The server that became active last, or stayed so. */
   active = this.east[0]!;
+  /** How long a message may be under way. A test with slower paths raises it. */
+  transitMillis = TRANSIT_MILLIS;
   changes = 0;
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
@@ -145,7 +147,7 @@ export class RegionDeployment extends Deployment {
       if (whole.length < (this.layout.hasFirewall ? 1 : this.east.length))
         return `${server.host} sees ${JSON.stringify(servers)}`;
     }
-    const to = this.clock.now() - TRANSIT_MILLIS;
+    const to = this.clock.now() - this.transitMillis;
     return this.probes.strayed(to - SERVED_MILLIS, to)[0];
   }
 

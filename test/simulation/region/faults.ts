@@ -241,7 +241,7 @@ function omitRegion(world: RegionDeployment, server: DeployedServer, millis: Mil
 }
 
 /** A server of the cluster to which this one is connected, or else any. */
-function hubOf(world: RegionDeployment, server: DeployedServer): DeployedServer {
+export function hubOf(world: RegionDeployment, server: DeployedServer): DeployedServer {
   const used = world.hubs.filter((hub) => world.network.path(server.host, hub.host).connections.size > 0);
   return world.pick(used.length > 0 ? used : world.hubs);
 }

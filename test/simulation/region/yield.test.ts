@@ -5,6 +5,7 @@ import { expect, test } from "bun:test";
 import type { DeployedServer } from "../deployment.ts";
 import { watchLosses } from "../incidents.ts";
 import { RegionDeployment } from "./deployment.ts";
+import { hubOf } from "./faults.ts";
 import { PAIR } from "./layout.ts";
 
 type Fault = (world: RegionDeployment, old: DeployedServer, standby: DeployedServer) => unknown;
@@ -16,6 +17,8 @@ test.each<[string, Fault]>([
   ["the WAN is reset for 1.5 s", (world) => world.sever(world.west[0]!, world.east, 1_500)],
   ["the WAN is a black hole for 1.5 s", (world) => world.stall(world.west[0]!, world.east, 1_500)],
   ["the old server's link is congested", (world, old) => world.throttle(old, world.west, 0.4, 4_000)],
+  ["the other region's sidecar pauses for 1.5 s", (world) => world.west[0]!.process.freeze(1_500)],
+  ["a server of the cluster pauses for 3 s", (world, old) => world.pauseHub(hubOf(world, old), 3_000)],
   ["the old server pauses for 3 s", (_, old) => old.process.freeze(3_000)],
   ["the standby pauses for 3 s", (_, __, standby) => standby.process.freeze(3_000)],
   ["the standby loses the cluster", (world, _, standby) => world.sever(standby, world.hubs, 1_500)],
@@ -38,6 +41,41 @@ test.each<[string, Fault]>([
     const { twiceMillis, lateMillis } = probes.worst;
     expect([at, twiceMillis, lateMillis, isUnrecorded, world.violations]).toEqual([at, 0, 0, false, []]);
   }
+});
+
+test.each([80, 300])(
+  "at a round trip of %d ms, a yield resets no link and leaves a short gap",
+  (rttMillis) => {
+    const world = new RegionDeployment(rttMillis, { ...PAIR, west: 2 }, 50);
+    world.transitMillis += rttMillis / 2;
+    for (const server of world.west)
+      for (const path of world.paths(server, world.east)) {
+        path.delayMillis = rttMillis / 2;
+        path.jitterMillis = 0;
+      }
+    world.start();
+    world.pass(1_500);
+    const { active, probes } = world;
+    const links = [...active.core.outbounds];
+    active.command(() => active.core.pair!.yield("yield", active.core.now()));
+    world.pass(1_000);
+    world.settle();
+    expect([world.changes, links.filter(({ closing }) => closing !== null).length]).toEqual([1, 0]);
+    expect([world.violations, probes.worst]).toMatchObject([[], { twiceMillis: 0, lateMillis: 0 }]);
+    expect(probes.worst.gapMillis).toBeLessThanOrEqual(500 + 3 * rttMillis);
+  },
+);
+
+test("the recorded gap includes the time for which the drain has waited", () => {
+  const world = new RegionDeployment(1, PAIR, 100);
+  world.start();
+  const { active, standby } = world;
+  const { log } = watchLosses(standby);
+  world.pass(1_500);
+  world.west[0]!.process.freeze(2_000);
+  active.command(() => active.core.pair!.yield("yield", active.core.now()));
+  world.pass(4_000);
+  expect(log.all.find(({ causes }) => causes.includes("failover"))?.gapMillis).toBeGreaterThan(1_900);
 });
 
 test.each([0, 30, 300])("two regions yield %d ms apart, and duplicate and reorder nothing", (apart) => {

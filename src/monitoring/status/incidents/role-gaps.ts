@@ -56,7 +56,9 @@ export class RoleGaps {
     this.#wasForwarding = pair.isForwarding;
     this.#checkedAt = now;
     if (pair.isForwarding) this.#forwardedAt = now;
-    else if (active !== "") this.#forwardedAt = election.peer!.seenAt;
+    // A peer that has yielded calls itself active until its drain ends, but forwards nothing.
+    else if (active !== "" && election.peer!.heartbeat?.isYielding !== true)
+      this.#forwardedAt = election.peer!.seenAt;
   }
 
   #failedOver(at: Millis): void {

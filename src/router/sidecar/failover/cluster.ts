@@ -192,16 +192,20 @@ export class Cluster {
       // probes. If we have put off reading for lack of time, count nothing.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
-      const isStuck = check.isWithdrawing && !isAlive(check);
-      const abandonMillis = Math.max(ABANDON_MILLIS, session.entry.stallMillis);
-      if (isStuck || (!session.ready && check.waitedMillis >= abandonMillis))
-        session.close("Stale Connection", null, true);
+      if (this.#isStale(check)) session.close("Stale Connection", null, true);
       else if (check.waitedMillis >= SUSPECT_MILLIS && check.quietMillis < SUSPECT_MILLIS) late.push(check);
     }
     const confirmed = heartbeat?.probes?.slice(-CONFIRMED_MAX) ?? [];
     const fresh = confirmed.filter((nonce) => !this.#confirmedProbes.includes(nonce));
     this.#confirmedProbes = confirmed;
     for (const checks of byServer(late)) probeLate(checks, fresh, now);
+  }
+
+  /** Whether to give up a connection that does not forward. During a yield, the drain decides that. */
+  #isStale(check: Check): boolean {
+    const { session, isWithdrawing, waitedMillis } = check;
+    if (isWithdrawing) return !this.election.isYielding && !isAlive(check);
+    return !session.ready && waitedMillis >= Math.max(ABANDON_MILLIS, session.entry.stallMillis);
   }
 
   /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING at the
@@ -265,7 +269,7 @@ export class Cluster {
 
   /** Stops forwarding. It keeps each connection open if possible, and resets it otherwise.
    *
-   *  If this server yields, the peer waits until the pending messages of the open connections are delivered.
+   *  If this server yields, the peer waits until the hubs have read all messages of the open connections.
    *  All other pending messages are dropped and counted, because they could arrive after the peer's newer
    *  ones. Only a reset drops messages that are already in the kernel, so advanceTimers() later resets each
    *  connection whose hub does not respond. */

@@ -57,6 +57,8 @@ export interface Situation {
   readonly lastingReach: Reach;
   /** Whether at least one connection forwards messages and the cluster responds on it. */
   readonly isForwarding: boolean;
+  /** Whether this server has yielded and is still draining, so that the peer may not take over yet. */
+  readonly isDraining: boolean;
   /** When a login at the cluster last succeeded while further logins were queued. */
   readonly loginsAdvancedAt: Millis;
   /** The names of the accounts that `lastingReach` counts as down. */
@@ -82,7 +84,7 @@ export class Election {
   /** The peer from which this server took over, while that peer may still be forwarding and so must be
    *  disconnected from the cluster (fence.ts). Otherwise null. */
   replaced: Peer | null = null;
-  /** True from a yield until the peer has taken over, but for at most DEFER_MILLIS. */
+  /** True from a yield until the peer has taken over, but for at most DEFER_MILLIS after the drain. */
   isYielding = false;
   readonly damping = new Damping();
   #steppedAt: Millis;
@@ -104,6 +106,8 @@ export class Election {
   #precededAt = LONG_AGO;
   /** The last step at which this server forwarded. */
   #forwardedAt = LONG_AGO;
+  /** The last step at which this server was draining. */
+  #drainedAt = LONG_AGO;
   /** A region should have only two servers. This is the name of a surplus third one, which may be this
    *  server, and the time of the last heartbeat that revealed it. */
   #third = { name: "", at: LONG_AGO };
@@ -304,7 +308,8 @@ export class Election {
     const { now, reach } = seen;
     const { leader, replaced } = this;
     const isReplaced = leader !== null && (leader.isForwarding || leader.term > this.term);
-    if (isReplaced || now - this.since >= DEFER_MILLIS) this.isYielding = false;
+    if (seen.isDraining) this.#drainedAt = now;
+    if (isReplaced || now - Math.max(this.since, this.#drainedAt) >= DEFER_MILLIS) this.isYielding = false;
     const awake = this.awakeMillis(seen.readUntil);
     const hasNoCluster = reach.accountsUp === 0;
     // After a long stall of this process, start counting silence anew. The active peer may have sent
@@ -317,7 +322,7 @@ export class Election {
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
     const isDegraded = seen.lastingReach.accountsUp === 0 || this.#isWorse(seen);
     this.#degradedMillis = isDegraded ? this.#degradedMillis + awake : 0;
-    const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
+    const hasLeader = this.role === "active" || seen.isDraining || this.#whyNoLeader(seen) === null;
     this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
     if (replaced?.isForwarding === false && replaced.seenAt > this.since + SUSPECT_MILLIS)
       this.replaced = null;

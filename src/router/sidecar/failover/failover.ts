@@ -9,7 +9,8 @@
 //     decisions, and pair.ts supplies the inputs and acts on the result.
 //   - Any other server that claims the account has been disconnected, or *fenced* (fence.ts).
 // A planned change is a failover too. The active server *yields*: it stands down, delivers or drops what it
-// has accepted (drain.ts), and only then tells the standby to take over.
+// has accepted (drain.ts), and only then tells the standby to take over. Before an operator's yield, it looks
+// for a backlog that the yield would drop (backlog-check.ts).
 //
 // Peers send each other heartbeats (peer.ts). When those stop, the cluster is the witness: the active server
 // has a presence subscription there, and replies to probes (hub.ts, cluster.ts).

@@ -8,6 +8,7 @@ import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { arePeers } from "../../../lib/region-name.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
+import { BacklogCheck } from "./backlog-check.ts";
 import { Cluster } from "./cluster.ts";
 import { Drain, drop } from "./drain.ts";
 import type { Election, Situation } from "./election.ts";
@@ -19,7 +20,8 @@ import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind, withAccountsUp } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
-import { SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
+import { REPLACEABLE_MILLIS, SCAN_MILLIS_PER_HUB, SUSPECT_MILLIS } from "./times.ts";
+import { linksToCheck, linksToDrain } from "./yield-links.ts";
 
 /** Longest time between two steps: normally, and during a drain. */
 const STEP_MILLIS: Millis = 100;
@@ -109,6 +111,13 @@ export class Pair {
     return { regions: regionsBehind(reach, peer), accounts };
   }
 
+  /** Begins to check whether a yield would drop a backlog. Returns null if no yield is possible anyway,
+   *  because this server is not active or gets no heartbeats. */
+  checkBacklog(now: Millis): BacklogCheck | null {
+    if (!this.isForwarding || this.election.peer?.recentHeartbeat(now) == null) return null;
+    return new BacklogCheck(linksToCheck(this.host, this.#forwardingHubs), now);
+  }
+
   /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */
   yield(cause: PlannedCause, now: Millis): string | null {
     const refusal = this.election.yield(cause, this.#reach, now);
@@ -135,7 +144,7 @@ export class Pair {
     const { leader } = election;
     // End the drain at once if the yield is over, or if the peer gets no more heartbeats and may therefore
     // take over without waiting.
-    const mustEndDrain = !election.isYielding || leader?.isLinked !== true;
+    const mustEndDrain = !election.isYielding || leader?.recentHeartbeat(now, REPLACEABLE_MILLIS) == null;
     if (this.#drain?.tick(now, mustEndDrain) === true) this.#endDrain();
     if (now >= this.#scansAt) this.#scan(now);
     cluster.send(now);
@@ -212,22 +221,26 @@ export class Pair {
   }
 
   /** Stops forwarding. Messages that are still queued for a region must not arrive after the peer's newer
-   *  ones. After a yield, the peer waits briefly for them to drain. In all other cases the peer may be
+   *  ones. After a yield, the peer waits for them to drain. In all other cases the peer may be
    *  forwarding already, so they are dropped. */
   #standDown(now: Millis): void {
     const { cause, isYielding } = this.election;
     // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
     if (cause === "stop") this.host.hubRemotes()?.stop();
-    const regions = this.host.outbounds().filter(({ isRegionPeer }) => !isRegionPeer);
-    const hubs = [...this.owner.hubs.keys()].filter(({ hasPendingMessages }) => hasPendingMessages);
+    if (isYielding) this.#drain = new Drain(linksToDrain(this.host, this.#forwardingHubs), now);
     this.cluster.standDown(isYielding, now);
-    if (isYielding) this.#drain = new Drain([...regions.filter(({ ready }) => ready), ...hubs], now);
-    else for (const session of regions) drop(session);
+    if (isYielding) return;
+    for (const session of this.host.outbounds().filter(({ isRegionPeer }) => !isRegionPeer)) drop(session);
+  }
+
+  get #forwardingHubs(): HubSession[] {
+    return [...this.owner.hubs.keys()].filter(({ ready }) => ready);
   }
 
   /** The presence subscriptions last until the drain ends. A peer that has lost its gateway connections to
    *  this server takes over as soon as they are gone, and this server may not have noticed that loss. */
   #endDrain(): void {
+    this.#drain?.abandon();
     this.#drain = null;
     this.cluster.hide();
   }
@@ -251,6 +264,7 @@ export class Pair {
       reach,
       lastingReach: withAccountsUp(reach, paused.length),
       isForwarding: this.isForwarding && this.cluster.isForwarding,
+      isDraining: this.#drain !== null,
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
       downAccounts: () => this.#ownReach.downAccounts(this.isForwarding, paused),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),

@@ -78,9 +78,13 @@ export const DEFER_MILLIS: Millis = 3_000;
  *  place in the pair. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
-/** How long a server that yields waits for its last messages to be read. No server forwards meanwhile, so
- *  this is just enough for a round trip to a distant region. */
+/** How long a server that yields goes on sending its queued messages to a region, in addition to one round
+ *  trip. The time is short, because no server forwards meanwhile. */
 export const DRAIN_MILLIS: Millis = 250;
+
+/** A longer round trip counts as this much during a yield, because the region can make it as long as it
+ *  likes. */
+export const ROUND_TRIP_MILLIS_MAX: Millis = 1_000;
 
 /** The time that a cluster needs to remove the interest of a closed connection. */
 export const FORGET_MILLIS: Millis = 1_000;

@@ -49,29 +49,74 @@ test("the standby is told only when the region has read the backlog", () => {
 });
 
 test("a backlog that the region does not read in time is dropped and counted first", () => {
-  const { heartbeat, toRegion } = yielded(withBacklog()).pass(300);
+  const { heartbeat, toRegion } = yielded(withBacklog()).pass(2_300);
   expect(heartbeat).toMatchObject(STOOD_DOWN);
   const { abort, counters } = toRegion.session;
   expect([toRegion.ended, abort, counters[Count.Dropped]]).toEqual(["Standby", true, 1_000]);
 });
 
-test("a region that takes the bytes but does not confirm them is reset too", () => {
-  const scene = Scene.active();
-  scene.toRegion.answersPings = false;
-  expect(yielded(scene).pass(200).heartbeat?.role).toBe("active");
-  expect([scene.pass(100).heartbeat?.role, scene.toRegion.session.abort]).toEqual(["standby", true]);
+test("the rest of a backlog is dropped as soon as the region has confirmed what was sent", () => {
+  const scene = yielded(withBacklog()).pass(500);
+  expect(scene.heartbeat?.role).toBe("active");
+  scene.toRegion.resumeReading();
+  const { heartbeat, toRegion } = scene.pass(50);
+  expect(heartbeat).toMatchObject(STOOD_DOWN);
+  const delivered = toRegion.received().filter((line) => line === BODY).length;
+  expect(delivered).toBeLessThan(1_000);
+  expect([toRegion.ended, toRegion.session.counters[Count.Dropped]]).toEqual(["Standby", 1_000 - delivered]);
+});
+
+test("a link whose backlog was cut off is reset if the server becomes active again", () => {
+  const scene = yielded(withBacklog()).pass(500);
+  scene.says = { accountsUp: 0, accountsDown: 1 };
+  expect([scene.pass(200).role, scene.toRegion.ended]).toEqual(["active", "Standby"]);
 });
 
 test.each([
-  [true, null],
-  [false, "Standby"],
-] as const)("messages that wait for the cluster are delivered if it reads them: %p", (reads, ended) => {
+  ["a nearby region", 0, false, 2_250],
+  ["a distant region", 300, false, 2_550],
+  ["an untrusted region", 300, true, 550],
+  ["an untrusted region that seems very distant", 60_000, true, 1_250],
+])("%s that does not confirm is reset, according to its round trip", (_, rttMillis, isUntrusted, millis) => {
+  const scene = Scene.active();
+  const { session } = scene.toRegion;
+  Object.defineProperty(session.keepalive, "rttMillis", { value: rttMillis });
+  session.isUntrusted = isUntrusted;
+  scene.toRegion.answersPings = false;
+  expect(yielded(scene).pass(millis - 50).heartbeat?.role).toBe("active");
+  expect([scene.pass(100).heartbeat?.role, session.abort]).toEqual(["standby", true]);
+});
+
+test("the standby is told only when a paused hub has read the last messages, and then has its full time", () => {
+  const scene = Scene.active();
+  scene.fromRegion.send("RMSG $G here 1", "a");
+  scene.hub.answersPings = false;
+  expect([yielded(scene).pass(8_000).heartbeat?.role, scene.hub.ended]).toEqual(["active", null]);
+  scene.hub.answersPings = true;
+  scene.hub.send(...scene.hub.received().flatMap((line) => (line === "PING" ? ["PONG"] : [])));
+  expect(scene.pass(2_800).heartbeat).toMatchObject(STOOD_DOWN);
+  expect([scene.hub.ended, scene.pass(400).role]).toEqual([null, "active"]);
+});
+
+test("the drain ends before a standby that gets no heartbeats can take over", () => {
+  const scene = yielded(withBacklog());
+  scene.says = null;
+  expect(scene.pass(1_650).toRegion.ended).toBe("Standby");
+});
+
+test.each([
+  [true, false],
+  [false, true],
+])("messages that wait for the cluster are delivered if it reads them: %p", (reads, isReset) => {
   const scene = Scene.active();
   scene.hub.readableBytes = 0;
   scene.fromRegion.send("RMSG $G here 1", "a");
   expect(yielded(scene).pass(150).heartbeat?.role).toBe("active");
   if (reads) scene.hub.resumeReading();
-  expect([scene.pass(150).hub.ended, scene.hub.received().includes("a")]).toEqual([ended, reads]);
+  expect([scene.pass(10_000).hub.session.abort, scene.hub.received().includes("a")]).toEqual([
+    isReset,
+    reads,
+  ]);
 });
 
 test("a connection to the cluster that cannot stay open is reset, so that nothing arrives late", () => {
@@ -89,7 +134,7 @@ test("the presence subscription lasts as long as the drain, for a standby that g
   const ending = `LS- ${presenceSubject(presence!, scene.heartbeat!.key)}`;
   scene.toRegion.answersPings = false;
   expect(yielded(scene).pass(200).hub.received()).not.toContain(ending);
-  expect(scene.pass(100).hub.received()).toContain(ending);
+  expect(scene.pass(2_100).hub.received()).toContain(ending);
 });
 
 test("the backlog is dropped at once if the standby could take over without a heartbeat", () => {

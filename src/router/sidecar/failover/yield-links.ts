@@ -1,0 +1,70 @@
+// Lists the connections that matter to a yield, with their time limits: those to check for a backlog before
+// it (backlog-check.ts), and those to drain during it (drain.ts).
+
+import type { Session } from "../../../connection/session/session.ts";
+import type { Millis } from "../../../lib/clock.ts";
+import { namesServer } from "../../../lib/region-name.ts";
+import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import type { CheckedLink } from "./backlog-check.ts";
+import type { DrainedLink } from "./drain.ts";
+import type { FailoverHost } from "./host.ts";
+import {
+  DRAIN_MILLIS,
+  FAILOVER_TIMEOUT_MILLIS,
+  HUB_PAUSE_MILLIS,
+  ROUND_TRIP_MILLIS_MAX,
+  SUSPECT_MILLIS,
+} from "./times.ts";
+
+/** `hubs`: the connections to the cluster that forward. */
+export function linksToCheck(host: FailoverHost, hubs: readonly HubSession[]): CheckedLink[] {
+  const outbounds = regionsOf(host).filter((session) => !leadsToStandby(host, session));
+  const gateways = new Set(outbounds.map(({ gateway }) => gateway));
+  const inbounds = [...host.inbounds()].filter(({ ready, gateway }) => ready && gateways.has(gateway));
+  const ofRegion = (session: Session, name: string) => ({
+    session,
+    name,
+    limitMillis: promptMillisOf(session),
+  });
+  return [
+    ...outbounds.map((session) => ofRegion(session, `the link to "${session.gateway}"`)),
+    ...inbounds.map((session) => ofRegion(session, `the link from "${session.gateway}"`)),
+    ...hubs.map((session) => ({
+      session,
+      name: `the connection to the nats-server "${session.remoteName}" in account "${session.options.account}"`,
+      limitMillis: SUSPECT_MILLIS,
+    })),
+  ];
+}
+
+/** No server forwards during a drain, for any region or account. So only the active server of a trusted
+ *  region may prolong it by being busy, and only if it has not been silent for long already. Our own cluster
+ *  gets as long as at any other time (rule 15). */
+export function linksToDrain(host: FailoverHost, hubs: readonly HubSession[]): DrainedLink[] {
+  const mayBeBusy = (session: GatewayOutbound): boolean =>
+    !session.isUntrusted && !session.isOverdue && !leadsToStandby(host, session);
+  return [
+    ...regionsOf(host).map((session) => ({
+      session,
+      sendMillis: promptMillisOf(session),
+      graceMillis: mayBeBusy(session) ? FAILOVER_TIMEOUT_MILLIS : 0,
+    })),
+    ...hubs.map((session) => ({ session, sendMillis: HUB_PAUSE_MILLIS, graceMillis: 0 })),
+  ];
+}
+
+/** The time within which a link to a region delivers what it holds and confirms that, unless it has a
+ *  backlog. */
+function promptMillisOf({ keepalive }: Session): Millis {
+  return DRAIN_MILLIS + Math.min(keepalive.rttMillis, ROUND_TRIP_MILLIS_MAX);
+}
+
+function regionsOf(host: FailoverHost): GatewayOutbound[] {
+  return host.outbounds().filter(({ ready, isRegionPeer }) => ready && !isRegionPeer);
+}
+
+/** Whether the remote server is a standby, or is a silent sidecar that its peer has replaced. */
+function leadsToStandby(host: FailoverHost, session: GatewayOutbound): boolean {
+  return namesServer(session.gateway) && (session.isSuspect || !host.wantsMessages(session));
+}
