@@ -59,7 +59,9 @@ function allowanceOf(trial: Trial, outcome: TrialOutcome) {
   const { hasWestChanged, conflictMillis } = outcome;
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
-  if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
+  // A paused nats-server holds its routes too, which matters if another fault causes a failover meanwhile.
+  const hasMovedInPause = pausesHub(trial) && !losesNothing(trial, outcome) && outcome.changes > 0;
+  if (holdsRoutes(trial) || hasMovedInPause) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
   const twiceMillis = conflictMillis === null ? 0 : conflictMillis + periodMillis;
   // When a link returns, a server that does not know of its successor sends what has waited. So does the
   // system of a frozen one.
@@ -67,7 +69,7 @@ function allowanceOf(trial: Trial, outcome: TrialOutcome) {
   const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
   // What has waited passes both servers.
   if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
-  // If another fault moves a connection or the role during a pause, the nats-server reads old messages later.
+  // If another fault moves a connection during a pause, the nats-server reads old messages later.
   if (isHeld || (pausesHub(trial) && !losesNothing(trial, outcome)))
     return { twiceMillis, lateMillis: wholeMillis };
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + STALL_MILLIS;
