@@ -70,8 +70,11 @@ describeUnless(why, "every command does what the page says:", () => {
 
   test("a gateway box with clients, an edge server that uses a stream in the other region, and a second box", async () => {
     const page = readPage("docs/tutorials/gateway-box.md");
-    await stage.follow(page);
+    const secondBox = sectionOf(page, "A second box");
+    await stage.follow(page.replace(secondBox, ""));
+    // The last section edits the file, which the box would then report as not reloaded.
     await stage.follow(block("sh run at=gw-1.east", STATUS));
+    await stage.follow(secondBox);
     const file = readFileSync(join(stage.folderOf("gw-1.east"), "appliance.yaml"), "utf8");
     const second = file.replace("advertise: gw-1", "advertise: gw-2");
     await stage.follow(block("yaml file=appliance.yaml at=gw-2.east", second));
