@@ -75,8 +75,8 @@ export class Backpressure {
  *  whether it did. */
 function tryToPause(source: MessageSource, queue: FlowQueue, account: string): boolean {
   if (!source.isPausable) return false;
-  const pause = { queue, account, delaysOthers: source.otherReceiverAt >= queue.backlogSince };
-  if (!isDue(pause)) return false;
+  const pause = { queue, account };
+  if (!isDue(pause, source.otherReceiverAt)) return false;
   source.pause(pause);
   return true;
 }

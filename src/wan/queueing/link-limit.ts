@@ -1,5 +1,6 @@
 // Decides when a router's link has too large a backlog, and whether pausing a source is the right response.
 
+import type { Millis } from "../../lib/clock.ts";
 import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, UNPAUSED_FRACTION } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
@@ -7,8 +8,6 @@ import type { FlowQueue } from "./flow-queue.ts";
 export interface Pause {
   readonly queue: FlowQueue;
   readonly account: string;
-  /** Whether the source also has messages for other receivers, which the pause holds up. */
-  readonly delaysOthers: boolean;
 }
 
 /** Whether the link exceeds `bytesMax` or its share of `max_backlog`, and the account contributes
@@ -26,9 +25,11 @@ export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number
 
 /** Whether the pause should begin or go on. Only a fast link may hold up messages for other receivers. No
  *  source is paused if the pause would never end, which is the case if the link is stalled, or if sources
- *  that are not paused keep it over its limit. */
-export function isDue({ queue, account, delaysOthers }: Pause): boolean {
+ *  that are not paused keep it over its limit. `otherReceiverAt` is the source's present value, because
+ *  the message that began the pause may have gone to further receivers afterwards. */
+export function isDue({ queue, account }: Pause, otherReceiverAt: Millis): boolean {
   const isKeptFull = queue.unpausedBytes > queue.host.backlogBound.bytesMax * UNPAUSED_FRACTION;
   if (isKeptFull || !isOverLimit(queue, account)) return false;
+  const delaysOthers = otherReceiverAt >= queue.backlogSince;
   return delaysOthers ? queue.isFast : !queue.isStalled;
 }

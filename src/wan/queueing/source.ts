@@ -52,19 +52,16 @@ export class MessageSource {
   /** Whether no more input should be read for now. */
   get isPaused(): boolean {
     while (this.#pauses.length > 0) {
-      if (isDue(this.#pauses.at(-1)!)) return true;
+      if (isDue(this.#pauses.at(-1)!, this.otherReceiverAt)) return true;
       this.#pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;
   }
 
-  /** Pauses this source for as long as the pause is due. It replaces an earlier pause for the same queue and
-   *  account. */
+  /** Pauses this source for as long as the pause is due. */
   pause(pause: Pause): void {
-    const at = this.#pauses.findIndex(
-      ({ queue, account }) => queue === pause.queue && account === pause.account,
-    );
-    this.#pauses[at < 0 ? this.#pauses.length : at] = pause;
+    if (!this.#pauses.some(({ queue, account }) => queue === pause.queue && account === pause.account))
+      this.#pauses.push(pause);
   }
 
   /** @hot */

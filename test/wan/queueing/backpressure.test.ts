@@ -206,6 +206,18 @@ describe("a sender that also has messages for others", () => {
   });
 });
 
+test("a sender's first message does not pause it for a slow link if a healthy one gets that message too", () => {
+  const server = new TestServer({ backlogBytesMax: LIMIT, leaf: {} });
+  const [slow, healthy] = [server.spoke("slow", LOGINS.ACC), server.spoke("healthy", LOGINS.ACC)];
+  slow.send("LS+ feed", "LS+ upload");
+  healthy.send("LS+ feed");
+  slow.readableBytes = 0;
+  sendUntilPaused(pausable(server.client(LOGINS.ACC)), "PUB upload", 1_000);
+  server.wait(2_000);
+  expect(sendUntilPaused(pausable(server.client(LOGINS.ACC)), "PUB feed", 5)).toBe(5);
+  expect(idsOf(healthy.receivedRaw())).toEqual(range(5));
+});
+
 test("a thousand slow leaf nodes do not hold up a healthy one, and exceed max_backlog by at most a message each", () => {
   const backlogBytesMax = 64 * 1024 * 1024;
   const server = new TestServer({ backlogBytesMax, leaf: {} });
