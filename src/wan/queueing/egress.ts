@@ -285,7 +285,8 @@ export class Egress implements ArenaBlock {
   #updateFull(): void {
     const { queue, pendingBytes: waiting } = this;
     this.full = waiting > this.pendingMax || queue?.isFull(this.#unsortedBytes, this.pendingMax) === true;
-    if (queue !== null && !this.full) queue.unpausedBytes = 0;
+    if (queue !== null && queue.unpausedBytes > 0 && (!this.full || queue.isWellWithinShare))
+      queue.unpausedBytes = 0;
     if (waiting > 0) return;
     this.#burstBytes = this.sentBytes - this.#quietAt;
     this.#quietAt = this.sentBytes;

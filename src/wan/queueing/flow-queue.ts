@@ -20,6 +20,7 @@ import {
   STALL_MILLIS,
   STEP_BYTES,
   STEPS_PER_NEW_BYTE,
+  UNPAUSED_FRACTION,
 } from "./constants.ts";
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
@@ -150,6 +151,12 @@ export class FlowQueue {
   /** Whether the link holds more than its share of `max_backlog`. */
   get isOverBound(): boolean {
     return this.heldBytes > this.host.backlogBound.linkBytesMax();
+  }
+
+  /** Whether the backlog is so far below its share that no source can be keeping it full. */
+  get isWellWithinShare(): boolean {
+    const { bytesMax } = this.host.backlogBound;
+    return !this.isFull(bytesMax * UNPAUSED_FRACTION, Number.POSITIVE_INFINITY);
   }
 
   /** Whether adding `moreBytes` would exceed `pendingMax` or the link's share of `max_backlog`. */

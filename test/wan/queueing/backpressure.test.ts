@@ -346,6 +346,21 @@ test("an upload is paused again when a stalled link recovers", () => {
   expect([sendUntilPaused(sender, "PUB upload", 500) < 500, dropped(us)]).toEqual([true, lost]);
 });
 
+test("an upload is paused again after an earlier flood has ended, although its backlog is not gone", () => {
+  const { server, us, client } = congestedLink();
+  const [flooder, other] = [client(), client()];
+  other.answersPings = us.answersPings = false;
+  other.send("SUB feed 1");
+  for (let seconds = 0; seconds < 8; seconds++, server.wait(1_000)) {
+    sendUntilPaused(flooder, "PUB feed", 100);
+    us.resumeReading(10_000);
+  }
+  us.resumeReading(LIMIT);
+  const lost = dropped(us);
+  expect([lost > 0, us.session.egress.pendingBytes > LIMIT]).toEqual([true, true]);
+  expect([sendUntilPaused(client(), "PUB upload", 500) < 500, dropped(us)]).toEqual([true, lost]);
+});
+
 test("a link whose peer acknowledges is not stalled, although its socket takes nothing", () => {
   const { server, us, client } = congestedLink();
   const sender = client();
