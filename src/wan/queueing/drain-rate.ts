@@ -16,13 +16,12 @@ export class DrainRate {
   #lastAt: Millis = Number.NEGATIVE_INFINITY;
   #windowFrom: Millis;
   #windowBytes = 0;
-  /** When the link last completed a window at full speed. A new backlog counts as such a window, because a
-   *  short burst shows nothing about the link. */
-  #fastAt: Millis;
+  /** When the link last completed a window at full speed. */
+  #fastAt: Millis = Number.NEGATIVE_INFINITY;
 
   /** `since` is when the backlog began. */
   constructor(readonly since: Millis) {
-    this.#windowFrom = this.#fastAt = since;
+    this.#windowFrom = since;
   }
 
   /** @hot */
@@ -52,6 +51,14 @@ export class DrainRate {
    *  short bursts. */
   isFast(now: Millis): boolean {
     return now - this.#fastAt < FAST_WINDOW_MILLIS;
+  }
+
+  /** Whether a new backlog, in which `waitingBytes` wait, may still prove to be a burst on a fast link. It
+   *  gets as long as a fast link would need for all its bytes, and at most one window. With more time, a
+   *  receiver whose share is small could throttle its sources by starting one backlog after another. */
+  mayBeBurst(waitingBytes: number, now: Millis): boolean {
+    const windows = Math.min(1, (this.#windowBytes + waitingBytes) / FAST_WINDOW_BYTES);
+    return now - this.since < windows * FAST_WINDOW_MILLIS;
   }
 
   /** Returns how many bytes the link usually sends in `millis`, or Infinity until it has been measured for

@@ -145,7 +145,8 @@ export class FlowQueue {
 
   /** Whether the link sends its backlog so quickly that a pause of its sources is short. */
   get isFast(): boolean {
-    return this.#drainRate.isFast(this.host.now());
+    const now = this.host.now();
+    return this.#drainRate.isFast(now) || this.#drainRate.mayBeBurst(this.bytes, now);
   }
 
   /** Whether the link holds more than its share of `max_backlog`. */

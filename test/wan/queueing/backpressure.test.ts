@@ -177,6 +177,11 @@ describe("a sender that also has messages for others", () => {
     expect(drain(4 * LIMIT)).toEqual(range(sent));
   });
 
+  test("is not held up again and again by a link that empties its small share once a second", () => {
+    const { sent } = longestPause((step) => (step % 10 === 9 ? 4 * LIMIT : 0));
+    expect(sent).toBeGreaterThan(2_000);
+  });
+
   test("is paused again once a link that has lost messages becomes fast", () => {
     const { server, us, client } = congestedLink();
     const [sender, other] = [client(), client()];
