@@ -31,6 +31,8 @@ const LARGEST_MILLIS: Millis = 10;
 
 interface BoundQueue {
   readonly heldBytes: number;
+  /** Whether the queue has just kept a source paused. It then shrinks without losing anything. */
+  readonly isPausing: boolean;
   shorten(isNeeded: () => boolean): boolean;
 }
 
@@ -69,15 +71,16 @@ export class BacklogBound {
 
   /** Must be called before a message is dropped from a queue that exceeds its share. If another queue is more
    *  than twice as large, messages are dropped from that one first. Otherwise, links that filled up earlier
-   *  and hardly drain would leave no room for the others. */
+   *  and hardly drain would leave no room for the others. A queue that pauses a source is spared, because
+   *  the source would go on after the gap, and an upload would be stored without its middle. */
   makeRoomFor(queue: BoundQueue, now: Millis): void {
     if (now - this.#largestAt >= LARGEST_MILLIS || !this.queues.has(this.#largest!)) {
-      [this.#largest] = largestOf(this.queues, ({ heldBytes }) => heldBytes);
+      [this.#largest] = largestOf(this.queues, ({ heldBytes, isPausing }) => (isPausing ? 0 : heldBytes));
       this.#largestAt = now;
     }
     const largest = this.#largest!;
     const isNeeded = (): boolean =>
-      queue.heldBytes > this.linkBytesMax() && largest.heldBytes > 2 * queue.heldBytes;
+      queue.heldBytes > this.linkBytesMax() && !largest.isPausing && largest.heldBytes > 2 * queue.heldBytes;
     if (!isNeeded()) return;
     while (isNeeded() && largest.shorten(isNeeded));
     this.#largestAt = Number.NEGATIVE_INFINITY;

@@ -48,6 +48,8 @@ export class FlowQueue {
   heldBytes = 0;
   /** The bytes that have arrived from sources that were not paused since the link went over its limit. */
   unpausedBytes = 0;
+  /** When a source was last found to be paused for this queue. */
+  pausedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The flow of the most recently added message. */
   lastFlow: Flow | null = null;
   readonly drops: Drops;
@@ -136,6 +138,10 @@ export class FlowQueue {
   /** Whether the link has sent nothing for so long that we stop pausing its sources. */
   get isStalled(): boolean {
     return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
+  }
+
+  get isPausing(): boolean {
+    return this.host.now() - this.pausedAt < STALL_MILLIS;
   }
 
   /** When the queue's present backlog began. */

@@ -52,7 +52,11 @@ export class MessageSource {
   /** Whether no more input should be read for now. */
   get isPaused(): boolean {
     while (this.#pauses.length > 0) {
-      if (isDue(this.#pauses.at(-1)!, this.otherReceiverAt)) return true;
+      const pause = this.#pauses.at(-1)!;
+      if (isDue(pause, this.otherReceiverAt)) {
+        pause.queue.pausedAt = pause.queue.host.now();
+        return true;
+      }
       this.#pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;

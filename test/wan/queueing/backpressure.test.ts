@@ -309,6 +309,25 @@ test("a route keeps one order, whatever its subjects look like", () => {
   expect(idsOf(route.receivedRaw())).toEqual(range(51));
 });
 
+test("a paused upload loses nothing to make room for another account's flood", () => {
+  const { server, us, client, drain } = congestedLink([], { leaf: {} });
+  us.send("RS- ACC2 >");
+  const [uploader, flooder, healthy] = [client(), client("ACC2"), client("ACC2")];
+  const slow = server.spoke("edge", LOGINS.ACC2);
+  slow.send("LS+ feed");
+  slow.readableBytes = 0;
+  healthy.answersPings = false;
+  healthy.send("SUB feed 1");
+  const sent = sendUntilPaused(uploader, "PUB upload", 1_000);
+  for (let seconds = 0; seconds < 5; seconds++, server.wait(1_000)) {
+    expect(uploader.session.awaitsRoom).toBe(true);
+    sendUntilPaused(flooder, "PUB feed", 100);
+    us.resumeReading(10_000);
+  }
+  expect([dropped(slow) > 0, server.core.backlogBound.usedBytes < 4 * LIMIT]).toEqual([true, true]);
+  expect(drain(LIMIT)).toEqual(range(sent));
+});
+
 test("the pause ends when the link closes", () => {
   const { us, client } = congestedLink();
   const sender = client();
