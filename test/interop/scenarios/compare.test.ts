@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNoCertificates } from "../../lab/certificates.ts";
-import { planFor } from "../../lab/scenarios/compare/plan.ts";
+import { planFor } from "../../lab/scenarios/compare/generator.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { whyNoWan } from "../../lab/wan/wan.ts";

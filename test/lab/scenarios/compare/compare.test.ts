@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPO_ROOT } from "../../tools/nats-server.ts";
+import { planFor } from "./generator.ts";
 import {
   type ComparisonPlan,
   describePlan,
@@ -11,7 +12,6 @@ import {
   NETWORK_FAULTS,
   offeredBy,
   type PlannedApplication,
-  planFor,
   READER_KINDS,
   SENDER_KINDS,
   SERVER_FAULTS,
