@@ -1,5 +1,5 @@
-// One short seed of `bun run lab compare`, so that the command keeps working. Its verdict depends on timing,
-// and is not checked here. docs/develop/compare.md.
+// One short seed of `bun run lab compare` for each kind of deployment, so that the command keeps working. The
+// verdicts depend on timing, and are not checked here. docs/develop/compare.md.
 
 import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -11,16 +11,26 @@ import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { whyNoWan } from "../../lab/wan/wan.ts";
 
-/** Two servers, five kinds of applications, and a restart of three seconds. */
-const SEED = 5089;
+/** Each seed has few servers, several kinds of applications, and one short fault. */
+const SEEDS = [
+  ["tunnels", 5089],
+  ["box", 1449],
+  ["pairs", 10721],
+] as const;
 const TIMEOUT_MILLIS = 240_000;
 
 describeUnless(whyMissing("2.15") ?? whyNoCertificates() ?? whyNoWan(), "the comparison", () => {
-  test(
-    "runs a seed through plain gateways and through tunnels, and measures each application",
-    async () => {
+  test.each(SEEDS)(
+    "runs a seed of the deployment %s and its control, and measures each application",
+    async (deployment, seed) => {
       const out = mkdtempSync(join(tmpdir(), "compare-"));
-      const options = [`--seed=${SEED}`, "--replays=0", "--verbose", `--out=${out}`];
+      const options = [
+        `--deployment=${deployment}`,
+        `--seed=${seed}`,
+        "--replays=0",
+        "--verbose",
+        `--out=${out}`,
+      ];
       const command = [process.execPath, "test/lab/main.ts", "compare", ...options];
       const text = await Bun.spawn(command, {
         cwd: REPO_ROOT,
@@ -28,7 +38,8 @@ describeUnless(whyMissing("2.15") ?? whyNoCertificates() ?? whyNoWan(), "the com
       }).stdout.text();
       rmSync(out, { recursive: true });
       expect(text).toMatch(/^In total: 1 (?:same|trade-off|WORSE)$/m);
-      for (const { name, kind } of planFor(SEED).applications)
+      expect(text).toContain(`bun run lab compare --deployment ${deployment} --seed ${seed} --replays 0\n`);
+      for (const { name, kind } of planFor(seed, deployment).applications)
         expect(text).toMatch(RegExp(`^  ${name} ${kind} +[1-9]\\d* +\\d+ / \\d+`, "m"));
     },
     TIMEOUT_MILLIS,

@@ -1,4 +1,5 @@
-// What the commands that search with random seeds have in common: their seeds, and the executable to test.
+// What the commands that search with random seeds have in common: their seeds, their deployment, and the
+// executable to test.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,6 +13,7 @@ export const SEED_OPTIONS = {
   seeds: { type: "string", default: "1" },
   first: { type: "string" },
   seed: { type: "string", multiple: true },
+  deployment: { type: "string" },
 } as const;
 
 export const SEED_HELP = [
@@ -32,6 +34,13 @@ export function seedsOf(
   return Array.from({ length: integerOf("seeds", values.seeds, 1) }, (_, index) =>
     first === undefined ? seededInteger(SEED_LIMIT) : first + index,
   );
+}
+
+/** The value of `--deployment`, which must be one of `known`. */
+export function deploymentOf<Name extends string>(text: string, known: readonly Name[]): Name {
+  const name = known.find((each) => each === text);
+  if (name === undefined) throw new Error(`--deployment: expected ${known.join(", ")}, got "${text}"`);
+  return name;
 }
 
 /** `$ISTHMUS_TEST_EXECUTABLE`, or else an executable that is compiled from the sources. */

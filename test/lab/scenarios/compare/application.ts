@@ -6,13 +6,15 @@ import {
   type JsMsg,
   jetstream,
   jetstreamManager,
+  type StreamConfig,
 } from "@nats-io/jetstream";
 import { type Msg, type NatsConnection, nanos, TimeoutError } from "@nats-io/transport-node";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { seededBytes } from "../../seed.ts";
 import { until } from "../../wait.ts";
+import { STEP_MILLIS } from "./deployments/deployment.ts";
 import { isReader, type PlannedApplication } from "./plan.ts";
-import { type ComparedSystem, STEP_MILLIS } from "./system.ts";
+import type { ComparedSystem } from "./system.ts";
 import { PULL_EXPIRES_MILLIS, type TrackedMessage } from "./verdict.ts";
 
 /** The default of JetStream clients. Core requests use it too. */
@@ -53,16 +55,20 @@ export class RunningApplication {
   }
 
   get label(): string {
-    return `${this.plan.name} with ${this.system.name}`;
+    return `${this.plan.name} in ${this.system.name}`;
+  }
+
+  get #subject(): string {
+    return this.plan.subscribesTo ?? this.plan.name;
   }
 
   /** Starts to receive. A reader with a backlog begins to catch up. */
   async receive(): Promise<void> {
-    const { name, kind, to } = this.plan;
+    const { name, kind, from, to } = this.plan;
     const arrive = (_: unknown, { data }: Msg): void => this.#arrive(data);
     switch (kind) {
       case "publisher":
-        return void this.receivers[0]!.subscribe(name, { callback: arrive });
+        return void this.receivers[0]!.subscribe(this.#subject, { callback: arrive });
       case "queue group":
         for (const member of this.receivers) member.subscribe(name, { queue: "workers", callback: arrive });
         return;
@@ -72,9 +78,12 @@ export class RunningApplication {
         });
       case "stream publisher":
         return void this.#watchStream(name);
-      case "mirror":
-        await this.#addStream(to[0]!, { name: `${name}-mirror`, mirror: { name } });
+      case "mirror": {
+        const domain = this.system.deployment.domainOf(from);
+        const mirror = { name, ...(domain && { external: { api: `$JS.${domain}.API` } }) };
+        await this.#addStream(to[0]!, { name: `${name}-mirror`, mirror });
         return void this.#watchStream(`${name}-mirror`);
+      }
       default:
         this.#consuming = await until(`${name} consumes`, () => this.#consume(), STEP_MILLIS);
     }
@@ -83,6 +92,7 @@ export class RunningApplication {
   /** Sends the next message. */
   send(): void {
     const message = this.#track();
+    if (this.plan.subscribesTo !== undefined) return;
     const payload = this.#payload(this.messages.length - 1);
     const { kind, name } = this.plan;
     if (kind === "publisher" || kind === "queue group") return this.sender.publish(name, payload);
@@ -101,12 +111,13 @@ export class RunningApplication {
     const payload = Buffer.alloc(4);
     payload.writeInt32LE(marker);
     if (this.plan.kind === "requests") this.#request(payload).catch(() => {});
-    else this.sender.publish(this.plan.name, payload);
+    else this.sender.publish(this.#subject, payload);
     return false;
   }
 
   /** Whether no more messages can arrive. Call it only after the last one was sent. */
   async hasSettled(): Promise<boolean> {
+    if (this.plan.leavesBacklog) return true;
     if (!this.hasPassed(MARKERS.end) || this.#openRequests > 0) return false;
     if (this.plan.acks === undefined || this.messages.every(({ copies }) => copies > 0)) return true;
     // A consumer may still redeliver the missing messages.
@@ -144,16 +155,18 @@ export class RunningApplication {
     await until(`${name} has its consumer`, () => consumers.add(name, config), STEP_MILLIS);
   }
 
-  async #addStream(region: string, more: { name?: string; subjects?: string[]; mirror?: { name: string } }) {
-    const { streams } = await jetstreamManager(this.sender, { checkAPI: false });
-    const placement = { cluster: region, tags: [`${region}-1`] };
+  async #addStream(region: string, more: Partial<StreamConfig>) {
+    const client = region === this.plan.from ? this.sender : this.receivers[0]!;
+    const { streams } = await jetstreamManager(client, { checkAPI: false });
+    const placement = { cluster: client.info?.cluster ?? "", tags: [`${region}-1`] };
     const config = { name: this.plan.name, placement, allow_direct: true, ...more };
     await until(`${region} has the stream ${config.name}`, () => streams.add(config), STEP_MILLIS);
   }
 
   async #consume(): Promise<ConsumerMessages> {
-    const { name, kind, acks } = this.plan;
-    const { consumers } = jetstream(this.receivers[0]!);
+    const { name, kind, from, acks } = this.plan;
+    const domain = this.system.deployment.domainOf(from);
+    const { consumers } = jetstream(this.receivers[0]!, domain === undefined ? {} : { domain });
     const callback = (message: JsMsg): void => {
       this.#arrive(message.data);
       if (acks !== undefined) message.ack();

@@ -6,24 +6,34 @@ import { parseArgs } from "node:util";
 import { whyNoCertificates } from "../../certificates.ts";
 import { REPO_ROOT, whyMissing } from "../../tools/nats-server.ts";
 import { whyNoWan } from "../../wan/wan.ts";
-import { executableToTest, integerOf, SEED_HELP, SEED_OPTIONS, seedsOf } from "../seeded-command.ts";
-import { planFor } from "./generator.ts";
-import { type ComparisonPlan, describePlan, serverNamesOf } from "./plan.ts";
+import {
+  deploymentOf,
+  executableToTest,
+  integerOf,
+  SEED_HELP,
+  SEED_OPTIONS,
+  seedsOf,
+} from "../seeded-command.ts";
+import { planFor, withShiftedFaults } from "./generator.ts";
+import { type ComparisonPlan, DEPLOYMENTS, describeFaults, describePlan } from "./plan.ts";
 import { runPlan } from "./run.ts";
 import { tradeOffsFor } from "./trade-offs.ts";
 import { COUNTS, type Comparison, compareAll, requireEvidence, TIMES } from "./verdict.ts";
 
+const REPLAYS = 2;
+
 const HELP = `bun run lab compare [options]
 
-Runs random applications and faults through plain gateways and through tunnels, and reports each application
-that is worse off with tunnels. The exit code is 1 if a run fails, or if a difference appears again in every
-replay and is not a deliberate trade-off. It needs root.
+Runs random applications and faults with Isthmus and with nats-servers in its place, and reports each
+application that is worse off with Isthmus. The exit code is 1 if a run fails, or if a difference appears
+again in every replay and is not a deliberate trade-off. It needs root.
 
 options
 ${SEED_HELP}
-  --replays N   how often a seed with a difference is replayed (default 1)
+  --deployment D  ${DEPLOYMENTS.join(", ")} (default tunnels)
+  --replays N   how often a seed with a difference is replayed with shifted faults (default ${REPLAYS})
   --stretch F   multiplies the length of each fault (default 1)
-  --control     uses plain gateways in both systems, so that every difference is noise
+  --control     uses nats-servers in both systems, so that every difference is noise
   --plan        only prints the plans
   --verbose     prints the plan and the table of every run, and keeps its logs
   --out FOLDER  for the logs of runs with a difference or an error (default bench/out/compare)
@@ -32,7 +42,7 @@ $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources a
 
 const OPTIONS = {
   ...SEED_OPTIONS,
-  replays: { type: "string", default: "1" },
+  replays: { type: "string", default: String(REPLAYS) },
   stretch: { type: "string", default: "1" },
   control: { type: "boolean" },
   plan: { type: "boolean" },
@@ -42,14 +52,15 @@ const OPTIONS = {
 } as const;
 
 interface Settings {
-  readonly executable: string;
+  /** Runs Isthmus; null with `--control`. */
+  readonly command: readonly string[] | null;
   readonly replays: number;
   readonly stretch: number;
   readonly verbose: boolean;
   readonly out: string;
 }
 
-/** A comparison in which the tunnels are worse has the names of the trade-offs that explain it. */
+/** A comparison in which Isthmus is worse has the names of the trade-offs that explain it. */
 type Judged = Comparison & { readonly tradeOffs: readonly string[] };
 type SeedResult = "same" | "trade-off" | "not repeatable" | "WORSE" | "ERROR";
 
@@ -64,9 +75,8 @@ export async function compareCommand(args: string[]): Promise<boolean> {
     integerOf("replays", values.replays, 0),
     integerOf("stretch", values.stretch, 1),
   ];
-  const plans = seeds
-    .map((seed) => planFor(seed, stretch))
-    .map((plan) => (values.control ? { ...plan, withoutTunnel: serverNamesOf(plan.regions) } : plan));
+  const deployment = deploymentOf(values.deployment ?? "tunnels", DEPLOYMENTS);
+  const plans = seeds.map((seed) => planFor(seed, deployment, stretch));
   if (values.plan) {
     console.log(plans.map(describePlan).join("\n"));
     return true;
@@ -74,7 +84,8 @@ export async function compareCommand(args: string[]): Promise<boolean> {
   const missing = whyNoWan() ?? whyNoCertificates() ?? whyMissing("2.15");
   if (missing !== undefined) throw new Error(missing);
 
-  const settings = { ...values, replays, stretch, executable: await executableToTest() };
+  const command = values.control ? null : [await executableToTest()];
+  const settings = { ...values, replays, stretch, command };
   const results: SeedResult[] = [];
   for (const plan of plans) results.push(await compareSeed(plan, settings));
   const totals = [...Map.groupBy(results, (result) => result)].map(([name, all]) => `${all.length} ${name}`);
@@ -88,7 +99,7 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
   const summarize = (result: SeedResult, details: readonly string[]): SeedResult => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     const faults = plan.faults.map(({ kind, seconds }) => `${kind} ${seconds} s`).join(", ") || "no fault";
-    const summary = `seed ${plan.seed} (${plan.applications.length} applications, ${faults}; took ${seconds} s)`;
+    const summary = `seed ${plan.seed} (${plan.deployment}, ${faults}; took ${seconds} s)`;
     console.log([`${summary}: ${result}`, ...new Set(details)].join("; "));
     return result;
   };
@@ -98,7 +109,9 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
     const found = judged.filter(isUnexplained).map(keyOf);
     let repeated = found;
     for (let replay = 1; replay <= settings.replays && repeated.length > 0; replay++) {
-      const again = (await runOnce(plan, settings, replay)).filter(isUnexplained).map(keyOf);
+      const again = (await runOnce(withShiftedFaults(plan, replay), settings, replay))
+        .filter(isUnexplained)
+        .map(keyOf);
       repeated = repeated.filter((key) => again.includes(key));
     }
     if (repeated.length > 0) return summarize("WORSE", repeated);
@@ -113,15 +126,16 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
 /** Prints the details and keeps the logs if the run has an unexplained difference or throws. */
 async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number): Promise<Judged[]> {
   const report = [replay === 0 ? describePlan(plan) : `seed ${plan.seed}, replay ${replay}:`];
+  if (replay > 0) report.push(...describeFaults(plan));
   const log: string[] = [];
   let isNotable = true;
   try {
-    const observed = await runPlan(plan, [settings.executable], (text) => log.push(text));
+    const observed = await runPlan(plan, { command: settings.command, log: (text) => log.push(text) });
     const judged = compareAll(plan, observed).map((each) => ({
       ...each,
       tradeOffs: each.isWorse ? tradeOffsFor(each, plan, observed) : [],
     }));
-    const sent = observed.gateways.map(({ length }) => length);
+    const sent = observed.control.map(({ length }) => length);
     report.push(
       tableOf(judged, sent),
       `  The test's own timers were up to ${observed.machineDelayMillis} ms late.`,
@@ -131,14 +145,28 @@ async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number)
     return judged;
   } finally {
     if (isNotable) {
-      const file = join(settings.out, `${plan.seed}-${replay}.log`);
+      const file = join(settings.out, `${plan.deployment}-${plan.seed}-${replay}.log`);
       mkdirSync(settings.out, { recursive: true });
       writeFileSync(file, [...report, ...log].join("\n"));
-      const stretch = settings.stretch === 1 ? "" : ` --stretch ${settings.stretch}`;
-      report.push(`  Logs: ${file}`, `  Replay: bun run lab compare --seed ${plan.seed}${stretch}`);
+      report.push(`  Logs: ${file}`, `  Replay: ${replayCommandOf(plan, settings)}`);
       console.log(`\n${report.join("\n")}`);
     }
   }
+}
+
+function replayCommandOf(
+  { seed, deployment }: ComparisonPlan,
+  { command, stretch, replays }: Settings,
+): string {
+  const executable = process.env["ISTHMUS_TEST_EXECUTABLE"];
+  const words = [
+    executable !== undefined && `ISTHMUS_TEST_EXECUTABLE=${Bun.$.escape(executable)}`,
+    `bun run lab compare --deployment ${deployment} --seed ${seed}`,
+    stretch !== 1 && `--stretch ${stretch}`,
+    replays !== REPLAYS && `--replays ${replays}`,
+    command === null && "--control",
+  ];
+  return words.filter(Boolean).join(" ");
 }
 
 function isUnexplained({ isWorse, tradeOffs }: Judged): boolean {
@@ -149,13 +177,13 @@ function isUnexplained({ isWorse, tradeOffs }: Judged): boolean {
 function tableOf(judged: readonly Judged[], sent: readonly number[]): string {
   const cellOf = (each: Judged): string => {
     const isTime = TIMES.some((time) => time === each.measure);
-    const figures = [each.gateways, each.tunnels].map((value) =>
+    const figures = [each.control, each.isthmus].map((value) =>
       isTime ? (value / 1_000).toFixed(2) : value,
     );
     return `${figures.join(" / ")}${isUnexplained(each) ? " !" : each.isWorse ? " ~" : ""}`;
   };
   const rows = [
-    ["gateways / tunnels", "sent", ...COUNTS, ...TIMES.map((time) => `${time} (s)`)],
+    ["control / Isthmus", "sent", ...COUNTS, ...TIMES.map((time) => `${time} (s)`)],
     ...[...Map.groupBy(judged, ({ application }) => application)].map(([{ name, kind }, cells], index) => [
       `${name} ${kind}`,
       String(sent[index]),
@@ -164,7 +192,7 @@ function tableOf(judged: readonly Judged[], sent: readonly number[]): string {
   ];
   const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  "));
-  return [...lines, "! is worse with tunnels, ~ is a deliberate trade-off."]
+  return [...lines, "! is worse with Isthmus, ~ is a deliberate trade-off."]
     .map((line) => `  ${line.trimEnd()}`)
     .join("\n");
 }

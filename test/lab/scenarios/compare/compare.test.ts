@@ -4,14 +4,18 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPO_ROOT } from "../../tools/nats-server.ts";
-import { planFor } from "./generator.ts";
+import { planFor, withShiftedFaults } from "./generator.ts";
 import {
   type ComparisonPlan,
+  type DeploymentName,
   describePlan,
   type FaultKind,
+  isPause,
+  isReader,
   NETWORK_FAULTS,
   offeredBy,
   type PlannedApplication,
+  type PlannedFault,
   READER_KINDS,
   SENDER_KINDS,
   SERVER_FAULTS,
@@ -20,14 +24,14 @@ import { TRADE_OFFS, tradeOffsFor } from "./trade-offs.ts";
 import { compareAll, type Observations, requireEvidence, type TrackedMessage } from "./verdict.ts";
 
 describe("a plan", () => {
-  const plans = Array.from({ length: 300 }, (_, seed) => planFor(seed));
+  const plans = Array.from({ length: 300 }, (_, seed) => planFor(seed, "tunnels"));
 
   test("depends only on its seed, and stretching changes only the length of its faults", () => {
-    expect(plans.map(({ seed }) => planFor(seed))).toEqual(plans);
+    expect(plans.map(({ seed }) => planFor(seed, "tunnels"))).toEqual(plans);
     expect(new Set(plans.map((plan) => describePlan({ ...plan, seed: 0 }))).size).toBe(plans.length);
     for (const plan of plans) {
       const faults = plan.faults.map((fault) => ({ ...fault, seconds: 3 * fault.seconds }));
-      expect(planFor(plan.seed, 3)).toEqual({ ...plan, faults });
+      expect(planFor(plan.seed, "tunnels", 3)).toEqual({ ...plan, faults });
     }
   });
 
@@ -58,6 +62,60 @@ describe("a plan", () => {
   });
 });
 
+describe.each(["box", "sidecars", "pairs"] as const)("a plan for the deployment %s", (deployment) => {
+  const plans = Array.from({ length: 300 }, (_, seed) => planFor(seed, deployment));
+
+  test("uses only regions that exist, and keeps streams away from the box", () => {
+    for (const { applications, regions } of plans)
+      for (const each of applications) {
+        expect(Object.keys(regions)).toEqual(expect.arrayContaining([each.from, ...each.to]));
+        expect(each.to).not.toContain(each.from);
+        const stores = [isReader(each) && each.from, /mirror|stream/.test(each.kind) && each.to[0]];
+        if (deployment === "box") expect(stores).not.toContain("east");
+      }
+  });
+
+  test("can flood past either limit, while the same account sends to a healthy region", () => {
+    const seen = new Set<string>();
+    for (const { applications, maxBacklog } of plans) {
+      const flood = applications.find(({ leavesBacklog }) => leavesBacklog);
+      if (flood === undefined) continue;
+      const limitBytes = Number.parseInt(maxBacklog ?? "64MB", 10) * 2 ** 20;
+      expect(offeredBy([flood]) * flood.flood!.seconds).toBeGreaterThan(1.5 * limitBytes);
+      const beside = applications.filter((each) => each !== flood && each.account === flood.account);
+      expect(beside.map(({ from }) => from)).toContain(flood.from);
+      expect(beside.flatMap(({ from, to }) => [from, ...to])).not.toContain(flood.to[0]);
+      seen.add(`${maxBacklog === null} ${beside.some(({ subscribesTo }) => subscribesTo === flood.name)}`);
+    }
+    expect(seen.size).toBe(4);
+  });
+
+  test("can aim a fault at every role", () => {
+    const roles = {
+      box: ["gateway end"],
+      sidecars: ["sidecar's server", "sidecar"],
+      pairs: ["sidecar's server", "standby's server", "sidecar"],
+    }[deployment];
+    const targets = plans.flatMap(({ faults }) => faults.map(({ target }): string => target));
+    expect(new Set(targets)).toEqual(new Set(["region", "first server", ...roles]));
+  });
+});
+
+test("a replay shifts each fault by up to a second, in a way that depends only on the seed and its number", () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const plan = planFor(seed, "tunnels");
+    const shifted = withShiftedFaults(plan, 1);
+    expect(withShiftedFaults(plan, 1)).toEqual(shifted);
+    expect({ ...shifted, faults: plan.faults }).toEqual(plan);
+    if (plan.faults.length > 1) expect(withShiftedFaults(plan, 2)).not.toEqual(shifted);
+    for (const [index, { kind, afterSeconds, seconds }] of plan.faults.entries()) {
+      const fault = shifted.faults[index]!;
+      expect(Math.abs(fault.afterSeconds - afterSeconds)).toBeWithin(0.29, 1.01);
+      expect(Math.ceil(fault.seconds - seconds)).toBe(isPause(kind) ? 0 : 1);
+    }
+  }
+});
+
 /** What becomes of the message that is sent at this second. */
 type Fates = (second: number) => Partial<TrackedMessage> | false;
 
@@ -82,6 +140,8 @@ const between =
 const held = (from: number, to: number): Fates => between(from, to, { arrivedAt: to * 1_000 });
 
 interface Situation {
+  readonly deployment?: DeploymentName;
+  readonly target?: PlannedFault["target"];
   readonly application?: Partial<PlannedApplication>;
   /** The fault begins at second 10, and lasts for 20 seconds by default. */
   readonly fault?: FaultKind;
@@ -95,7 +155,7 @@ interface Situation {
 }
 
 /** A minute of one application, which sends ten messages per second. */
-function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [ComparisonPlan, Observations] {
+function madeUp(control: Fates, isthmus: Fates, situation: Situation): [ComparisonPlan, Observations] {
   const { application, fault: kind, seconds = 20, floodIn: account, hasShortPings = false } = situation;
   const messagesOf = (fates: Fates): TrackedMessage[] =>
     Array.from({ length: 600 }, (_, index) => {
@@ -105,9 +165,16 @@ function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [Compari
   const flood = { ...PUBLISHER, name: "app2", payloadBytes: 64_000, flood: { afterSeconds: 10, seconds: 5 } };
   const flooded = account === undefined ? [] : [messagesOf(held(10, 30)).slice(100, 150)];
   const fateOfFlood = situation.isFloodLost ? LOST : {};
-  const fault = { victim: "app1", region: "west", target: "region", afterSeconds: 10, seconds } as const;
+  const fault = {
+    victim: "app1",
+    region: "west",
+    target: situation.target ?? "region",
+    afterSeconds: 10,
+    seconds,
+  } as const;
   const plan = {
-    ...planFor(1),
+    ...planFor(1, "tunnels"),
+    deployment: situation.deployment ?? "tunnels",
     hasShortPings,
     maxBacklog: situation.maxBacklog ?? null,
     linkBytesPerSecond: 250_000,
@@ -115,11 +182,8 @@ function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [Compari
     faults: kind === undefined ? [] : [{ ...fault, kind }],
   };
   const observed = {
-    gateways: [
-      messagesOf(gateways),
-      ...flooded.map((all) => all.map((each) => ({ ...each, ...fateOfFlood }))),
-    ],
-    tunnels: [messagesOf(tunnels), ...flooded],
+    control: [messagesOf(control), ...flooded.map((all) => all.map((each) => ({ ...each, ...fateOfFlood })))],
+    isthmus: [messagesOf(isthmus), ...flooded],
     faults: plan.faults.map(() => ({ from: 10_000, to: 10_000 + seconds * 1_000 })),
     endedAt: 61_000,
     machineDelayMillis: 0,
@@ -127,16 +191,16 @@ function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [Compari
   return [plan, observed];
 }
 
-/** The measures in which the tunnels are worse, each with the trade-off that explains it. */
-function worse(gateways: Fates, tunnels: Fates, situation: Situation = {}): string[] {
-  const [plan, observed] = madeUp(gateways, tunnels, situation);
+/** The measures in which Isthmus is worse, each with the trade-off that explains it. */
+function worse(control: Fates, isthmus: Fates, situation: Situation = {}): string[] {
+  const [plan, observed] = madeUp(control, isthmus, situation);
   return compareAll(plan, observed)
     .filter(({ isWorse }) => isWorse)
     .map((each) => [each.measure, ...tradeOffsFor(each, plan, observed)].join(": "));
 }
 
 describe("the verdict", () => {
-  test("finds nothing if the tunnels are as good as gateways, or better", () => {
+  test("finds nothing if Isthmus is as good as the control, or better", () => {
     expect(worse(usual, usual)).toEqual([]);
     expect(worse(between(10, 30, LOST), usual, { fault: "kill" })).toEqual([]);
   });
@@ -171,8 +235,29 @@ describe("the verdict", () => {
     expect(worse(usual, (second) => ({ arrivedAt: second * 1_000 + 600 }))).toEqual(["mean delay"]);
   });
 
+  test("ignores the delay next to a heavy flood only if the control has lost most messages", () => {
+    const application = { leavesBacklog: true } as const;
+    expect(worse(between(10, 60, LOST), held(10, 30), { application })).toEqual([]);
+    expect(worse(between(10, 20, LOST), held(10, 30), { application })).toContain("p99 delay");
+    expect(worse(between(10, 60, LOST), held(10, 30))).toContain("p99 delay");
+  });
+
+  test("judges a fault of a sidecar by the gap that the guide promises", () => {
+    const of = (fault: FaultKind, fates: Fates) =>
+      worse(usual, fates, { deployment: "pairs", target: "sidecar", fault, seconds: 5 });
+    expect(of("yield", between(10, 10.5, LOST))).toEqual([]);
+    expect(of("yield", between(10, 12, LOST))).toEqual(["lost"]);
+    expect(of("pause", between(10, 12, LOST))).toEqual([]);
+    expect(of("pause", between(10, 15, LOST))).toEqual(["lost"]);
+    const disorder = between(10, 10.1, { copies: 2, arrivedAt: 10_300 });
+    expect([of("yield", disorder), of("pause", disorder)]).toEqual([
+      ["duplicated", "reordered"],
+      ["duplicated"],
+    ]);
+  });
+
   test("refuses a run in which an application received nothing, or a fault had no effect", () => {
-    const check = (gateways: Fates) => () => requireEvidence(...madeUp(gateways, usual, { fault: "kill" }));
+    const check = (control: Fates) => () => requireEvidence(...madeUp(control, usual, { fault: "kill" }));
     expect(check(() => LOST)).toThrow("app1 received nothing");
     expect(check(between(40, 45, LOST))).toThrow("app1 did not notice");
     expect(check(between(10, 11, LOST))).not.toThrow();
@@ -180,10 +265,30 @@ describe("the verdict", () => {
 });
 
 describe("the trade-offs", () => {
-  test("are those of the reference page", () => {
-    const page = readFileSync(join(REPO_ROOT, "docs/explanation/tunnel-differences.md"), "utf8");
+  test.each([
+    ["docs/explanation/tunnel-differences.md", ["tunnels"]],
+    ["docs/how-to/sidecars.md", ["box", "sidecars", "pairs"]],
+  ])("are those that %s describes", (file, described: readonly string[]) => {
+    const page = readFileSync(join(REPO_ROOT, file), "utf8");
     const section = page.split(/^## /m).find((text) => text.startsWith("Deliberate trade-offs"))!;
-    expect<unknown>(section.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm)).toEqual(TRADE_OFFS.map(({ name }) => name));
+    const applying = TRADE_OFFS.filter(({ deployments }) =>
+      deployments.some((each) => described.includes(each)),
+    );
+    expect<unknown>(section.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm)).toEqual(applying.map(({ name }) => name));
+  });
+
+  test("let a router's flood delay only the traffic on the flooded link", () => {
+    const p99 = (deployment: DeploymentName, to: string) =>
+      worse(usual, held(10, 30), { deployment, floodIn: "SHOP", application: { to: [to] } })[1];
+    expect([p99("tunnels", "north"), p99("box", "west")]).toEqual(Array(2).fill("p99 delay: Own backlog"));
+    expect([p99("box", "north"), p99("pairs", "north")]).toEqual(["p99 delay", "p99 delay"]);
+  });
+
+  test("let a pair lose messages to a paused nats-server only after ten seconds", () => {
+    const paused = { deployment: "pairs", fault: "pause", target: "sidecar's server" } as const;
+    const lost = (seconds: number) =>
+      worse(held(10, 10 + seconds), between(10, 14, LOST), { ...paused, seconds });
+    expect([lost(8), lost(12)]).toEqual([["lost"], ["lost: Leaving a frozen server"]]);
   });
 
   test("let only the flooding account wait, only until its backlog is gone, and lose nothing", () => {
@@ -197,8 +302,8 @@ describe("the trade-offs", () => {
   });
 
   test("let core messages wait out a network outage, but no other fault, and not with short pings", () => {
-    const p99 = (tunnels: Fates, situation: Situation) =>
-      worse(between(10, 30, LOST), tunnels, situation).find((text) => text.startsWith("p99"));
+    const p99 = (isthmus: Fates, situation: Situation) =>
+      worse(between(10, 30, LOST), isthmus, situation).find((text) => text.startsWith("p99"));
     expect(p99(held(10, 30), { fault: "reset" })).toBe("p99 delay: Waiting out an outage");
     expect(p99(held(10, 45), { fault: "reset" })).toBe("p99 delay");
     const gaveUp: Fates = (second) => between(10, 30, LOST)(second) || held(30, 34.5)(second);

@@ -6,8 +6,10 @@ import {
   type ApplicationKind,
   BYTES_PER_MEGABIT,
   type ComparisonPlan,
+  type DeploymentName,
   isNetworkFault,
   isPause,
+  isReader,
   NETWORK_FAULTS,
   OVERHEAD_BYTES,
   type PlannedApplication,
@@ -20,6 +22,8 @@ import {
   times,
 } from "./plan.ts";
 
+const LINK_MEGABITS = [2, 4, 6, 10];
+const ROUND_TRIP_MILLIS = [20, 40, 80, 150];
 /** The total length of a plan's faults, which keeps the average seed at about a minute. */
 const FAULT_SECONDS_MAX = 42;
 /** The ranges from which the length of a fault is chosen. */
@@ -59,8 +63,31 @@ class Choices {
 }
 
 /** The same seed always gives the same plan. `stretch` multiplies the length of each fault. */
-export function planFor(seed: number, stretch = 1): ComparisonPlan {
+export function planFor(seed: number, deployment: DeploymentName, stretch = 1): ComparisonPlan {
   const choose = new Choices(seed);
+  const plan = deployment === "tunnels" ? tunnelPlan(choose) : routerPlan(choose, deployment);
+  const faults = plan.faults.map((fault) => ({ ...fault, seconds: fault.seconds * stretch }));
+  return { ...plan, seed, deployment, faults };
+}
+
+/**
+ * The plan for the replay with this number, counted from 1. Each fault begins up to a second earlier or
+ * later, and an outage lasts up to a second longer, so that it meets the servers' timers in another phase. A
+ * pause keeps its length, which decides whether a connection survives it.
+ */
+export function withShiftedFaults(plan: ComparisonPlan, replay: number): ComparisonPlan {
+  const choose = new Choices(plan.seed ^ (replay << 24));
+  const faults = plan.faults.map((fault) => ({
+    ...fault,
+    afterSeconds: (10 * fault.afterSeconds + choose.one([-1, 1]) * choose.between(3, 10)) / 10,
+    seconds: (10 * fault.seconds + (isPause(fault.kind) ? 0 : choose.between(2, 8))) / 10,
+  }));
+  return { ...plan, faults };
+}
+
+type DrawnPlan = Omit<ComparisonPlan, "seed" | "deployment">;
+
+function tunnelPlan(choose: Choices): DrawnPlan {
   const names = ["east", "west", "north"].slice(0, choose.one([2, 2, 3]));
   // Most traffic goes to west, and only a region of three has a second server to which it can fail over.
   const sizeOf = (name: string): number => choose.one(name === "west" ? [1, 2, 3, 3, 3] : [1, 1, 1, 2, 3]);
@@ -71,35 +98,147 @@ export function planFor(seed: number, stretch = 1): ComparisonPlan {
         .slice(1)
         .filter(() => choose.percent(50))
     : [];
-  const linkBytesPerSecond = choose.one([2, 4, 6, 10]) * BYTES_PER_MEGABIT;
+  const linkBytesPerSecond = choose.one(LINK_MEGABITS) * BYTES_PER_MEGABIT;
   const seconds = choose.between(18, 26);
-
-  const hasFlood = choose.percent(25);
-  const liveShare = choose.one(hasFlood ? [0.1, 0.2, 0.4] : [0.1, 0.2, 0.4, 0.4, 0.6, 0.75]);
-  const live = liveApplications(choose, names, liveShare * linkBytesPerSecond);
-  const spareBytes = (1 - liveShare) * linkBytesPerSecond * seconds;
-  const applications = [
-    ...live,
-    ...(hasFlood ? [flood(choose, linkBytesPerSecond)] : []),
-    ...(choose.percent(hasFlood ? 20 : 45) ? catchingUp(choose, spareBytes) : []),
-  ].map((application, index) => ({ ...application, name: `app${index + 1}` }));
-
+  const applications = named(mixedTraffic(choose, names, linkBytesPerSecond, seconds));
   return {
-    seed,
     regions,
     withoutTunnel,
     hasTls: choose.percent(80),
     hasShortPings: choose.percent(20),
-    maxBacklog: choose.percent(hasFlood ? 50 : 10) ? choose.one(["2MB", "8MB"]) : null,
+    maxBacklog: smallBacklogFor(choose, applications),
     linkBytesPerSecond,
-    roundTripMillis: choose.one([20, 40, 80, 150]),
+    roundTripMillis: choose.one(ROUND_TRIP_MILLIS),
     applications,
-    faults: faultsFor(choose, applications.slice(0, live.length), stretch),
+    faults: faultsFor(choose, applications),
     seconds,
   };
 }
 
+/** A plan has one theme. "mixed" has the same kinds of traffic and faults as a plan for tunnels. */
+function routerPlan(choose: Choices, deployment: DeploymentName): DrawnPlan {
+  const isBox = deployment === "box";
+  const others = isBox ? (["heavy flood"] as const) : (["sidecar faults", "short pauses"] as const);
+  const theme = choose.one(["mixed", "mixed", "mixed", "heavy flood", ...others]);
+  const regionCount = isBox || theme === "heavy flood" ? 3 : choose.one([2, 2, 3]);
+  const names = ["east", "west", "north"].slice(0, regionCount);
+  const linkBytesPerSecond = choose.one(LINK_MEGABITS) * BYTES_PER_MEGABIT;
+  const seconds = choose.between(18, 26);
+  const basic =
+    theme === "mixed"
+      ? mixedTraffic(choose, names, linkBytesPerSecond, seconds)
+      : liveApplications(choose, names, choose.one([0.1, 0.2, 0.4]) * linkBytesPerSecond);
+  const heavy = theme === "heavy flood" ? heavyFlood(choose, basic, isBox) : null;
+  const traffic = heavy?.applications ?? basic;
+  const applications = named(isBox ? aroundBox(choose, traffic) : traffic);
+
+  const used = new Set(["east", "west", ...applications.flatMap(({ from, to }) => [from, ...to])]);
+  const sizeOf = (name: string): number => {
+    if (isBox) return name === "west" ? choose.one([2, 3, 3]) : 1;
+    if (name !== "east" && name !== "west") return 1;
+    return theme === "short pauses" ? 3 : choose.one([1, 3, 3]);
+  };
+  const regions = Object.fromEntries([...used].map((name) => [name, sizeOf(name)]));
+  const drawFaults = {
+    mixed: () => faultsFor(choose, applications),
+    "heavy flood": () => [],
+    "sidecar faults": () => sidecarFaults(choose, applications, deployment),
+    "short pauses": () => shortPauses(choose),
+  }[theme];
+  return {
+    regions,
+    withoutTunnel: [],
+    hasTls: !isBox || choose.percent(80),
+    hasShortPings: false,
+    maxBacklog: heavy === null ? smallBacklogFor(choose, applications) : heavy.maxBacklog,
+    linkBytesPerSecond,
+    roundTripMillis: choose.one(ROUND_TRIP_MILLIS),
+    applications,
+    faults: drawFaults().map((fault) => aimedAtRouter(choose, fault, deployment, regions)),
+    seconds: heavy?.seconds ?? seconds,
+  };
+}
+
 type Unnamed = Omit<PlannedApplication, "name">;
+
+function named(applications: readonly Unnamed[]): PlannedApplication[] {
+  return applications.map((application, index) => ({ ...application, name: nameAt(index) }));
+}
+
+function nameAt(index: number): string {
+  return `app${index + 1}`;
+}
+
+/** Steady traffic, and perhaps a flood or readers that catch up. The link can carry it all within the run. */
+function mixedTraffic(
+  choose: Choices,
+  regions: readonly string[],
+  linkBytesPerSecond: number,
+  seconds: number,
+): Unnamed[] {
+  const hasFlood = choose.percent(25);
+  const liveShare = choose.one(hasFlood ? [0.1, 0.2, 0.4] : [0.1, 0.2, 0.4, 0.4, 0.6, 0.75]);
+  const spareBytes = (1 - liveShare) * linkBytesPerSecond * seconds;
+  return [
+    ...liveApplications(choose, regions, liveShare * linkBytesPerSecond),
+    ...(hasFlood ? [flood(choose, linkBytesPerSecond)] : []),
+    ...(choose.percent(hasFlood ? 20 : 45) ? catchingUp(choose, spareBytes) : []),
+  ];
+}
+
+function smallBacklogFor(choose: Choices, applications: readonly Unnamed[]): string | null {
+  return choose.percent(applications.some(({ flood }) => flood) ? 50 : 10)
+    ? choose.one(["2MB", "8MB"])
+    : null;
+}
+
+/** A flood of west, either well above `max_pending` (64 MB) or well past a small `max_backlog`. Its account
+ *  also sends to a healthy region, which may subscribe to the flood itself. */
+function heavyFlood(choose: Choices, steady: readonly Unnamed[], isBox: boolean) {
+  const [maxBacklog, bytesPerSecond] = choose.one([
+    [null, 6e6],
+    [null, 6e6],
+    ["8MB", 3e6],
+    ["16MB", 3e6],
+  ]);
+  const [payloadBytes, hasFanOut] = [choose.one([16_000, 64_000]), choose.percent(40)];
+  const flood = { afterSeconds: choose.between(1, 4), seconds: choose.between(18, 22) };
+  // An edge server has one connection for all of an account's publishers, as a sidecar's cluster does.
+  const from = isBox && !hasFanOut ? choose.one(["east", "south"]) : "east";
+  const common = { kind: "publisher", account: "SHOP", from, isCompressible: false } as const;
+  const flooding = { ...common, perSecond: Math.ceil(bytesPerSecond / payloadBytes), payloadBytes, flood };
+  const light = { ...common, to: ["north"], perSecond: 10, payloadBytes: 200 };
+  const others = [
+    // The flooding account's other messages to west would still be behind the backlog when the run ends.
+    ...steady.map((each) => ([each.from, ...each.to].includes("west") ? { ...each, account: "PAY" } : each)),
+    light,
+    { ...light, kind: "requests" as const },
+  ];
+  const applications: Unnamed[] = [
+    // A fourth region with sidecars would take too much CPU time.
+    ...(hasFanOut && !isBox ? others.map((each) => moved(each, { north: "south" })) : others),
+    { ...flooding, to: ["west"], leavesBacklog: true },
+    ...(hasFanOut ? [{ ...flooding, to: ["south"], subscribesTo: nameAt(others.length) }] : []),
+  ];
+  return { applications, maxBacklog, seconds: flood.afterSeconds + flood.seconds + 3 };
+}
+
+/** The main destination becomes either the cluster or the remote edge. The box has no JetStream, so its
+ *  streams move to the edge server beside it. */
+function aroundBox(choose: Choices, applications: readonly Unnamed[]): Unnamed[] {
+  const swapped = choose.percent(50) ? { west: "north", north: "west" } : {};
+  return applications.map((each) => {
+    const storesAtSource = isReader(each) && each.from === "east";
+    const storesAtTarget =
+      (each.kind === "mirror" || each.kind === "stream publisher") && each.to[0] === "east";
+    return moved(each, { ...swapped, ...((storesAtSource || storesAtTarget) && { east: "south" }) });
+  });
+}
+
+function moved(application: Unnamed, regions: Readonly<Record<string, string | undefined>>): Unnamed {
+  const { from, to } = application;
+  return { ...application, from: regions[from] ?? from, to: to.map((region) => regions[region] ?? region) };
+}
 
 /** Applications with steady rates, which together send about `bytesPerSecond`. Most send from east to west,
  *  so that they compete with each other, with a flood, and with the readers that catch up. */
@@ -164,10 +303,14 @@ function acksFor(choose: Choices, kind: ApplicationKind, waits: readonly number[
   return { acks: { waitSeconds, maxDeliver, maxPending: choose.one([200, 1_000]) } };
 }
 
-function faultsFor(choose: Choices, live: readonly PlannedApplication[], stretch: number): PlannedFault[] {
+/** The steady applications, except for queue groups in two regions, which may not notice that one fails. */
+function victimsAmong(applications: readonly PlannedApplication[]): PlannedApplication[] {
+  return applications.filter(({ to, flood, backlog }) => to.length === 1 && !flood && backlog === undefined);
+}
+
+function faultsFor(choose: Choices, applications: readonly PlannedApplication[]): PlannedFault[] {
   const count = choose.one([0, 0, 1, 1, 1, 1, 2, 2, 3]);
-  // A queue group with members in two regions may not notice that one of them fails.
-  const victims = live.filter(({ to }) => to.length === 1);
+  const victims = victimsAmong(applications);
   return times(count, () => {
     const kind = choose.one([
       ...NETWORK_FAULTS,
@@ -190,7 +333,49 @@ function faultsFor(choose: Choices, live: readonly PlannedApplication[], stretch
     const longest = Math.floor(FAULT_SECONDS_MAX / count);
     // Most pauses end before the write deadline of 10 s, after which gateways lose messages too.
     const [min, max] = isPause(kind) ? choose.one(PAUSE_SECONDS) : choose.one(FAULT_SECONDS);
-    const seconds = Math.min(longest, choose.between(min, max)) * stretch;
+    const seconds = Math.min(longest, choose.between(min, max));
     return { kind, victim: victim.name, region, target, afterSeconds: choose.between(3, 6), seconds };
   });
+}
+
+/** Replaces the target "gateway end" by the server that has the same role with a box or with sidecars. */
+function aimedAtRouter(
+  choose: Choices,
+  fault: PlannedFault,
+  deployment: DeploymentName,
+  regions: ComparisonPlan["regions"],
+): PlannedFault {
+  if (fault.target !== "gateway end") return fault;
+  if (regions[fault.region] === 1) return { ...fault, target: "first server" };
+  if (deployment === "box") return fault;
+  return {
+    ...fault,
+    target: deployment === "pairs" && choose.percent(15) ? "standby's server" : "sidecar's server",
+  };
+}
+
+function sidecarFaults(
+  choose: Choices,
+  applications: readonly PlannedApplication[],
+  deployment: DeploymentName,
+): PlannedFault[] {
+  const kinds = ["kill", "pause", "restart"] as const;
+  return times(choose.between(1, 3), () => {
+    const kind = choose.one(deployment === "pairs" ? [...kinds, "yield", "yield"] : kinds);
+    const { name: victim, from, to } = choose.one(victimsAmong(applications));
+    const [region, afterSeconds] = [choose.one([from, to[0]!]), choose.between(3, 6)];
+    return { kind, victim, region, target: "sidecar", afterSeconds, seconds: choose.between(2, 8) };
+  });
+}
+
+/** Pauses that every connection should survive. The first application always sends from east to west. */
+function shortPauses(choose: Choices): PlannedFault[] {
+  return times(choose.between(1, 3), () => ({
+    kind: "pause",
+    victim: nameAt(0),
+    region: choose.one(["east", "west"]),
+    target: "gateway end",
+    afterSeconds: choose.between(3, 6),
+    seconds: choose.between(2, 8),
+  }));
 }

@@ -1,11 +1,13 @@
-// Runs one plan with plain gateways and with tunnels. Both systems run at the same time and in step, so that
+// Runs one plan with Isthmus and with its control. Both systems run at the same time and in step, so that
 // they send the same messages, have faults of the same length, and share the noise of the machine.
 
 import { MachineDelay } from "../../machine-delay.ts";
+import type { Fate } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
 import { MARKERS, RunningApplication } from "./application.ts";
+import { STEP_MILLIS, settleAll } from "./deployments/deployment.ts";
 import { type ComparisonPlan, describeFault, type PlannedApplication } from "./plan.ts";
-import { ComparedSystem, STEP_MILLIS, settleAll } from "./system.ts";
+import { ComparedSystem } from "./system.ts";
 import type { Observations, Period } from "./verdict.ts";
 
 const TICK_MILLIS = 50;
@@ -17,35 +19,42 @@ const LINGER_MILLIS = 500;
  *  counts as lost. A mirror whose request for a consumer was lost waits for 40 s before it asks again. */
 const GIVE_UP_MILLIS = 60_000;
 
-/** Throws if a system cannot be set up, or if one of its processes ends by itself. In any case, `log` gets
- *  the timeline of the run and the logs of all processes. */
+export interface RunOptions {
+  /** The command that runs Isthmus. With null, both systems are controls. */
+  readonly command: readonly string[] | null;
+  /** Gets the timeline of the run and the logs of all processes, also if the run fails. */
+  readonly log: (text: string) => void;
+  /** Called at the end, while the servers still run. */
+  readonly inspect?: (control: ComparedSystem, isthmus: ComparedSystem) => Promise<void>;
+}
+
+/** Throws if a system cannot be set up, or if one of its processes ends by itself. */
 export async function runPlan(
   plan: ComparisonPlan,
-  tunnelCommand: readonly string[],
-  log: (text: string) => void,
+  { command, log, inspect }: RunOptions,
 ): Promise<Observations> {
   const note = (text: string): void => log(`${new Date().toISOString()} ${text}`);
   await using stack = new AsyncDisposableStack();
-  const gateways = stack.use(await ComparedSystem.open(plan, null));
-  const tunnels = stack.use(await ComparedSystem.open(plan, tunnelCommand));
-  const systems = [gateways, tunnels];
+  const control = stack.use(await ComparedSystem.open("the control", plan, null));
+  const isthmus = stack.use(await ComparedSystem.open("the tested system", plan, command));
+  const systems = [control, isthmus];
   const inBoth = <T>(step: (system: ComparedSystem) => Promise<T>) => settleAll(systems.map(step));
   stack.defer(() => log(systems.map(({ name, logs }) => `\n=== ${name}\n${logs}`).join("")));
 
   note("starting the servers");
   await inBoth((system) => system.start());
-  await gateways.connectLike(tunnels);
+  await control.deployment.connectLike?.(isthmus.deployment);
   note("waiting for JetStream");
-  await inBoth((system) => system.electMetaLeader());
+  await inBoth((system) => system.electMetaLeaders());
   await inBoth((system) => system.verify());
 
   note("preparing the applications");
-  const [withGateways, withTunnels] = await inBoth((system) =>
+  const [inControl, withIsthmus] = await inBoth((system) =>
     settleAll(
       plan.applications.map(async (each) => stack.use(await RunningApplication.prepare(each, system))),
     ),
   );
-  const all = [...withGateways!, ...withTunnels!];
+  const all = [...inControl!, ...withIsthmus!];
   const live = all.filter(({ plan }) => plan.backlog === undefined);
   await settleAll(live.map((application) => application.receive()));
   const silent = await stragglers(live, (application) => application.hasPassed(MARKERS.start), STEP_MILLIS);
@@ -72,13 +81,15 @@ export async function runPlan(
   note(`not settled: ${unsettled.join(", ") || "none"}`);
   await Bun.sleep(LINGER_MILLIS);
   const endedAt = performance.now();
+  for (const application of all) log(describeWorstMoments(application));
   const messagesOf = (applications: readonly RunningApplication[]) =>
     applications.map(({ messages }) =>
       // A backlog was stored during the setup, but is due only from the start.
       messages.map((message) => ({ ...message, sentAt: Math.max(message.sentAt, startedAt) })),
     );
-  const observed = { gateways: messagesOf(withGateways!), tunnels: messagesOf(withTunnels!) };
+  const observed = { control: messagesOf(inControl!), isthmus: messagesOf(withIsthmus!) };
   await inBoth((system) => system.verify());
+  await inspect?.(control, isthmus);
   return { ...observed, faults, endedAt, machineDelayMillis: machine.millis };
 }
 
@@ -90,8 +101,10 @@ async function injectFaults(
   const periods: Period[] = [];
   for (const fault of plan.faults) {
     await Bun.sleep(fault.afterSeconds * 1_000);
-    const targets = await settleAll(systems.map((system) => system.targetsOf(fault)));
-    const names = systems.map(({ name }, at) => `${targets[at]!.map((server) => server.name)} with ${name}`);
+    const targets = await settleAll(systems.map((system) => system.deployment.targetsOf(fault)));
+    const names = systems.map(
+      ({ name }, at) => `${targets[at]!.map((server) => server.name).join() || "nothing"} in ${name}`,
+    );
     note(`${describeFault(fault, plan)}: ${names.join("; ")}`);
     const from = performance.now();
     const repairs = await settleAll(systems.map((system, at) => system.inject(fault, targets[at]!)));
@@ -101,6 +114,20 @@ async function injectFaults(
     note("repaired");
   }
   return periods;
+}
+
+/** When an application's losses began and ended, and when its slowest message was sent. */
+function describeWorstMoments({ label, messages }: RunningApplication): string {
+  const timeOf = ({ sentAt }: Fate): string => new Date(performance.timeOrigin + sentAt).toISOString();
+  const delayOf = ({ sentAt, arrivedAt }: Fate): number => arrivedAt - sentAt;
+  const lost = messages.filter(({ copies }) => copies === 0);
+  const [slowest] = messages.filter(({ copies }) => copies > 0).sort((a, b) => delayOf(b) - delayOf(a));
+  const moments = [
+    slowest &&
+      `the slowest message was sent at ${timeOf(slowest)} and took ${Math.round(delayOf(slowest))} ms`,
+    lost.length > 0 && `the lost ones were sent from ${timeOf(lost[0]!)} to ${timeOf(lost.at(-1)!)}`,
+  ];
+  return `${label}: ${moments.filter(Boolean).join("; ")}`;
 }
 
 /** A late timer sends all messages that have become due, so the rates hold on a busy machine. */

@@ -1,223 +1,181 @@
-// One of the two systems of a comparison: a super-cluster in its own packet network, with or without tunnels.
-//
-// nats-server picks the remote server of a gateway connection at random. So that a fault hits both systems
-// alike, the clients and streams of a region are at its first server, which other regions dial only if it is
-// the only one.
+// One of the two systems of a comparison: a deployment in its own packet network, with or without Isthmus.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import { isTestedNats } from "../../../../src/lib/version.ts";
 import { freeze, type Repair } from "../../faults/faults.ts";
 import { blackHole, narrow, resetAll } from "../../faults/packet-faults.ts";
 import type { Member } from "../../member.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
-import { inbound, outbound } from "../../monitoring/gatewayz.ts";
-import { findNatsServer } from "../../tools/nats-server.ts";
-import type { HostTunnel } from "../../topology/host-tunnel.ts";
-import { SuperCluster } from "../../topology/super-cluster.ts";
 import { until } from "../../wait.ts";
-import { Wan } from "../../wan/wan.ts";
-import { type ComparisonPlan, type PlannedFault, TENANTS, victimOf } from "./plan.ts";
+import { type Site, Wan } from "../../wan/wan.ts";
+import { BoxDeployment } from "./deployments/box.ts";
+import { type Deployment, type Setting, STEP_MILLIS, settleAll } from "./deployments/deployment.ts";
+import { SidecarDeployment } from "./deployments/sidecars.ts";
+import { TunnelDeployment } from "./deployments/tunnels.ts";
+import {
+  type ComparisonPlan,
+  type DeploymentName,
+  hasSlowUplink,
+  type PlannedFault,
+  siteOf,
+} from "./plan.ts";
 
-/** The limit for one step of the setup, or for a recovery that the next step depends on. */
-export const STEP_MILLIS = 60_000;
 const ROUTER_BUFFER_MILLIS = 100;
-const META_LEADER = "east-1";
+
+const DEPLOYMENT_CLASSES: Record<DeploymentName, new (setting: Setting) => Deployment> = {
+  tunnels: TunnelDeployment,
+  box: BoxDeployment,
+  sidecars: SidecarDeployment,
+  pairs: SidecarDeployment,
+};
 
 export class ComparedSystem {
-  readonly cluster: SuperCluster;
+  readonly deployment: Deployment;
   /** The logs of the processes that faults have ended. */
   readonly #earlierLogs: string[] = [];
 
-  /** Starts only the network. Without a `tunnelCommand`, the system has plain gateways. */
-  static async open(plan: ComparisonPlan, tunnelCommand: readonly string[] | null): Promise<ComparedSystem> {
-    const wan = await Wan.open(plan.roundTripMillis, ...Object.keys(plan.regions));
-    return new ComparedSystem(plan, wan, tunnelCommand);
+  /** Starts only the network. `isthmus` is the command that runs Isthmus, or null for a system without it. */
+  static async open(name: string, plan: ComparisonPlan, isthmus: readonly string[] | null) {
+    const wan = await Wan.open(plan.roundTripMillis, ...new Set(Object.keys(plan.regions).map(siteOf)));
+    try {
+      return new ComparedSystem(name, plan, wan, isthmus);
+    } catch (error) {
+      await wan.close();
+      throw error;
+    }
   }
 
   private constructor(
+    readonly name: string,
     private readonly plan: ComparisonPlan,
     private readonly wan: Wan,
-    private readonly tunnelCommand: readonly string[] | null,
+    isthmus: readonly string[] | null,
   ) {
-    this.cluster = new SuperCluster({
-      regions: Object.keys(plan.regions),
-      servers: (region) => plan.regions[region]!,
-      hidesFirst: true,
-      ...(tunnelCommand === null ? { tunnels: 0 } : { tunnels: "beside", tunnelCommand }),
-      tunnelTop: plan.maxBacklog === null ? {} : { max_backlog: plan.maxBacklog },
-      // By default, a nats-server that is newer than the tested ones would not get the fair queue.
-      gateway: isTestedNats(findNatsServer("2.15")?.version ?? "") ? {} : { link: { fair_queue: true } },
-      isSecure: plan.hasTls,
-      jetstream: true,
-      accounts: TENANTS,
-      sites: wan.sites,
-      top: (region, index) => ({
-        server_tags: [`${region}-${index + 1}`],
-        lame_duck_grace_period: "1s",
-        lame_duck_duration: "30s",
-        ...(plan.hasShortPings ? { ping_interval: "1s", ping_max: 2 } : {}),
-      }),
-    });
-  }
-
-  get name(): "gateways" | "tunnels" {
-    return this.tunnelCommand === null ? "gateways" : "tunnels";
+    const sites = Object.fromEntries(this.#regions.map((region) => [region, this.#siteOf(region)]));
+    this.deployment = new DEPLOYMENT_CLASSES[plan.deployment]({ plan, sites, isthmus });
   }
 
   /** Starts the servers and waits until all regions are connected. */
   async start(): Promise<void> {
-    const { cluster, plan } = this;
-    for (const [region, site] of Object.entries(this.wan.sites)) {
-      narrow(site, plan.linkBytesPerSecond, ROUTER_BUFFER_MILLIS);
-      await site.forward(cluster.servers(region).flatMap(({ ports }) => [ports.client, ports.monitor]));
+    const { deployment, plan } = this;
+    for (const region of this.#regions) {
+      const site = this.#siteOf(region);
+      if (hasSlowUplink(region, plan)) narrow(site, plan.linkBytesPerSecond, ROUTER_BUFFER_MILLIS);
+      await site.forward(deployment.processes(region).flatMap(({ ports }) => [ports.client, ports.monitor]));
     }
-    await settleAll(cluster.servers().map((server) => this.#hostOf(server)?.enable() ?? server.start()));
-    await cluster.linked(STEP_MILLIS);
+    await deployment.start();
+    await deployment.linked();
   }
 
-  /** Restarts first servers until their connections end at the same servers as in the other system. This
-   *  matters where two regions dial a third, because one fault may then hit one connection or both. */
-  async connectLike(other: ComparedSystem): Promise<void> {
-    const { regions } = this.cluster;
-    if (regions.length < 3) return;
-    const endsIn = async (system: ComparedSystem, from: string): Promise<string> => {
-      const ends = regions.filter((to) => to !== from).map((to) => system.#gatewayEnd(from, to));
-      return (await Promise.all(ends)).map(({ name }) => name).join();
-    };
-    for (const from of regions)
-      while ((await endsIn(this, from)) !== (await endsIn(other, from))) await this.first(from).restart();
-    await this.cluster.linked(STEP_MILLIS);
-  }
-
-  /** Waits for JetStream, and moves its meta leader to the same server in both systems. */
-  async electMetaLeader(): Promise<void> {
-    type Jsz = { meta_cluster?: { leader?: string; replicas?: { current: boolean }[] } };
-    const admin = await this.client("east", "SYS");
-    const isElected = async (): Promise<boolean> => {
-      const { leader, replicas = [] } = (await monitor<Jsz>(this.first("east"), "jsz")).meta_cluster ?? {};
-      if (leader && leader !== META_LEADER) {
-        const placement = { preferred: META_LEADER };
-        await admin.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement }));
-        await Bun.sleep(4 * this.plan.roundTripMillis + 200);
-      }
-      const followers = replicas.filter(({ current }) => current).length;
-      return leader === META_LEADER && followers === this.cluster.servers().length - 1;
-    };
-    await until(`${META_LEADER} is the meta leader`, isElected, STEP_MILLIS);
+  /** Waits for JetStream, and moves each meta leader to the same server in both systems. */
+  async electMetaLeaders(): Promise<void> {
+    await settleAll(this.deployment.metaGroups.map((group) => this.#electFirstOf(group)));
   }
 
   first(region: string): Member {
-    return this.cluster.servers(region)[0]!;
+    return this.deployment.servers(region)[0]!;
   }
 
   client(region: string, account: string): Promise<NatsConnection> {
-    return this.cluster.client(region, { account, more: { reconnectTimeWait: 250 } });
+    return this.deployment.world.client(this.first(region).name, {
+      account,
+      more: { reconnectTimeWait: 250 },
+    });
   }
 
-  /** Throws if a process has ended, or if the servers that dial through a tunnel are not the planned ones. */
+  get processes(): Member[] {
+    return this.#regions.flatMap((region) => this.deployment.processes(region));
+  }
+
+  /** Throws if a process has ended, or if the regions are not connected as planned. */
   async verify(): Promise<void> {
-    for (const region of this.cluster.regions) {
-      const other = this.cluster.regions.find((each) => each !== region)!;
-      for (const server of this.cluster.servers(region)) {
-        const ended = this.#processesOf(server).find(({ running }) => !running);
-        if (ended !== undefined) throw new Error(`${ended.name} has ended by itself`);
-        const { ip } = await until(`${server.name} is connected`, () => outbound(server, other), STEP_MILLIS);
-        if (ip.startsWith("127.") !== (this.#hostOf(server) !== undefined))
-          throw new Error(`with ${this.name}, ${server.name} reaches ${other} at ${ip}`);
-      }
-    }
+    const ended = this.processes.find(({ running }) => !running);
+    if (ended !== undefined) throw new Error(`${ended.name} has ended by itself in ${this.name}`);
+    await this.deployment.linked();
   }
 
-  /** The servers that have the role at which the fault aims. Waits if a gateway is still reconnecting. */
-  async targetsOf(fault: PlannedFault): Promise<Member[]> {
-    const gatewayEnd = await this.#gatewayEnd(
-      victimOf(fault, this.plan).from,
-      victimOf(fault, this.plan).to[0]!,
-    );
-    if (fault.target === "region") return this.cluster.servers(fault.region);
-    return [fault.target === "gateway end" ? gatewayEnd : this.first(fault.region)];
-  }
-
-  /** Begins a fault and returns its repair. The faults of a host also hit its tunnel, if it has one. */
-  async inject({ kind, region }: PlannedFault, servers: readonly Member[]): Promise<Repair> {
-    const hosts = servers.flatMap((server) => this.#processesOf(server));
-    const pause = (members: readonly Member[]): Repair => {
-      const repairs = members.map(freeze);
-      return () => repairs.map((resume) => resume());
-    };
+  /** Begins a fault of a region's network or of these processes, and returns its repair. */
+  async inject({ kind, region }: PlannedFault, targets: readonly Member[]): Promise<Repair> {
     switch (kind) {
       case "reset":
-        return resetAll(this.wan.sites[region]!);
+        return resetAll(this.#siteOf(region));
       case "silence":
-        return blackHole(this.wan.sites[region]!);
+        return blackHole(this.#siteOf(region));
       case "pause":
-        return pause(servers);
-      case "pause host":
-        return pause(hosts);
+      case "pause host": {
+        const repairs = targets.map(freeze);
+        return () => repairs.map((resume) => resume());
+      }
       case "kill":
-        return this.#end(servers, (server) => server.kill());
       case "kill host":
-        return this.#end(hosts, (member) => member.kill());
+        return this.#end(targets, (member) => member.kill());
       case "restart":
-        return this.#end(servers, (server) => server.stop());
+        return this.#end(targets, (member) => member.stop());
       case "lame duck":
-        return this.#end(servers, (server) => {
+        return this.#end(targets, (server) => {
           server.process.signal("SIGUSR2");
           return until(`${server.name} has left lame duck mode`, () => !server.running, STEP_MILLIS);
         });
+      case "yield":
+        await settleAll(targets.map(requestYield));
+        return () => {};
     }
   }
 
   get logs(): string {
-    return [...this.#earlierLogs, ...this.cluster.world.members().map(logOf)].join("\n");
+    return [...this.#earlierLogs, ...this.processes.map(logOf)].join("\n");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.cluster.world.members().map((member) => member.kill()));
-    await this.cluster[Symbol.asyncDispose]();
+    await Promise.all(this.processes.map((member) => member.kill()));
+    await this.deployment.world.close();
     await this.wan.close();
   }
 
-  /** Ends these processes. The repair starts the tunnels first, because their servers need them. */
+  get #regions(): string[] {
+    return Object.keys(this.plan.regions);
+  }
+
+  #siteOf(region: string): Site {
+    return this.wan.sites[siteOf(region)]!;
+  }
+
+  async #electFirstOf(group: readonly Member[]): Promise<void> {
+    type Jsz = { meta_cluster?: { leader?: string; replicas?: { current: boolean }[] } };
+    const first = group[0]!;
+    const admin = await this.deployment.world.client(first.name, { account: "SYS" });
+    const isElected = async (): Promise<boolean> => {
+      const { leader, replicas = [] } = (await monitor<Jsz>(first, "jsz")).meta_cluster ?? {};
+      if (leader && leader !== first.name) {
+        await admin.request(
+          "$JS.API.META.LEADER.STEPDOWN",
+          JSON.stringify({ placement: { preferred: first.name } }),
+        );
+        await Bun.sleep(4 * this.plan.roundTripMillis + 200);
+      }
+      return leader === first.name && replicas.filter(({ current }) => current).length === group.length - 1;
+    };
+    await until(`${first.name} is the meta leader in ${this.name}`, isElected, STEP_MILLIS);
+  }
+
+  /** Ends these processes. The repair starts Isthmus first, because a server needs its tunnel. */
   async #end(members: readonly Member[], end: (member: Member) => Promise<unknown>): Promise<Repair> {
     await settleAll(members.map(end));
     this.#earlierLogs.push(...members.map(logOf));
     return async () => {
-      await settleAll(members.filter(({ kind }) => kind === "isthmus").map((tunnel) => tunnel.start()));
+      await settleAll(members.filter(({ kind }) => kind === "isthmus").map((member) => member.start()));
       await settleAll(members.filter(({ kind }) => kind !== "isthmus").map((server) => server.start()));
     };
   }
-
-  /** The server in region `to` at which the connection from the first server of `from` ends. Only the inbound
-   *  side can tell, because a tunnel fails over without the dialing server's knowledge. */
-  #gatewayEnd(from: string, to: string): Promise<Member> {
-    const find = async (): Promise<Member | undefined> => {
-      const { server_id: id } = await monitor<{ server_id: string }>(this.first(from), "varz");
-      const ends: { server: Member; start: number }[] = [];
-      for (const server of this.cluster.servers(to))
-        for (const { name, start } of await inbound(server, from))
-          if (name === id) ends.push({ server, start: Date.parse(start) });
-      // A server may not have noticed yet that an earlier connection is dead.
-      return ends.sort((a, b) => b.start - a.start)[0]?.server;
-    };
-    return until(`${from}-1 is connected to ${to} with ${this.name}`, find, STEP_MILLIS);
-  }
-
-  #hostOf(server: Member): HostTunnel | undefined {
-    if (this.tunnelCommand === null || this.plan.withoutTunnel.includes(server.name)) return undefined;
-    return this.cluster.hosts().find((host) => host.server === server);
-  }
-
-  #processesOf(server: Member): Member[] {
-    const host = this.#hostOf(server);
-    return host === undefined ? [server] : [server, host.tunnel];
-  }
 }
 
-/** Like `Promise.all`, but rejects only after all have settled, so that nothing starts during the cleanup. */
-export async function settleAll<T>(promises: readonly Promise<T>[]): Promise<T[]> {
-  await Promise.allSettled(promises);
-  return Promise.all(promises);
+/** Does what `isthmus yield` does. Like an operator, it tries again if the sidecar refuses. */
+function requestYield({ name, config }: Member): Promise<boolean> {
+  const hasYielded = async (): Promise<boolean> => {
+    const answer = await fetch("http://isthmus/-/yield", { method: "POST", unix: config["admin"] as string });
+    if (!answer.ok) throw new Error(await answer.text());
+    return true;
+  };
+  return until(`${name} yields`, hasYielded, STEP_MILLIS);
 }
 
 function logOf({ name, log }: Member): string {

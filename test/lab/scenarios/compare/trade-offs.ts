@@ -1,10 +1,14 @@
-// The cases in which an application is deliberately worse off with tunnels. They are described under the same
-// names in docs/explanation/tunnel-differences.md, and a test keeps the two lists equal.
+// The cases in which an application is deliberately worse off with Isthmus. They are described under the same
+// names in docs/explanation/tunnel-differences.md and docs/how-to/sidecars.md, and a test keeps the lists
+// equal.
 
 import { sum } from "../../traffic/delivery.ts";
 import {
   bulkBytesOf,
   type ComparisonPlan,
+  DEPLOYMENTS,
+  type DeploymentName,
+  hasSidecarFaults,
   isNetworkFault,
   isPause,
   isReader,
@@ -23,6 +27,7 @@ import {
 
 interface TradeOff {
   readonly name: string;
+  readonly deployments: readonly DeploymentName[];
   /** The periods in which the trade-off can cause this difference for the messages that are sent. */
   periods(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[];
 }
@@ -38,11 +43,15 @@ const PINGS_SECONDS_MIN = 30;
 /** With the short ping settings of a plan, it does so after at most this time. */
 const SHORT_PINGS_SECONDS = 3;
 
+/** A sidecar waits this long for a nats-server whose connection is open but silent. */
+const SILENT_SERVER_SECONDS = 10;
+
 const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
 export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
+    deployments: DEPLOYMENTS,
     periods(difference, plan, observed) {
       const { application, measure } = difference;
       const flood = plan.applications[floodIndexOf(plan)];
@@ -53,25 +62,28 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Pausing at a small limit",
+    deployments: ["tunnels"],
     periods(difference, plan, observed) {
       const index = floodIndexOf(plan);
       const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
       const isSmall =
         plan.maxBacklog !== null && Number.parseInt(plan.maxBacklog, 10) * 2 ** 20 < deadlineBytes;
       if (index < 0 || !isSmall || !isWaiting(difference)) return [];
-      const [gateways, tunnels] = [observed.gateways[index]!, observed.tunnels[index]!];
-      const hasKeptMore = tunnels.some(({ copies }, at) => copies > 0 && gateways[at]!.copies === 0);
+      const [control, isthmus] = [observed.control[index]!, observed.isthmus[index]!];
+      const hasKeptMore = isthmus.some(({ copies }, at) => copies > 0 && control[at]!.copies === 0);
       return hasKeptMore ? behindFlood(difference, plan, observed) : [];
     },
   },
   {
     name: "Waiting out an outage",
+    // The peers of the box are nats-servers, so its links are not resumable.
+    deployments: ["tunnels", "sidecars", "pairs"],
     periods(difference, plan, observed) {
       const { application } = difference;
       if (plan.hasShortPings || !isWaiting(difference)) return [];
-      const messages = observed.tunnels[plan.applications.indexOf(application)]!;
+      const messages = observed.isthmus[plan.applications.indexOf(application)]!;
       return duringFaults(difference, plan, observed, ({ kind }, outage) => {
-        // After a long outage the tunnels give up their queue, and then nothing is left to wait behind.
+        // After a long outage Isthmus gives up its queue, and then nothing is left to wait behind.
         const hasWaited = messages.some(
           ({ sentAt, arrivedAt, copies }) => copies > 0 && sentAt < outage.to && arrivedAt >= outage.to,
         );
@@ -82,6 +94,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Order before failover",
+    deployments: ["tunnels"],
     periods(difference, plan, observed) {
       const isLoss = difference.measure === "lost" && !isReader(difference.application);
       if (plan.hasShortPings || !(isWaiting(difference) || isLoss)) return [];
@@ -96,6 +109,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "No late messages",
+    deployments: ["tunnels"],
     periods({ measure, application }, plan, observed) {
       const { acks, to } = application;
       const attempts = acks === undefined || acks.maxDeliver < 0 ? Number.POSITIVE_INFINITY : acks.maxDeliver;
@@ -109,9 +123,24 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     },
   },
   {
+    name: "Leaving a frozen server",
+    deployments: ["sidecars", "pairs"],
+    periods({ measure, application }, plan, observed) {
+      const retries = isReader(application) && (application.acks?.maxDeliver ?? -1) < 0;
+      if (measure === "lost" ? retries : measure === "duplicated" && application.acks === undefined)
+        return [];
+      return observed.faults.filter((_, at) => {
+        const { kind, target, region, seconds } = plan.faults[at]!;
+        const isLeft = isPause(kind) && target === "sidecar's server" && seconds >= SILENT_SERVER_SECONDS;
+        return isLeft && [application.from, ...application.to].includes(region);
+      });
+    },
+  },
+  {
     name: "Live traffic first",
+    deployments: DEPLOYMENTS,
     periods(difference, plan, { faults }) {
-      const { application, tunnels } = difference;
+      const { application, isthmus } = difference;
       const hasFallenBehind = isReader(application) && faults.length > 0 && bulkBytesOf(plan) > 0;
       if (application.backlog === undefined && !hasFallenBehind) return [];
       const bulkMillis = (1_000 * bulkBytesOf(plan)) / spareBytesPerSecond(plan);
@@ -121,17 +150,20 @@ export const TRADE_OFFS: readonly TradeOff[] = [
           ? draining.map(({ from, to }) => ({ from, to: to + bulkMillis }))
           : [WHOLE_RUN];
       const limitMillis = sum(draining.map(({ from, to }) => to - from)) + bulkMillis;
-      return isTime(difference) && tunnels <= limitMillis ? [WHOLE_RUN] : [];
+      return isTime(difference) && isthmus <= limitMillis ? [WHOLE_RUN] : [];
     },
   },
 ];
 
 /** The names of the trade-offs that together explain a difference; empty if they do not. */
 export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, observed: Observations): string[] {
-  const found = TRADE_OFFS.map(({ name, periods }) => ({
-    name,
-    periods: periods(difference, plan, observed),
-  }));
+  if (hasSidecarFaults(plan)) return [];
+  const found = TRADE_OFFS.filter(({ deployments }) => deployments.includes(plan.deployment)).map(
+    ({ name, periods }) => ({
+      name,
+      periods: periods(difference, plan, observed),
+    }),
+  );
   const causes = found.filter(({ periods }) => periods.length > 0);
   const periods = causes.flatMap(({ periods }) => periods).sort((one, other) => one.to - other.to);
   return isConfinedTo(periods, difference, plan, observed) ? causes.map(({ name }) => name) : [];
@@ -147,8 +179,12 @@ function behindFlood(difference: Comparison, plan: ComparisonPlan, observed: Obs
   const { from, to } = difference.application;
   const index = floodIndexOf(plan);
   const flood = plan.applications[index]!;
-  if (from !== flood.from && (isOneWay(difference) || !to.includes(flood.from))) return [];
-  const messages = observed.tunnels[index]!;
+  // Tunnels share the flooding region's uplink. Otherwise, only the flooded region's link is congested.
+  const isCongested = (source: string, destination: string): boolean =>
+    plan.deployment === "tunnels" ? source === flood.from : destination === flood.to[0];
+  if (!to.some((region) => isCongested(from, region) || (!isOneWay(difference) && isCongested(region, from))))
+    return [];
+  const messages = observed.isthmus[index]!;
   const lastAt = messages.findLast(({ copies }) => copies > 0)?.arrivedAt ?? 0;
   return [withDraining({ from: messages[0]!.sentAt, to: lastAt }, plan)];
 }
@@ -171,13 +207,13 @@ function duringFaults(
     });
 }
 
-/** The payload that a flood has sent in this period, and that only the tunnels have delivered. */
+/** The payload that a flood has sent in this period, and that only Isthmus has delivered. */
 function floodBytesIn({ from, to }: Period, plan: ComparisonPlan, observed: Observations): number {
   const index = floodIndexOf(plan);
   if (index < 0) return 0;
-  const kept = observed.tunnels[index]!.filter(
+  const kept = observed.isthmus[index]!.filter(
     ({ sentAt, copies }, at) =>
-      sentAt >= from && sentAt < to && copies > 0 && observed.gateways[index]![at]!.copies === 0,
+      sentAt >= from && sentAt < to && copies > 0 && observed.control[index]![at]!.copies === 0,
   );
   return kept.length * plan.applications[index]!.payloadBytes;
 }
@@ -215,8 +251,8 @@ function isConfinedTo(
   const outside = (messages: readonly TrackedMessage[]) => messages.filter(({ sentAt }) => !periodAt(sentAt));
   const rest = {
     ...observed,
-    gateways: observed.gateways.map(outside),
-    tunnels: observed.tunnels.map(outside),
+    control: observed.control.map(outside),
+    isthmus: observed.isthmus.map(outside),
     faults: observed.faults.map(({ from, to }) => ({ from, to: periodAt(to)?.to ?? to })),
   };
   return !compareAll(plan, rest).some(

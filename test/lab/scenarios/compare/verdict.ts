@@ -1,15 +1,17 @@
 // Measures what each application has experienced in both systems, and finds where it was worse off with
-// tunnels. All tolerances for noise are in `toleranceOf`.
+// Isthmus. All tolerances for noise are in `toleranceOf`.
 
 import { ageMillis, deliveryOf, type Fate, longest, sum } from "../../traffic/delivery.ts";
 import {
   bulkBytesOf,
   type ComparisonPlan,
   describeFault,
+  hasSidecarFaults,
   isPause,
   type PlannedApplication,
   victimOf,
 } from "./plan.ts";
+import { promisedCostOf } from "./promises.ts";
 
 export interface TrackedMessage extends Fate {
   /** "timeout": a request or a publication to a remote stream got no answer in time. "not stored": the
@@ -25,8 +27,8 @@ export interface Period {
 
 export interface Observations {
   /** The messages of each application, in the order of the plan. */
-  readonly gateways: readonly (readonly TrackedMessage[])[];
-  readonly tunnels: readonly (readonly TrackedMessage[])[];
+  readonly control: readonly (readonly TrackedMessage[])[];
+  readonly isthmus: readonly (readonly TrackedMessage[])[];
   /** When each fault of the plan began, and when it was repaired. */
   readonly faults: readonly Period[];
   readonly endedAt: number;
@@ -41,9 +43,9 @@ export type Measure = (typeof COUNTS | typeof TIMES)[number];
 export interface Comparison {
   readonly application: PlannedApplication;
   readonly measure: Measure;
-  readonly gateways: number;
-  readonly tunnels: number;
-  /** Whether the tunnels' figure exceeds the gateways' by more than the tolerance. */
+  readonly control: number;
+  readonly isthmus: number;
+  /** Whether Isthmus's figure exceeds the control's by more than the tolerance. */
   readonly isWorse: boolean;
 }
 
@@ -70,33 +72,38 @@ const RELATIVE_NOISE = { congested: 0.25, otherwise: 0.05 };
 const MEAN_NOISE_MILLIS = 300;
 const PEAK_NOISE_MILLIS = 1_000;
 
-/** By how much the tunnels' figure may exceed the gateways' before it counts as a difference. */
+/** By how much Isthmus's figure may exceed the control's before it counts as a difference. */
 function toleranceOf(
   measure: Measure,
   application: PlannedApplication,
   plan: ComparisonPlan,
-  gateways: number,
-) {
+  control: number,
+  periods: readonly Period[],
+): number {
   const { kind, acks, perSecond } = application;
   const messagesIn = (millis: number): number => (perSecond * millis) / 1_000;
   const faults = plan.faults.length;
   const breaks = plan.faults.filter(
     (fault) => !isPause(fault.kind) || plan.hasShortPings || fault.seconds >= WRITE_DEADLINE_SECONDS,
   ).length;
-  const relative = gateways * RELATIVE_NOISE[bulkBytesOf(plan) > 0 ? "congested" : "otherwise"];
+  const relative = control * RELATIVE_NOISE[bulkBytesOf(plan) > 0 ? "congested" : "otherwise"];
   // After a broken connection, a reader also waits for timers whose phase is a matter of chance.
   const retryMillis =
     (acks === undefined ? 0 : acks.waitSeconds * 1_000) +
     (kind === "pull consumer" ? 1.5 * PULL_EXPIRES_MILLIS : 0) +
     (kind === "mirror" || kind === "ordered consumer" ? ELECTION_MILLIS + NEW_CONSUMER_MILLIS : 0);
+  if (hasSidecarFaults(plan)) {
+    const noise = toleranceOf(measure, application, { ...plan, faults: [] }, control, []);
+    return noise + promisedCostOf(measure, application, plan, periods, retryMillis);
+  }
   const recoveryMillis = breaks === 0 ? 0 : REDIAL_MILLIS + retryMillis;
   switch (measure) {
     case "lost":
       // A consumer that catches up has a whole window in flight, which it may skip without a second attempt.
       if (perSecond === 0 && acks?.maxDeliver === 1)
         return relative + breaks * (kind === "pull consumer" ? PULL_WINDOW : acks.maxPending);
-      if (gateways > 0) return relative + faults * messagesIn(REDIAL_MILLIS);
-      // Gateways may have been lucky that no message was in flight when their connection broke.
+      if (control > 0) return relative + faults * messagesIn(REDIAL_MILLIS);
+      // The control may have been lucky that no message was in flight when its connection broke.
       return breaks * Math.ceil(messagesIn(plan.roundTripMillis));
     case "timeouts":
       return relative + faults * messagesIn(REDIAL_MILLIS);
@@ -119,12 +126,18 @@ function toleranceOf(
 /** One comparison for each measure of each application. */
 export function compareAll(plan: ComparisonPlan, observed: Observations): Comparison[] {
   return plan.applications.flatMap((application, index) => {
-    const gateways = figuresOf(observed.gateways[index]!, observed);
-    const tunnels = figuresOf(observed.tunnels[index]!, observed);
+    const control = figuresOf(observed.control[index]!, observed);
+    const isthmus = figuresOf(observed.isthmus[index]!, observed);
+    // A heavy flood makes the control lose most messages on its link. The few that arrive are those from
+    // before the flood, so their delay says nothing.
+    const isSwamped =
+      plan.applications.some(({ leavesBacklog }) => leavesBacklog) &&
+      control.lost > Math.max(isthmus.lost, observed.control[index]!.length / 2);
     return [...COUNTS, ...TIMES].map((measure) => {
-      const tolerance = toleranceOf(measure, application, plan, gateways[measure]);
-      const isWorse = tunnels[measure] > gateways[measure] + tolerance;
-      return { application, measure, gateways: gateways[measure], tunnels: tunnels[measure], isWorse };
+      const tolerance = toleranceOf(measure, application, plan, control[measure], observed.faults);
+      const isComparable = !isSwamped || (measure !== "mean delay" && measure !== "p99 delay");
+      const isWorse = isComparable && isthmus[measure] > control[measure] + tolerance;
+      return { application, measure, control: control[measure], isthmus: isthmus[measure], isWorse };
     });
   });
 }
@@ -155,20 +168,20 @@ function figuresOf(all: readonly TrackedMessage[], observed: Observations): Reco
 /** Every fault stops a gateway connection for at least a second, so some message waits for half of that. */
 const DISTURBED_MILLIS = 500;
 
-/** Throws if the run cannot show a difference, because with plain gateways an application received nothing
+/** Throws if the run cannot show a difference, because in the control an application received nothing
  *  or a fault had no effect. */
-export function requireEvidence(plan: ComparisonPlan, { gateways, faults }: Observations): void {
+export function requireEvidence(plan: ComparisonPlan, { control, faults }: Observations): void {
   // A short flood may fall entirely into an outage, so it only has to be sent.
   for (const [index, { name, flood }] of plan.applications.entries())
-    if (!gateways[index]!.some(({ copies }) => copies > 0 || flood !== undefined))
-      throw new Error(`${name} received nothing with plain gateways`);
+    if (!control[index]!.some(({ copies }) => copies > 0 || flood !== undefined))
+      throw new Error(`${name} received nothing in the control`);
   for (const [index, fault] of plan.faults.entries()) {
+    // The control has no equivalent of these faults.
+    if (fault.target === "sidecar" || fault.target === "standby's server") continue;
     const { from, to } = faults[index]!;
     const isDisturbed = ({ sentAt, arrivedAt }: Fate): boolean =>
       sentAt >= from && sentAt <= to && arrivedAt - sentAt > DISTURBED_MILLIS;
-    if (!gateways[plan.applications.indexOf(victimOf(fault, plan))]!.some(isDisturbed))
-      throw new Error(
-        `${fault.victim} did not notice this with plain gateways: ${describeFault(fault, plan)}`,
-      );
+    if (!control[plan.applications.indexOf(victimOf(fault, plan))]!.some(isDisturbed))
+      throw new Error(`${fault.victim} did not notice this in the control: ${describeFault(fault, plan)}`);
   }
 }

@@ -2,7 +2,14 @@
 
 import { parseArgs } from "node:util";
 import { whyMissing } from "../../tools/nats-server.ts";
-import { executableToTest, integerOf, SEED_HELP, SEED_OPTIONS, seedsOf } from "../seeded-command.ts";
+import {
+  deploymentOf,
+  executableToTest,
+  integerOf,
+  SEED_HELP,
+  SEED_OPTIONS,
+  seedsOf,
+} from "../seeded-command.ts";
 import { judge, REPLAYS, type Settings, smallestCase } from "./comparison.ts";
 import { DEPLOYMENTS } from "./deployments.ts";
 import { type Plan, planFor } from "./plan.ts";
@@ -27,7 +34,6 @@ $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources a
 
 const OPTIONS = {
   ...SEED_OPTIONS,
-  deployment: { type: "string" },
   replays: { type: "string", default: String(REPLAYS) },
   jobs: { type: "string", default: "2" },
   "no-shrink": { type: "boolean" },
@@ -72,8 +78,7 @@ export async function meaningCommand(args: string[]): Promise<boolean> {
 /** Moves the seeds to ones of this deployment, which the remainder of a seed decides. */
 function seedsFor(seeds: number[], deployment: string | undefined): number[] {
   if (deployment === undefined) return seeds;
-  const remainder = (DEPLOYMENTS as readonly string[]).indexOf(deployment);
-  if (remainder < 0) throw new Error(`--deployment: expected ${DEPLOYMENTS.join(", ")}, got "${deployment}"`);
+  const remainder = DEPLOYMENTS.indexOf(deploymentOf(deployment, DEPLOYMENTS));
   const first = seeds[0]! - (seeds[0]! % DEPLOYMENTS.length) + remainder;
   return seeds.map((_, index) => first + index * DEPLOYMENTS.length);
 }
