@@ -27,7 +27,7 @@ options
   --only TEXT       only cases whose name contains TEXT; -> stands for →. If none does, it lists them
   --markdown        prints the tables as Markdown
   --json            prints the report as JSON
-  --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}
+  --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}, resilience
   --env NAME=VALUE  for its processes there, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
 
 ${SIDECAR_HELP}

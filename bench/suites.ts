@@ -10,6 +10,7 @@ import { isthmus, natsServer } from "./lib/systems.ts";
 import { run as link } from "./link/link.ts";
 import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
+import { run as resilience } from "./resilience/resilience.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as throughput } from "./throughput/throughput.ts";
@@ -29,6 +30,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   link: [link, "a slow, metered or interrupted link between two regions"],
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a congested link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
+  resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],

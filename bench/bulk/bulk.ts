@@ -37,6 +37,7 @@ const QUICK_CASES = 2;
 const CASES: readonly Case[] = [
   caseOf("object put", transfers.objectPut, 200, 100),
   caseOf("object put", transfers.objectPut, 50, 20),
+  caseOf("object put", transfers.objectPut, 200, 40),
   caseOf("object get", transfers.objectGet, 50, 20),
   caseOf("one pull", transfers.pull, 12, 4),
   caseOf("mirror", transfers.mirror, 50, 20),
