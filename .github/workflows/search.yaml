@@ -55,7 +55,11 @@ jobs:
 
   compare:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        deployment: [tunnels, box, sidecars, pairs]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -64,10 +68,12 @@ jobs:
       - name: Build the newest nats-server
         run: GOTOOLCHAIN=auto GOBIN="$RUNNER_TEMP" go install github.com/nats-io/nats-server/v2@latest
       # Each region is a network namespace, which needs root.
-      - name: Compare tunnels with plain gateways
-        run: sudo env "PATH=$PATH" "NATS_SERVER=$RUNNER_TEMP/nats-server" npm run lab -- compare --seeds 30
+      - name: Compare Isthmus with nats-server under congestion and faults
+        run: >-
+          sudo env "PATH=$PATH" "NATS_SERVER=$RUNNER_TEMP/nats-server"
+          npm run lab -- compare --deployment ${{ matrix.deployment }} --seeds 30
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: logs
+          name: logs-${{ matrix.deployment }}
           path: bench/out/compare
