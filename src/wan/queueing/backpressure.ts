@@ -7,11 +7,14 @@
 // sheds load.
 
 import type { Millis } from "../../lib/clock.ts";
+import { memoryOf } from "./backlog-bound.ts";
 import { SURPLUS } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, isOverLimit } from "./link-limit.ts";
+import type { WaitingAccount } from "./scheduler.ts";
 import type { MessageSource, Receiver } from "./source.ts";
+import { largestOf } from "./traffic-class.ts";
 
 export interface LinkReceiver extends Receiver {
   readonly egress: Receiver["egress"] & {
@@ -81,16 +84,29 @@ function tryToPause(source: MessageSource, queue: FlowQueue, account: string): b
   return true;
 }
 
-/** Drops the flow's newest message if the link exceeds its limit by the fraction `surplus`. The limit is
- *  `bytesMax` or the link's share of `max_backlog`, whichever is lower. If `surplus` is above 0, the
- *  account's later messages are dropped too, until the link is back within the limit. The receiver then sees
- *  one gap instead of many, and a small message cannot slip through after larger ones were dropped. */
+/** Drops messages if the link exceeds its limit by the fraction `surplus`. The limit is `bytesMax` or the
+ *  link's share of `max_backlog`, whichever is lower. With a `surplus` of 0, only the flow's newest message
+ *  is dropped. Otherwise the later messages of the account that pays are dropped too, until the link is back
+ *  within the limit. The receiver then sees one gap instead of many, and a small message cannot slip through
+ *  after larger ones were dropped. */
 function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS): void {
   const { account } = flow.backlog;
   const { backlogBound } = queue.host;
   if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());
-  const limit = Math.min(bytesMax, backlogBound.linkBytesMax());
-  if (queue.heldBytes <= limit * (1 + surplus) || !isOverLimit(queue, account.name, limit)) return;
-  if (surplus > 0) account.refusesAbove = Math.min(bytesMax, backlogBound.shareOf(queue));
-  queue.drop(flow, "newest", "max_pending");
+  const isOver = (): boolean =>
+    queue.heldBytes > Math.min(bytesMax, backlogBound.linkBytesMax()) * (1 + surplus);
+  if (!isOver() || !isOverLimit(queue, account.name, bytesMax)) return;
+  const payer = surplus > 0 ? payerFor(account, queue) : account;
+  if (surplus > 0) payer.refusesAbove = Math.min(bytesMax, backlogBound.shareOf(queue));
+  if (payer === account) queue.drop(flow, "newest", "max_pending");
+  else queue.shorten(isOver);
+}
+
+/** Returns the account that loses messages when `account` has added one too many. As in a tunnel, that is the
+ *  account with the largest backlog, provided that it has twice as much and cannot be a paused upload. */
+function payerFor(account: WaitingAccount, queue: FlowQueue): WaitingAccount {
+  // The second test spares the flooding account a search for each of its messages.
+  if (queue.isPausing || 3 * account.bytes >= queue.bytes) return account;
+  const [largest] = largestOf(queue.accounts.values(), ({ bytes, messages }) => memoryOf(bytes, messages));
+  return largest.bytes > 2 * account.bytes ? largest : account;
 }

@@ -328,6 +328,23 @@ test("a paused upload loses nothing to make room for another account's flood", (
   expect(drain(LIMIT)).toEqual(range(sent));
 });
 
+test("the account with the flood loses messages to make room for another account's burst", () => {
+  const { server, us, client, drain } = congestedLink();
+  const [flooder, other] = [client(), client("ACC2")];
+  for (const local of [client(), client("ACC2")]) {
+    local.answersPings = false;
+    local.send("SUB feed 1");
+  }
+  sendUntilPaused(flooder, "PUB feed", 100);
+  server.wait(2_000);
+  expect(sendUntilPaused(flooder, "PUB feed", 900, 100)).toBe(900);
+  expect(sendUntilPaused(other, "PUB feed", 150, 5_000)).toBe(150);
+  expect(server.core.backlogBound.usedBytes).toBeLessThan(SHARE * 1.05);
+  const ids = drain(LIMIT);
+  expect(ids.filter((id) => id >= 5_000)).toEqual(range(150).map((id) => id + 5_000));
+  expect(ids.filter((id) => id < 5_000)).toEqual(range(1_000 - dropped(us)));
+});
+
 test("the pause ends when the link closes", () => {
   const { us, client } = congestedLink();
   const sender = client();
