@@ -348,3 +348,29 @@ test("a trace reveals no subscriber of another account, and ends at that account
   expect(leaf.received()).toContain("Nats-Trace-Dest: trace disabled");
   expect(told(client).map(({ type }) => type)).toEqual(["in", "in"]);
 });
+
+test("a hop number cannot carry a header whose value differs from the one that was checked", () => {
+  const isthmus = new TestServer();
+  const remote = isthmus.outbound("B", { proto: 3 });
+  remote.send(start("B", "ACC"), "RS+ ACC foo", complete("B", "ACC"));
+  const headers = { "Nats-Trace-Hop": "1\nNats-Trace-Dest: secret", "Nats-Trace-Dest": "told" };
+  isthmus.spoke("one", A).send(message("HMSG foo", headers));
+  const crossed = remote.receivedRaw();
+  expect(crossed).toContain("Nats-Trace-Dest: told");
+  expect(crossed).not.toContain("secret.1");
+});
+
+// After a lone LF, the text is no header, so nothing has replaced the account in it.
+test.each(["NATS/1.0\n", "NATS/1.0\r\nNats-Trace-Hop: 1\n"])(
+  "adding a hop number does not turn the text after %j into a forged Nats-Request-Info",
+  (lead) => {
+    const isthmus = new TestServer();
+    const remote = isthmus.outbound("B", { proto: 3 });
+    remote.send(start("B", "ACC"), "RS+ ACC foo", complete("B", "ACC"));
+    const block = `${lead}Nats-Request-Info: {"acc":"ACC2"}\r\nNats-Trace-Dest: told\r\n\r\n`;
+    isthmus.spoke("one", A).send(`HMSG foo reply ${block.length} ${block.length}\r\n${block}`);
+    const crossed = remote.receivedRaw();
+    expect(crossed).toContain("Nats-Trace-Dest: told");
+    expect(crossed).not.toContain('\r\nNats-Request-Info: {"acc":"ACC2"}');
+  },
+);

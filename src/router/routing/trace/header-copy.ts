@@ -1,9 +1,9 @@
 // Copies a message with one header line replaced, for many receivers that each need a different value. The
 // message is copied and its header is parsed only once, and just that line is written for each receiver.
 
-import { LF } from "../../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../../lib/bytes.ts";
 import { Frame } from "../../../protocol/frame.ts";
+import { headerLineEnd } from "../../../protocol/headers.ts";
 import type { MessageView } from "../delivery/message-view.ts";
 
 const CRLF_BYTES = 2;
@@ -90,9 +90,10 @@ export class HeaderCopy {
   }
 }
 
+/** Returns the position after the line's CRLF. A lone LF must not end a line: the text after it would become
+ *  a header of its own in the copy, although it was not one when the message was checked. */
 function lineEnd(buf: Uint8Array, from: number, to: number): number {
-  for (let at = from; at < to; at++) if (buf[at] === LF) return at + 1;
-  return to;
+  return Math.min(to, headerLineEnd(buf, from, to) + CRLF_BYTES);
 }
 
 /** Converts subject and reply offsets of a frame to those of its copy, which begins with the subject. */

@@ -88,7 +88,9 @@ export class Trace {
     this.only =
       this.destination.length > 0 && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
     this.isObsolete = this.#first(frame, ORIGIN_ACCOUNT) !== "";
-    this.#hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
+    const hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
+    // The hop number is written into a header again, where clients would take a lone CR or LF as a line end.
+    this.#hop = hop.split(/[\r\n]/, 1)[0]!;
     const name = nameOf(from);
     this.#events.push({
       type: "in",
