@@ -349,6 +349,22 @@ test("a trace reveals no subscriber of another account, and ends at that account
   expect(told(client).map(({ type }) => type)).toEqual(["in", "in"]);
 });
 
+// nats-server takes a line without a colon as the start of the next name, so it overlooks the line after it.
+test.each([
+  "x\r\nNats-Trace-Origin-Account: B",
+  "x\r\nNats-Trace-Dest: trace disabled",
+  "x\r\nNats-Trace-Dest: *",
+])("a trace that does not start because of %j cannot start at another account's leaf node", (lines) => {
+  const streams = [{ account: "ACC", subject: "foo", to: "foo" }];
+  const isthmus = new TestServer({ leaf: { listen: {} }, traffic: [traffic("ACC2", { streams })] });
+  const leaf = isthmus.spoke("edge", { user: "b", pass: "b", protocol: 3 });
+  leaf.send("LS+ foo");
+  const block = `NATS/1.0\r\n${lines}\r\nNats-Trace-Dest: secret\r\n\r\n`;
+  isthmus.client(A).send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
+  const destinations = leaf.received().filter((line) => line.startsWith("Nats-Trace-Dest"));
+  expect(destinations).toEqual(["Nats-Trace-Dest: trace disabled"]);
+});
+
 test("a hop number cannot carry a header whose value differs from the one that was checked", () => {
   const isthmus = new TestServer();
   const remote = isthmus.outbound("B", { proto: 3 });

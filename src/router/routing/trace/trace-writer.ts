@@ -91,11 +91,7 @@ export class TraceWriter extends MessageWriter {
   ): Frame | null {
     const { trace } = this;
     // A trace must not be visible from another account, and must reveal nothing about that account.
-    if (account !== trace.account) {
-      if (trace.only) return null;
-      const disabled = this.#untraced.with(frame, TRACE_DISABLED);
-      return disabled.size <= sizeMax ? disabled : this.#untraced.with(frame, "");
-    }
+    if (account !== trace.account) return trace.only ? null : withoutTrace(this.#untraced, frame, sizeMax);
     const tracesToo = session.proto >= TRACE_PROTO;
     if (trace.only && !tracesToo) {
       this.#note(session, "", NOT_SENT);
@@ -117,4 +113,23 @@ export class TraceWriter extends MessageWriter {
       error,
     });
   }
+}
+
+/** Writes a message that has a trace destination, but that this server does not trace. The next server may
+ *  read the headers differently and trace it, which must not happen in another account. */
+export class UntracedWriter extends MessageWriter {
+  readonly #untraced = new HeaderCopy(DESTINATION);
+
+  override toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
+    const { account, payload } = target.session;
+    const sent = account === frame.account ? frame : withoutTrace(this.#untraced, frame, payload.max);
+    super.toLeaf(sent, moved(view, frame, sent), target);
+  }
+}
+
+/** Returns a copy of the message with its trace disabled. The destination is left empty if the copy would
+ *  otherwise be larger than `sizeMax` bytes. */
+function withoutTrace(destination: HeaderCopy, frame: Frame, sizeMax: number): Frame {
+  const disabled = destination.with(frame, TRACE_DISABLED);
+  return disabled.size <= sizeMax ? disabled : destination.with(frame, "");
 }

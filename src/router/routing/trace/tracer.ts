@@ -10,14 +10,14 @@ import { Deliverer } from "../delivery/delivery.ts";
 import type { RoutingHost } from "../receivers/host.ts";
 import type { Sender } from "../receivers/targets.ts";
 import { Trace } from "./trace.ts";
-import { TraceWriter } from "./trace-writer.ts";
+import { TraceWriter, UntracedWriter } from "./trace-writer.ts";
 
 export interface TracePublisher {
   /** Publishes a finished trace. */
   traced(trace: Trace): void;
 }
 
-/** Delivers the current message. If `delivery` is null, the message is not traced. */
+/** Delivers the current message. If `delivery` is null, it takes the usual path. */
 type Deliver = (delivery: Deliverer | null) => void;
 
 export class Tracer {
@@ -30,12 +30,15 @@ export class Tracer {
     const { host } = this;
     const trace = new Trace(sent, from, host.accounts.text(sent.account), now);
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
-    if (trace.isOff) return deliver(null);
+    if (trace.destination.length === 0) return deliver(null);
+    const deliverUntraced = (): void =>
+      deliver(new Deliverer(host.random, new UntracedWriter(host), host.clashes));
+    if (trace.isOff) return deliverUntraced();
     if (trace.isReserved(host.isSystem(sent.account))) {
       if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
-    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(null);
+    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliverUntraced();
     const names = {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
