@@ -25,6 +25,9 @@ export interface LinkBacklog extends CheckedLink {
 export class BacklogCheck {
   /** The links that have not yet delivered what they held when the check began. */
   #links: readonly CheckedLink[];
+  /** The number of the PING that this check sent on each link. `Session.isSynced` would not do, because it
+   *  waits for the latest PING, so two checks at a time could keep each other from ever succeeding. */
+  readonly #pings = new Map<Session, number>();
 
   /** Writes the PINGs. The caller must schedule a flush. */
   constructor(
@@ -32,7 +35,10 @@ export class BacklogCheck {
     private readonly since: Millis,
   ) {
     this.#links = links;
-    for (const { session } of links) session.sync();
+    for (const { session } of links) {
+      session.sync();
+      this.#pings.set(session, session.keepalive.pings);
+    }
   }
 
   /** Returns the links that have exceeded their limit, largest backlog first. The list is empty if all links
@@ -41,7 +47,8 @@ export class BacklogCheck {
     const millis = now - this.since;
     // The PING overtakes the messages in our own queue, so its PONG says nothing about those.
     const hasCaughtUp = ({ session }: CheckedLink): boolean =>
-      session.closing !== null || (session.isSynced && ageOf(session, now) < millis);
+      session.closing !== null ||
+      (session.keepalive.pongs >= this.#pings.get(session)! && ageOf(session, now) < millis);
     this.#links = this.#links.filter((link) => !hasCaughtUp(link));
     const late = this.#links.filter(({ limitMillis }) => millis >= limitMillis);
     if (late.length === 0 && this.#links.length > 0) return null;
