@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
-import { FREE_MULTIPLE, LINK_BYTES_MIN } from "./constants.ts";
+import { FREE_MULTIPLE, LINK_BYTES_MIN, SMALL_FRACTION } from "./constants.ts";
 import { largestOf } from "./traffic-class.ts";
 
 /** The memory that a queued message needs in addition to its bytes: its size, sequence number and arrival
@@ -72,15 +72,17 @@ export class BacklogBound {
   /** Must be called before a message is dropped from a queue that exceeds its share. If another queue is more
    *  than twice as large, messages are dropped from that one first. Otherwise, links that filled up earlier
    *  and hardly drain would leave no room for the others. A queue that pauses a source is spared, because
-   *  the source would go on after the gap, and an upload would be stored without its middle. */
+   *  the source would go on after the gap, and an upload would be stored without its middle. That holds only
+   *  while the other queue has a fair amount of room, so that slow receivers cannot take all of it. */
   makeRoomFor(queue: BoundQueue, now: Millis): void {
     if (now - this.#largestAt >= LARGEST_MILLIS || !this.queues.has(this.#largest!)) {
-      [this.#largest] = largestOf(this.queues, ({ heldBytes, isPausing }) => (isPausing ? 0 : heldBytes));
+      [this.#largest] = largestOf(this.queues, ({ heldBytes }) => heldBytes);
       this.#largestAt = now;
     }
     const largest = this.#largest!;
+    if (largest.isPausing && queue.heldBytes > this.bytesMax * SMALL_FRACTION) return;
     const isNeeded = (): boolean =>
-      queue.heldBytes > this.linkBytesMax() && !largest.isPausing && largest.heldBytes > 2 * queue.heldBytes;
+      queue.heldBytes > this.linkBytesMax() && largest.heldBytes > 2 * queue.heldBytes;
     if (!isNeeded()) return;
     while (isNeeded() && largest.shorten(isNeeded));
     this.#largestAt = Number.NEGATIVE_INFINITY;

@@ -328,6 +328,25 @@ test("a paused upload loses nothing to make room for another account's flood", (
   expect(drain(LIMIT)).toEqual(range(sent));
 });
 
+test("paused uploads to several slow leaf nodes cannot take all room from another account's link", () => {
+  const { server, us, client, drain } = congestedLink([], { leaf: {} });
+  const uploaders = range(3).map((at) => {
+    const leaf = server.spoke(`edge${at}`, LOGINS.ACC2);
+    leaf.send(`LS+ upload${at}`);
+    leaf.readableBytes = 0;
+    return client("ACC2");
+  });
+  us.send("RS- ACC2 >");
+  for (const [at, uploader] of uploaders.entries()) sendUntilPaused(uploader, `PUB upload${at}`, 1_000);
+  const [sender, local] = [client(), client()];
+  local.send("SUB feed 1");
+  for (let seconds = 0; seconds < 4; seconds++, server.wait(1_000)) {
+    expect(uploaders[0]!.session.awaitsRoom).toBe(true);
+    sendUntilPaused(sender, "PUB feed", 12, 12 * seconds);
+  }
+  expect(drain(LIMIT)).toEqual(range(48));
+});
+
 test("the account with the flood loses messages to make room for another account's burst", () => {
   const { server, us, client, drain } = congestedLink();
   const [flooder, other] = [client(), client("ACC2")];
