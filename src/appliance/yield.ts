@@ -61,7 +61,7 @@ export async function yieldRole(
   const wanted = rules ?? core!.rulesDigest.of(core!.gateways!.options);
   const standby = pair.isForwarding ? peerWithOtherRules(pair, wanted, clock.now()) : null;
   if (standby !== null && cause !== "stop") return otherRules(standby);
-  const backlog = isForced ? null : await lastingBacklog(server, pair, BACKLOG_MILLIS[cause]);
+  const backlog = isForced ? null : await lastingBacklog(server, pair, cause);
   if (backlog !== null) {
     if (cause === "yield") return `a yield would drop messages: ${backlog}; ${BACKLOG_REMEDY}`;
     if (cause === "reload") return `a yield would drop messages: ${backlog}`;
@@ -75,13 +75,18 @@ export async function yieldRole(
   return pair.status.active === name ? null : `the standby "${name}" did not take over; see its log`;
 }
 
-/** Waits up to `millis` for all links to catch up, while the server goes on forwarding. Resolves to null as
- *  soon as they have, or else to a description of the backlog. */
-async function lastingBacklog(server: YieldingServer, pair: Pair, millis: Millis): Promise<string | null> {
+/** Waits up to BACKLOG_MILLIS for all links to catch up, while the server goes on forwarding. Resolves to
+ *  null as soon as they have, or else to a description of the backlog. */
+async function lastingBacklog(
+  server: YieldingServer,
+  pair: Pair,
+  cause: PlannedCause,
+): Promise<string | null> {
   const { clock, log } = server;
+  const millis = BACKLOG_MILLIS[cause];
   const until = clock.now() + millis;
   for (let isFirst = true; ; isFirst = false) {
-    const check = pair.checkBacklog(clock.now());
+    const check = pair.checkBacklog(cause, clock.now());
     if (check === null) return null;
     server.planTurn();
     let backlogs: LinkBacklog[] | null = null;

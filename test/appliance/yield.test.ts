@@ -74,6 +74,14 @@ test.each(["stop", "reload"] as const)("a %s waits for a backlog that clears wit
   expect([refusal, delivered.length]).toEqual([null, 1_000]);
 });
 
+test.each(["stop", "reload"] as const)("a %s does not wait for an untrusted region", async (cause) => {
+  const scene = active();
+  scene.toRegion.session.isUntrusted = true;
+  scene.fromRegion.answersPings = false;
+  expect(await attempt(scene, cause)).toBeNull();
+  expect(scene.server.logged("info", "Waiting up to")).toEqual([]);
+});
+
 test("a stop yields despite a lasting backlog, and says so", async () => {
   const scene = active();
   scene.toRegion.answersPings = false;

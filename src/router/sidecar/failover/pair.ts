@@ -113,9 +113,9 @@ export class Pair {
 
   /** Begins to check whether a yield would drop a backlog. Returns null if no yield is possible anyway,
    *  because this server is not active or gets no heartbeats. */
-  checkBacklog(now: Millis): BacklogCheck | null {
+  checkBacklog(cause: PlannedCause, now: Millis): BacklogCheck | null {
     if (!this.isForwarding || this.election.peer?.recentHeartbeat(now) == null) return null;
-    return new BacklogCheck(linksToCheck(this.host, this.#forwardingHubs), now);
+    return new BacklogCheck(linksToCheck(this.host, this.#forwardingHubs, cause), now);
   }
 
   /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */

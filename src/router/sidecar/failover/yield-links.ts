@@ -9,6 +9,7 @@ import type { HubSession } from "../../leaf/hub-session.ts";
 import type { CheckedLink } from "./backlog-check.ts";
 import type { DrainedLink } from "./drain.ts";
 import type { FailoverHost } from "./host.ts";
+import type { PlannedCause } from "./status.ts";
 import {
   DRAIN_MILLIS,
   FAILOVER_TIMEOUT_MILLIS,
@@ -17,9 +18,16 @@ import {
   SUSPECT_MILLIS,
 } from "./times.ts";
 
-/** `hubs`: the connections to the cluster that forward. */
-export function linksToCheck(host: FailoverHost, hubs: readonly HubSession[]): CheckedLink[] {
-  const outbounds = regionsOf(host).filter((session) => !leadsToStandby(host, session));
+/** `hubs`: the connections to the cluster that forward. Only an operator's yield, which can be forced, waits
+ *  for an untrusted region. Such a region could otherwise keep every reload from yielding. */
+export function linksToCheck(
+  host: FailoverHost,
+  hubs: readonly HubSession[],
+  cause: PlannedCause,
+): CheckedLink[] {
+  const isChecked = (session: GatewayOutbound): boolean =>
+    !leadsToStandby(host, session) && (cause === "yield" || !session.isUntrusted);
+  const outbounds = regionsOf(host).filter(isChecked);
   const gateways = new Set(outbounds.map(({ gateway }) => gateway));
   const inbounds = [...host.inbounds()].filter(({ ready, gateway }) => ready && gateways.has(gateway));
   const ofRegion = (session: Session, name: string) => ({

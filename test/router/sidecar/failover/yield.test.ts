@@ -197,7 +197,7 @@ test("a server says why it cannot yield", () => {
 test("a check for a backlog does not wait for the PING of a later check", () => {
   const { pair, server, toRegion } = Scene.active();
   toRegion.answersPings = false;
-  const [first, second] = [pair.checkBacklog(server.now)!, pair.checkBacklog(server.now)!];
+  const [first, second] = [pair.checkBacklog("yield", server.now)!, pair.checkBacklog("yield", server.now)!];
   server.wait(50);
   toRegion.send("PONG");
   expect([first.result(server.now), second.result(server.now)]).toEqual([[], null]);
