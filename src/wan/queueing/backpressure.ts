@@ -7,14 +7,12 @@
 // sheds load.
 
 import type { Millis } from "../../lib/clock.ts";
-import { memoryOf } from "./backlog-bound.ts";
 import { SURPLUS } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, isOverLimit } from "./link-limit.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import type { MessageSource, Receiver } from "./source.ts";
-import { largestOf } from "./traffic-class.ts";
 
 export interface LinkReceiver extends Receiver {
   readonly egress: Receiver["egress"] & {
@@ -107,6 +105,6 @@ function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SU
 function payerFor(account: WaitingAccount, queue: FlowQueue): WaitingAccount {
   // The second test spares the flooding account a search for each of its messages.
   if (queue.isPausing || 3 * account.bytes >= queue.bytes) return account;
-  const [largest] = largestOf(queue.accounts.values(), ({ bytes, messages }) => memoryOf(bytes, messages));
+  const largest = queue.largestAccount();
   return largest.bytes > 2 * account.bytes ? largest : account;
 }

@@ -377,9 +377,7 @@ export class FlowQueue {
     const wasFast = this.#drainRate.isFast(now);
     if (!this.isHeld) this.#drainRate.sent(bytes, now);
     // The sources that a slow or stalled link could not pause can be paused from now on.
-    const hasRecovered =
-      now - this.#progressAt >= INPUT_PAUSE_MILLIS || this.#drainRate.isFast(now) !== wasFast;
-    if (hasRecovered) this.unpausedBytes = 0;
+    if (this.isStalled || this.#drainRate.isFast(now) !== wasFast) this.unpausedBytes = 0;
     if (now - this.#progressAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#progressAt = now;
   }
@@ -576,13 +574,16 @@ export class FlowQueue {
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
+  /** Returns the account whose backlog takes the most memory. `accounts` must not be empty. */
+  largestAccount(): WaitingAccount {
+    return largestOf(this.accounts.values(), ({ bytes, messages }) => memoryOf(bytes, messages))[0];
+  }
+
   /** Drops the newest messages from the largest account's largest flow for as long as `isNeeded` returns
    *  true. Sizes are measured as memory, like the limit. Returns false if there is nothing to drop. */
   shorten(isNeeded: () => boolean): boolean {
     if (this.accounts.size === 0) return false;
-    const [{ backlogs }] = largestOf(this.accounts.values(), ({ bytes, messages }) =>
-      memoryOf(bytes, messages),
-    );
+    const { backlogs } = this.largestAccount();
     const flows = [...backlogs.values()].flatMap((backlog) => backlog.flows);
     if (flows.length === 0) return false;
     const [flow] = largestOf(flows, ({ bytes, count }) => memoryOf(bytes, count));
