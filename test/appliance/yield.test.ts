@@ -21,8 +21,8 @@ function withBacklog(): Scene {
   return scene.pass(100);
 }
 
-/** Lets virtual time pass until the yield has ended, and returns its refusal. The standby takes over when it
- *  is told to. `meanwhile` gets the time that has passed. */
+/** Lets virtual time pass until the yield has ended, and returns its refusal. The standby takes over as soon
+ *  as this server stands down. Each step calls `meanwhile` with the elapsed milliseconds. */
 async function attempt(
   scene: Scene,
   cause: PlannedCause,

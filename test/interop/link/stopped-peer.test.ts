@@ -1,5 +1,5 @@
-// A server that has stopped is told apart from a broken network, because its address refuses connections. The
-// clients behind its neighbor then get "no responders", as they do when nats-servers are in both places.
+// When a server has stopped, its address refuses connections, so its neighbor does not wait for it. The
+// clients behind that neighbor then get "no responders", as they do when nats-servers are in both places.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { NoRespondersError } from "@nats-io/transport-node";

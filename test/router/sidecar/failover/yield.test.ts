@@ -87,7 +87,7 @@ test.each([
   expect([scene.pass(100).heartbeat?.role, session.abort]).toEqual(["standby", true]);
 });
 
-test("the standby is told only when a paused hub has read the last messages, and then has its full time", () => {
+test("a yield waits for a paused hub to read the last messages, and then waits the full time for the standby", () => {
   const scene = Scene.active();
   scene.fromRegion.send("RMSG $G here 1", "a");
   scene.hub.answersPings = false;
