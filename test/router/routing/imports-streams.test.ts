@@ -2,6 +2,7 @@
 // right subject. Source: client-and-auth.md §2, gateway.md §7.5, leaf-imports.txt.
 
 import { describe, expect, test } from "bun:test";
+import { hash6 } from "../../../src/lib/digest.ts";
 import { complete, readable, start, TestServer } from "../../support/test-server.ts";
 import { traffic } from "../../support/traffic.ts";
 
@@ -249,6 +250,39 @@ describe("over leaf nodes", () => {
     expect(server.core.traffic.shadows.count).toBe(0);
   });
 });
+
+// Source: rewrites.md §1.
+describe.each(["", " crew"])(
+  "an importer's response to a request with a routing prefix (group:%s)",
+  (group) => {
+    const reply = `_GR_.${hash6("B")}.dddddd._INBOX.1`;
+    const request = group === "" ? `st.x ${reply} 1\r\n?` : `st.x + ${reply}${group} 1\r\n?`;
+
+    test.each(["gateway", "leaf node"])(
+      "from a %s goes to the prefix's region in its own account",
+      (sender) => {
+        const server = world();
+        const region = server.outbound("B");
+        region.send(start("B", "ACC2"), complete("B", "ACC2"));
+        const leaf = server.spoke("s1", A);
+        leaf.send("LS+ >");
+        const client = server.client({ ...B, headers: true, no_responders: true });
+        client.send(`SUB im.st.x${group} 1`, "SUB own 2");
+        server.wait(2_000);
+        // These messages let the fast path learn that the subject has no receivers.
+        for (let i = 0; i < 3; i++) client.send("PUB _INBOX.1 1\r\n-");
+        if (sender === "gateway") server.inbound("B").send(`RMSG ACC ${request}`);
+        else leaf.send(`LMSG ${request}`);
+        expect(client.received()).toEqual(["MSG im.st.x 1 _INBOX.1 1", "?"]);
+        for (const peer of [region, leaf]) peer.received();
+
+        client.send("PUB _INBOX.1 1\r\na", "PUB _INBOX.1 own 1\r\nb");
+        expect(region.received()).toEqual([`RMSG ACC2 ${reply} 1`, "a", `RMSG ACC2 ${reply} own 1`, "b"]);
+        expect([client.received(), leaf.received()]).toEqual([[], []]);
+      },
+    );
+  },
+);
 
 describe("after a reload", () => {
   test("existing subscriptions receive new imports, and no longer receive removed ones", () => {

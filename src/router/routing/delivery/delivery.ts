@@ -37,6 +37,7 @@ import {
   type MessageView,
   type MessageViews,
   newView,
+  replyPathForImporter,
   viewAs,
   viewForImporter,
   viewOf,
@@ -51,9 +52,6 @@ const NAMES_BYTES = 128;
 const NOTHING = new Uint8Array(0);
 
 export class Deliverer {
-  /** The client that #toQueueGroup() chose last. It is null if the choice was another server, or a client in
-   *  another account. */
-  #chosen: ClientSession | null = null;
   readonly #requestInfo = new LeafRequestInfo();
   #listed = new Uint8Array(NAMES_BYTES);
 
@@ -75,14 +73,13 @@ export class Deliverer {
     listed: boolean,
     now: Millis,
   ): number {
-    const { forServers, forClients, replyPath } = views;
+    const { forServers, replyPath } = views;
     const except = from?.echo === true ? null : from;
     let reached = 0;
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
       if (subscription.session === except || isStoredSubjectDenied(views, subscription)) continue;
-      if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
-      this.writer.toClient(frame, forClients, subscription);
+      this.#toClient(frame, views, subscription);
       reached++;
     }
     if (!listed || frame.queuesTo > frame.queuesFrom) {
@@ -92,7 +89,6 @@ export class Deliverer {
         if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;
         const imported = imports === null ? undefined : imports.groups.get(queue);
         if (this.#toQueueGroup(frame, views, queue, except, imported)) reached++;
-        if (replyPath !== null) this.#chosen?.prefixed.remember(replyPath);
       }
     }
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
@@ -100,9 +96,23 @@ export class Deliverer {
     return imports === null ? reached : reached + this.#toImporters(frame, views, imports, from, now);
   }
 
-  /** Delivers to the subscribers in accounts that import the subject, and returns how many there were. They
-   *  do not remember the reply's routing prefix, because a response would be published in their own
-   *  account. */
+  /** @hot */
+  #toClient(frame: Frame, { forClients, replyPath }: MessageViews, subscription: Subscription): void {
+    if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
+    this.writer.toClient(frame, forClients, subscription);
+  }
+
+  #toImportingClient(
+    frame: Frame,
+    views: MessageViews,
+    { subscription, subject }: ImportedSubscription,
+  ): void {
+    const { prefixed, account, core } = subscription.session;
+    if (views.replyPath !== null) prefixed.remember(replyPathForImporter(views.replyPath, account, core));
+    this.writer.toClient(frame, viewForImporter(views, subject), subscription);
+  }
+
+  /** Delivers to the subscribers in accounts that import the subject, and returns how many there were. */
   #toImporters(
     frame: Frame,
     views: MessageViews,
@@ -111,9 +121,9 @@ export class Deliverer {
     now: Millis,
   ): number {
     let reached = 0;
-    for (const { subscription, subject } of clients) {
-      if (isStoredSubjectDenied(views, subscription)) continue;
-      this.writer.toClient(frame, viewForImporter(views, subject), subscription);
+    for (const client of clients) {
+      if (isStoredSubjectDenied(views, client.subscription)) continue;
+      this.#toImportingClient(frame, views, client);
       reached++;
     }
     for (const { target, subject } of leafs)
@@ -133,7 +143,6 @@ export class Deliverer {
     imported: readonly ImportedSubscription[] | undefined,
   ): boolean {
     const { members, routes } = queue;
-    this.#chosen = null;
     const count = members.length + (imported?.length ?? 0);
     const elsewhere = routes.length === 0 ? 0 : weightOf(routes, except);
     const start = count + elsewhere <= 1 ? 0 : below(this.random, count + elsewhere);
@@ -144,9 +153,8 @@ export class Deliverer {
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
       if (isStoredSubjectDenied(views, member)) continue;
-      if (other === null) this.#chosen = member.session;
-      const view = other === null ? views.forClients : viewForImporter(views, other.subject);
-      this.writer.toClient(frame, view, member);
+      if (other === null) this.#toClient(frame, views, member);
+      else this.#toImportingClient(frame, views, other);
       return true;
     }
     const { name, leafs } = queue;

@@ -68,10 +68,7 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
 
 /** Removes from the clients' view what servers add to a reply. The routing prefix moves to `replyPath`, and
  *  the subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id
- *  of the leaf node that sent the message, or 0. Call it right before the delivery.
- *
- *  If the reply has a routing prefix, this function also invalidates the fast path's cache entry for the
- *  reply subject, because only the slow path can restore the prefix on the response. */
+ *  of the leaf node that sent the message, or 0. Call it right before the delivery. */
 export function stripReply(
   views: MessageViews,
   frame: Frame,
@@ -90,9 +87,30 @@ export function stripReply(
     view.replyTo = at;
   }
   if (prefixBytes === 0) return;
-  const hash = hashBytes(hashStart(core.seed, account), buf, view.replyFrom, view.replyTo);
-  core.generations.bumpSubject(core.generations.counterOf(account, hash, buf, view.replyFrom, view.replyTo));
+  const hash = expectResponse(core, account, buf, view.replyFrom, view.replyTo);
   views.replyPath = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
+}
+
+/** Returns the reply path for a client that gets the request through a stream import. Its response stays in
+ *  its own `account`, and goes to the region that the prefix names. It must not go to the leaf node that sent
+ *  the request, because that connection belongs to the exporting account. Source: rewrites.md §1. */
+export function replyPathForImporter(path: ReplyPath, account: number, core: SessionCore): ReplyPath {
+  const hash = expectResponse(core, account, path.buf, path.from + path.prefixBytes, path.to);
+  return { ...path, account, hash, leaf: 0 };
+}
+
+/** Invalidates the fast path's cache entry for the reply buf[from, to), because only the slow path can
+ *  restore a routing prefix on the response. Returns the hash of the reply. */
+function expectResponse(
+  core: SessionCore,
+  account: number,
+  buf: Uint8Array,
+  from: number,
+  to: number,
+): number {
+  const hash = hashBytes(hashStart(core.seed, account), buf, from, to);
+  core.generations.bumpSubject(core.generations.counterOf(account, hash, buf, from, to));
+  return hash;
 }
 
 /** Returns a copy of the view with another subject. */
