@@ -4,7 +4,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
 
-const INCIDENT_ACCOUNTS_MAX = 5;
+const INCIDENT_NAMES_MAX = 5;
 const INCIDENT_CAUSES_MAX = 8;
 
 export interface Incident {
@@ -17,8 +17,10 @@ export interface Incident {
   readonly start: Millis;
   readonly end: Millis;
   readonly causes: readonly string[];
-  /** Accounts known to be affected; only the first INCIDENT_ACCOUNTS_MAX are listed. */
+  /** Accounts known to be affected; only the first INCIDENT_NAMES_MAX are listed. */
   readonly accounts: readonly string[];
+  /** The first INCIDENT_NAMES_MAX leaf nodes or hubs whose links lost messages. It is absent for other links. */
+  readonly peers?: readonly string[];
   /** The number of messages that certainly did not arrive. */
   readonly lost: number;
   /** The number of messages that were sent, but whose arrival was never confirmed. */
@@ -42,15 +44,17 @@ export function readIncidents(value: unknown, max: number): Incident[] {
 /** Reads one record, and shortens and escapes its texts. Our own records pass through it too, because they
  *  contain names that peers have chosen. */
 export function readIncident(value: unknown): Incident {
-  const { server, about, start, end, causes, accounts, lost, unconfirmed, isUncounted, gapMillis } =
+  const { server, about, start, end, causes, accounts, peers, lost, unconfirmed, isUncounted, gapMillis } =
     Object(value);
+  const peerNames = textsOf(peers, INCIDENT_NAMES_MAX, NAME_LENGTH_MAX);
   return {
     server: textOf(server, NAME_LENGTH_MAX),
     about: textOf(about, NAME_LENGTH_MAX),
     start: Math.min(countOf(start), DATE_MAX),
     end: Math.min(countOf(end), DATE_MAX),
     causes: textsOf(causes, INCIDENT_CAUSES_MAX, WORD_LENGTH_MAX),
-    accounts: textsOf(accounts, INCIDENT_ACCOUNTS_MAX, NAME_LENGTH_MAX),
+    accounts: textsOf(accounts, INCIDENT_NAMES_MAX, NAME_LENGTH_MAX),
+    ...(peerNames.length > 0 && { peers: peerNames }),
     lost: countOf(lost),
     unconfirmed: countOf(unconfirmed),
     isUncounted: isUncounted === true,

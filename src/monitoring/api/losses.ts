@@ -75,10 +75,11 @@ export function causesText({ causes }: RegionLoss): string {
   return [...new Set(texts)].join("; ");
 }
 
-/** Such as "between east and west", or "in east". */
-export function lossPlace({ region, about }: RegionLoss): string {
+/** Such as "between east and west", "between east and leaf nodes (shop-1, shop-7)", or "in east". */
+export function lossPlace({ region, about, peers }: RegionLoss): string {
   const own = region === "" ? "this server" : region;
-  return about === "" ? `in ${own}` : `between ${own} and ${about}`;
+  const names = peers === undefined ? "" : ` (${peers.join(", ")})`;
+  return about === "" ? `in ${own}` : `between ${own} and ${about}${names}`;
 }
 
 /** Such as "5 min ago in east: 7 messages lost (messages were invalid)". `now` is the server's time. */

@@ -553,6 +553,23 @@ describe("status", () => {
     ]);
   });
 
+  test("names the leaf nodes that have lost messages, even after they have disconnected", () => {
+    const server = new TestServer({ backlogBytesMax: LIMIT, leaf: {} });
+    const incidents = new Incidents(server.core);
+    const [healthy, ...slow] = ["healthy", "shop-1", "shop-7"].map((name) => server.spoke(name, LOGINS.ACC));
+    healthy!.answersPings = false;
+    for (const leaf of [healthy!, ...slow]) leaf.send("LS+ feed");
+    for (const leaf of slow) leaf.readableBytes = 0;
+    sendUntilPaused(server.client(LOGINS.ACC), "PUB feed", 200);
+    for (const leaf of slow) leaf.resumeReading();
+    const missing = 400 - slow.flatMap((leaf) => idsOf(leaf.receivedRaw())).length;
+    for (const leaf of slow) leaf.disconnect();
+    const found = statusz({ core: server.core, incidents: incidents.log, running: () => RUNNING });
+    expect(statusLines(found, { columns: 160, rows: 40 }).join("\n")).toContain(
+      `between A and leaf nodes (shop-1, shop-7): ${missing} messages of ACC lost`,
+    );
+  });
+
   test("still shows a loss when the link keeps up again, and after a reconnection", () => {
     const { server, us, client, drain } = congestedLink([
       { ...DEFAULT_TRAFFIC_CLASS, name: "all", pendingMax: LIMIT / 2 },

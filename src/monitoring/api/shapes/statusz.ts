@@ -44,6 +44,8 @@ export interface RegionLoss {
    * loss was in the region's own servers or cluster.
    */
   readonly about: string;
+  /** The first few leaf nodes or hubs whose links lost messages. It is absent for other links. */
+  readonly peers?: readonly string[];
   /** The times of the first and the latest loss. */
   readonly start: string;
   readonly end: string;

@@ -9,7 +9,7 @@ import { GatewayOutbound } from "../../../router/gateway/outbound.ts";
 import { LeafSession } from "../../../router/leaf/session.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
 import type { IncidentCause } from "../../api/losses.ts";
-import type { IncidentLog } from "./incident-log.ts";
+import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, useOf } from "./link-use.ts";
 
 /** `account` is "" if it is unknown. */
@@ -92,10 +92,12 @@ export class DroppedMessages {
       // and Raft heartbeats until the last moment, so even a clean restart leaves some in the queue.
       return cause !== "closed" || account !== system;
     });
+    const about = aboutOf(session);
+    const peers = session instanceof LeafSession && about !== About.Own ? [session.remoteName] : [];
     const mostFirst = lost.toSorted((one, other) => other[2] - one[2]);
     for (const [cause, all] of Map.groupBy(mostFirst, ([cause]) => cause)) {
       const accounts = all.map(([, account]) => account).filter((account) => account !== "");
-      log.add({ about: aboutOf(session), cause, at, messages: sumOf(all), accounts });
+      log.add({ about, cause, at, messages: sumOf(all), accounts, peers });
     }
   }
 

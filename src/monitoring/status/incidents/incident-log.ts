@@ -32,6 +32,8 @@ export interface LossEvent {
   /** Absent if the number is unknown. The messages count as lost, unless the cause is "unconfirmed". */
   readonly messages?: number;
   readonly accounts?: readonly string[];
+  /** The names of the servers, if `about` stands for several, as "leaf nodes" does. */
+  readonly peers?: readonly string[];
 }
 
 export class IncidentLog {
@@ -64,12 +66,12 @@ export class IncidentLog {
   }
 
   /** Records a loss. If outages overlap, as those of several connections do, the overlap counts once. */
-  add({ about, cause, at, gapSince = at, messages, accounts = [] }: LossEvent): void {
+  add({ about, cause, at, gapSince = at, messages, accounts = [], peers }: LossEvent): void {
     const [since, end] = [gapSince, at].map((time) => Math.round(dateOf(this.clock, time))) as [
       Millis,
       Millis,
     ];
-    const names = readIncident({ server: this.server, about, accounts });
+    const names = readIncident({ server: this.server, about, accounts, peers });
     const last = this.#latest(names, end);
     const gapEnd = (last && this.#gapEnds.get(last)) ?? 0;
     const start = Math.min(end, Math.max(since, gapEnd));
@@ -172,6 +174,7 @@ function sumOf(earlier: Incident, later: Incident): Incident {
     end: Math.max(earlier.end, later.end),
     causes: [...new Set([...earlier.causes, ...later.causes])],
     accounts: [...new Set([...earlier.accounts, ...later.accounts])],
+    peers: [...new Set([earlier, later].flatMap(({ peers = [] }) => peers))],
     lost: Math.min(earlier.lost + later.lost, Number.MAX_SAFE_INTEGER),
     unconfirmed: Math.min(earlier.unconfirmed + later.unconfirmed, Number.MAX_SAFE_INTEGER),
     isUncounted: earlier.isUncounted || later.isUncounted,

@@ -10,7 +10,7 @@ import type { Duty } from "./incidents.ts";
 
 const FORMAT = "isthmus-state-1";
 
-/** Maximum size of the file. With the longest names, the incidents take less than 1 MiB. */
+/** Maximum size of the file. With the longest names, the incidents take less than 2 MiB. */
 export const STATE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Maximum total size of the usage rows, enough for about 10,000. Further rows are not saved. */

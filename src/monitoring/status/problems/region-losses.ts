@@ -67,6 +67,7 @@ export function lossOf(region: string, incident: JoinedIncident, reported: boole
   return {
     region: printable(region),
     about,
+    ...(incident.peers && { peers: incident.peers }),
     start: dateText(start),
     end: dateText(end),
     causes,
