@@ -120,6 +120,8 @@ export class Publisher {
    *  1970. */
   #outageFrom = Number.POSITIVE_INFINITY;
   #recoveredAt = Number.NEGATIVE_INFINITY;
+  /** During an outage, the date from which its length counts. */
+  #downFrom = 0;
 
   constructor(private readonly host: FlowHost) {}
 
@@ -194,12 +196,16 @@ export class Publisher {
   /** Must be called when an outage starts or ends, and ignores repeated calls. An outage makes even an
    *  up-to-date consumer fall behind, and its deliveries should not lose priority for that. So messages
    *  stored since the outage began do not count as catch-up traffic, until the link has been back for about
-   *  as long as it was down. */
+   *  as long as it was down. A further outage during that time extends the recovery. */
   noteOutage(isDown: boolean, now: Millis): void {
     if (isDown === (this.#recoveredAt === Number.POSITIVE_INFINITY)) return;
     const date = this.host.dateOf(now);
-    if (isDown) this.#outageFrom = date - CATCH_UP_MILLIS;
-    this.#recoveredAt = isDown ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
+    if (isDown) {
+      const recoveryLeftMillis = this.#recoveredAt - date;
+      this.#downFrom = date - Math.max(CATCH_UP_MILLIS, recoveryLeftMillis);
+      if (recoveryLeftMillis < 0) this.#outageFrom = this.#downFrom;
+    }
+    this.#recoveredAt = isDown ? Number.POSITIVE_INFINITY : date + (date - this.#downFrom);
   }
 
   /** @hot Classifies a message that is not a consumer's delivery. */

@@ -355,6 +355,24 @@ describe("live traffic goes before catch-up traffic", () => {
     expect(partOfHighIds(link)).toBeWithin(part - 0.03, part + 0.03);
   });
 
+  test.each([
+    ["stays live after a second, brief outage", 5_000, 0.5],
+    ["becomes catch-up traffic once the link has made up for both outages", 11_000, 0.125],
+  ])("what a stream has stored during an outage %s", (_, readAfterMillis, part) => {
+    const link = slowLink();
+    const outage = (downMillis: number, upMillis: number): void => {
+      link.egress.holdMessages(true);
+      link.now += downMillis;
+      link.egress.holdMessages(false);
+      link.now += upMillis;
+    };
+    outage(10_000, 2_000);
+    outage(500, readAfterMillis);
+    send(link, EVENT, range(1_600), 2 * KB);
+    send(link, ["ONE", `inbox.1 ${ackBehind("worker", 5_000)}`], range(1_600, 100_000), 2 * KB);
+    expect(partOfHighIds(link)).toBeWithin(part - 0.03, part + 0.03);
+  });
+
   test("weights divide the catch-up traffic between accounts", () => {
     const options = { ...ONE_TRAFFIC_CLASS, weights: new Map([["ONE", 3]]) };
     expect(partOf(consumers("TWO"), OLD_DELIVERY, options)).toBeWithin(0.72, 0.78);
