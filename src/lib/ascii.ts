@@ -12,6 +12,7 @@ export const STAR = 0x2a;
 export const GREATER = 0x3e;
 export const UNDERSCORE = 0x5f;
 export const PIPE = 0x7c;
+export const DEL = 0x7f;
 /** Set in a lower-case letter, and clear in an upper-case one. */
 export const CASE_BIT = 0x20;
 

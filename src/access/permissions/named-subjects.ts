@@ -3,6 +3,7 @@
 // The check applies to regions, leaf nodes and routes, in both directions. The message's own subject is
 // checked separately, because that result is cached. See docs/develop/decisions/0037-named-subjects.md.
 
+import { DEL, SP } from "../../lib/ascii.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import {
   ackSubjectAt,
@@ -43,6 +44,7 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
     if (actsOnStored(uses[i]!)) continue;
     const from = bounds[2 * i]!;
     const to = bounds[2 * i + 1]!;
+    if (uses[i] === HeaderUse.Stalled && (mayBeSpace(buf[from]!) || mayBeSpace(buf[to - 1]!))) return false;
     const isTrace = uses[i] === HeaderUse.Trace;
     if (
       isTrace &&
@@ -57,6 +59,12 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
       return false;
   }
   return !isOverLimit;
+}
+
+/** @hot Reports whether the byte may belong to a Unicode space. Clients such as nats.js trim those from a
+ *  header's value, and would then publish to another subject than the one that was checked. */
+function mayBeSpace(byte: number): boolean {
+  return byte <= SP || byte >= DEL;
 }
 
 /** @hot Reports whether the allow list, if there is one, covers this subject or pattern of stored

@@ -39,6 +39,8 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("Nats-Schedule-Next: purge", "Nats-Scheduler: secret.cmd")],
   ["", block("Nats-Consumer-Stalled: secret.cmd")],
   ["", block("Nats-Consumer-Stalled: \t")],
+  ["", block("Nats-Consumer-Stalled: \u00a0secret.cmd")],
+  ["", block("Nats-Consumer-Stalled: \vsecret.cmd")],
   ["", block("Nats-Schedule-Target: public.y ")],
   ["", block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
   ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1 secret.cmd")],
@@ -113,7 +115,8 @@ const LINKS: Record<string, Link> = {
 function line(lead: string, [reply, header]: Named): string {
   const subjects = `public.x ${reply === "" ? "" : `${reply} `}`;
   if (header === "") return `${lead} ${subjects}2\r\nhi`;
-  return `HMSG${lead.slice(4)} ${subjects}${header.length} ${header.length + 2}\r\n${header}hi`;
+  const bytes = Buffer.byteLength(header);
+  return `HMSG${lead.slice(4)} ${subjects}${bytes} ${bytes + 2}\r\n${header}hi`;
 }
 
 /** Returns the messages that cross between the link and a leaf node without permissions. */
