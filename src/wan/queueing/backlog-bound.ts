@@ -32,7 +32,7 @@ const LARGEST_MILLIS: Millis = 10;
 interface BoundQueue {
   readonly heldBytes: number;
   /** Whether the queue has just kept a source paused. It then shrinks without losing anything. */
-  readonly isPausing: boolean;
+  readonly pausePolicy: { readonly isPausing: boolean };
   shorten(isNeeded: () => boolean): boolean;
 }
 
@@ -80,7 +80,7 @@ export class BacklogBound {
       this.#largestAt = now;
     }
     const largest = this.#largest!;
-    if (largest.isPausing && queue.heldBytes > this.bytesMax * SMALL_FRACTION) return;
+    if (largest.pausePolicy.isPausing && queue.heldBytes > this.bytesMax * SMALL_FRACTION) return;
     const isNeeded = (): boolean =>
       queue.heldBytes > this.linkBytesMax() && largest.heldBytes > 2 * queue.heldBytes;
     if (!isNeeded()) return;

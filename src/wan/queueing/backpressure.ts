@@ -63,7 +63,7 @@ export class Backpressure {
     if (!isOverLimit(queue, account.name, bytesMax)) return;
     if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
     const isPaused = !isUntrusted && source !== null && tryToPause(source, queue, account.name);
-    if (!isPaused) queue.unpausedBytes += flow.newestBytes;
+    if (!isPaused) queue.pausePolicy.noteUnpaused(flow.newestBytes);
     // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
     // Pausing alone does not bound memory: thousands of sources may each add a message before they pause.
@@ -104,7 +104,7 @@ function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SU
  *  account with the largest backlog, provided that it has twice as much and cannot be a paused upload. */
 function payerFor(account: WaitingAccount, queue: FlowQueue): WaitingAccount {
   // The second test spares the flooding account a search for each of its messages.
-  if (queue.isPausing || 3 * account.bytes >= queue.bytes) return account;
+  if (queue.pausePolicy.isPausing || 3 * account.bytes >= queue.bytes) return account;
   const largest = queue.largestAccount();
   return largest.bytes > 2 * account.bytes ? largest : account;
 }

@@ -112,7 +112,7 @@ export const CLAIM_STEPS_MAX = 256;
  *  unanswered PINGs. Source: processPingTimer in client.go of nats-server. */
 export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
 
-// ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
+// ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, pause-policy.ts) ----
 
 /** A link may hold this multiple of the unused part of `max_backlog`. A single congested link therefore gets
  *  four fifths of `max_backlog`, and several get equal shares. Source: Choudhury and Hahne, "Dynamic queue
@@ -131,6 +131,10 @@ export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
  *  FAST_WINDOW_MILLIS after it has sent this much within that time. */
 export const FAST_WINDOW_MILLIS: Millis = 1_000;
 export const FAST_WINDOW_BYTES = (SERVER_PENDING_BYTES * FAST_WINDOW_MILLIS) / WRITE_DEADLINE_MILLIS;
+/** A router pauses no source for a link that would need longer than this for its backlog. By default, a
+ *  nats-server closes a connection whose PINGs wait behind such a backlog: a leaf node after at most three
+ *  intervals of two minutes, and a gateway much sooner. Source: processPingTimer in client.go. */
+export const PAUSING_DRAIN_MILLIS_MAX: Millis = 360_000;
 /** Once sources that are not paused have added this fraction of `max_backlog` to a link that is over its
  *  limit, a router pauses no other source for that link either. */
 export const UNPAUSED_FRACTION = 1 / 32;

@@ -285,8 +285,7 @@ export class Egress implements ArenaBlock {
   #updateFull(): void {
     const { queue, pendingBytes: waiting } = this;
     this.full = waiting > this.pendingMax || queue?.isFull(this.#unsortedBytes, this.pendingMax) === true;
-    if (queue !== null && queue.unpausedBytes > 0 && (!this.full || queue.isWellWithinShare))
-      queue.unpausedBytes = 0;
+    queue?.pausePolicy.noteLevel(this.full);
     if (waiting > 0) return;
     this.#burstBytes = this.sentBytes - this.#quietAt;
     this.#quietAt = this.sentBytes;
@@ -348,7 +347,10 @@ export class Egress implements ArenaBlock {
     if (this.queue === null) return;
     this.#measureRate(this.queue, now);
     if (this.pendingBytes === 0) return;
-    if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.noteProgress();
+    if (unconfirmedBytes < this.#unconfirmedBytes) {
+      this.queue.noteProgress();
+      this.queue.pausePolicy.noteDrained(this.#unconfirmedBytes - unconfirmedBytes, now);
+    }
     this.#unconfirmedBytes = unconfirmedBytes;
     this.#useQueue(this.queue, false);
     this.queue.expire(now);

@@ -20,7 +20,6 @@ import {
   STALL_MILLIS,
   STEP_BYTES,
   STEPS_PER_NEW_BYTE,
-  UNPAUSED_FRACTION,
 } from "./constants.ts";
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
@@ -31,6 +30,7 @@ import type { FlowHost } from "./host.ts";
 import { InFlightMessages } from "./in-flight-messages.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
+import { PausePolicy } from "./pause-policy.ts";
 import { Publisher } from "./publisher.ts";
 import { pullTimeoutMillis } from "./pull-request.ts";
 import { Redeliveries } from "./redeliveries.ts";
@@ -46,10 +46,7 @@ export class FlowQueue {
   bytes = 0;
   /** The memory of the messages and their bookkeeping, as `max_backlog` counts it. */
   heldBytes = 0;
-  /** The bytes that have arrived from sources that were not paused since the link went over its limit. */
-  unpausedBytes = 0;
-  /** When a source was last found to be paused for this queue. */
-  pausedAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly pausePolicy: PausePolicy = new PausePolicy(this);
   /** The flow of the most recently added message. */
   lastFlow: Flow | null = null;
   readonly drops: Drops;
@@ -84,7 +81,7 @@ export class FlowQueue {
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #out = new DequeueBuffer();
-  #drainRate = new DrainRate(0);
+  #drainRate = new DrainRate();
   #lastNumber = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
   #progressAt: Millis = 0;
@@ -135,35 +132,14 @@ export class FlowQueue {
     return this.#messages + this.drops.messages;
   }
 
-  /** Whether the link has sent nothing for so long that we stop pausing its sources. */
+  /** Whether the link has sent nothing for INPUT_PAUSE_MILLIS. */
   get isStalled(): boolean {
     return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
-  }
-
-  get isPausing(): boolean {
-    return this.host.now() - this.pausedAt < STALL_MILLIS;
-  }
-
-  /** When the queue's present backlog began. */
-  get backlogSince(): Millis {
-    return this.#drainRate.since;
-  }
-
-  /** Whether the link sends its backlog so quickly that a pause of its sources is short. */
-  get isFast(): boolean {
-    const now = this.host.now();
-    return this.#drainRate.isFast(now) || this.#drainRate.mayBeBurst(this.bytes, now);
   }
 
   /** Whether the link holds more than its share of `max_backlog`. */
   get isOverBound(): boolean {
     return this.heldBytes > this.host.backlogBound.linkBytesMax();
-  }
-
-  /** Whether the backlog is so far below its share that no source can be keeping it full. */
-  get isWellWithinShare(): boolean {
-    const { bytesMax } = this.host.backlogBound;
-    return !this.isFull(bytesMax * UNPAUSED_FRACTION, Number.POSITIVE_INFINITY);
   }
 
   /** Whether adding `moreBytes` would exceed `pendingMax` or the link's share of `max_backlog`. */
@@ -297,7 +273,8 @@ export class FlowQueue {
   #count(messages: number, bytes: number): void {
     if (this.#messages === 0) {
       this.host.backlogBound.queues.add(this);
-      this.#drainRate = new DrainRate(this.host.now());
+      this.#drainRate = new DrainRate();
+      this.pausePolicy.beginBacklog(this.host.now());
     }
     this.#messages += messages;
     this.bytes += bytes;
@@ -374,10 +351,10 @@ export class FlowQueue {
    *  it. */
   noteProgress(bytes = 0): void {
     const now = this.host.now();
-    const wasFast = this.#drainRate.isFast(now);
-    if (!this.isHeld) this.#drainRate.sent(bytes, now);
-    // The sources that a slow or stalled link could not pause can be paused from now on.
-    if (this.isStalled || this.#drainRate.isFast(now) !== wasFast) this.unpausedBytes = 0;
+    if (!this.isHeld) {
+      this.#drainRate.sent(bytes, now);
+      this.pausePolicy.noteSent(bytes, now);
+    }
     if (now - this.#progressAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#progressAt = now;
   }

@@ -1,7 +1,7 @@
 // Decides when a router's link has too large a backlog, and whether pausing a source is the right response.
 
 import type { Millis } from "../../lib/clock.ts";
-import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION, UNPAUSED_FRACTION } from "./constants.ts";
+import { CROWDED_MULTIPLE, SMALL_BYTES, SMALL_FRACTION } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 
 /** A reason not to read from a source: its account has pushed a link's queue over its limit. */
@@ -23,13 +23,8 @@ export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number
   );
 }
 
-/** Whether the pause should begin or go on. Only a fast link may hold up messages for other receivers. No
- *  source is paused if the pause would never end, which is the case if the link is stalled, or if sources
- *  that are not paused keep it over its limit. `otherReceiverAt` is the source's present value, because
- *  the message that began the pause may have gone to further receivers afterwards. */
+/** Whether the pause should begin or go on. `otherReceiverAt` is the source's present value, because the
+ *  message that began the pause may have gone to further receivers afterwards. */
 export function isDue({ queue, account }: Pause, otherReceiverAt: Millis): boolean {
-  const isKeptFull = queue.unpausedBytes > queue.host.backlogBound.bytesMax * UNPAUSED_FRACTION;
-  if (isKeptFull || !isOverLimit(queue, account)) return false;
-  const delaysOthers = otherReceiverAt >= queue.backlogSince;
-  return delaysOthers ? queue.isFast : !queue.isStalled;
+  return isOverLimit(queue, account) && queue.pausePolicy.allows(otherReceiverAt);
 }

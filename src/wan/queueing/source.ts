@@ -54,7 +54,7 @@ export class MessageSource {
     while (this.#pauses.length > 0) {
       const pause = this.#pauses.at(-1)!;
       if (isDue(pause, this.otherReceiverAt)) {
-        pause.queue.pausedAt = pause.queue.host.now();
+        pause.queue.pausePolicy.notePaused();
         return true;
       }
       this.#pauses.pop();

@@ -211,6 +211,22 @@ describe("a sender that also has messages for others", () => {
   });
 });
 
+test("a receiver that reads very slowly cannot keep a sender's later messages from other receivers", () => {
+  const { server, us, client } = congestedLink();
+  const [sender, service] = [client(), client()];
+  us.send("RS+ ACC feed", "RS- ACC >");
+  service.send("SUB service 1");
+  // The sender's socket holds 20 MB for the slow link, and then one message for the service.
+  let [sent, seconds] = [0, 0];
+  for (; sent < 2_000 && seconds < 60; seconds++, server.wait(1_000)) {
+    sent += sendUntilPaused(sender, "PUB feed", 2_000 - sent, sent);
+    us.resumeReading(1_000);
+  }
+  sendUntilPaused(sender, "PUB service", 1);
+  expect(idsOf(service.receivedRaw())).toEqual([0]);
+  expect(seconds).toBeLessThanOrEqual(10);
+});
+
 test("a sender's first message does not pause it for a slow link if a healthy one gets that message too", () => {
   const server = new TestServer({ backlogBytesMax: LIMIT, leaf: {} });
   const [slow, healthy] = [server.spoke("slow", LOGINS.ACC), server.spoke("healthy", LOGINS.ACC)];
@@ -421,13 +437,16 @@ test("an upload is paused again after an earlier flood has ended, although its b
   expect([sendUntilPaused(client(), "PUB upload", 500) < 500, dropped(us)]).toEqual([true, lost]);
 });
 
-test("a link whose peer acknowledges is not stalled, although its socket takes nothing", () => {
+test.each([
+  [50_000, true],
+  [1, false],
+])("a full socket whose peer acknowledges %d bytes per second pauses a sender: %p", (rate, isPaused) => {
   const { server, us, client } = congestedLink();
   const sender = client();
   sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   for (let seconds = 1; seconds <= 12; seconds++, server.wait(1_000))
-    us.session.egress.age(server.now, 100 - seconds);
-  expect(sender.session.awaitsRoom).toBe(true);
+    us.session.egress.age(server.now, (100 - seconds) * rate);
+  expect(sender.session.awaitsRoom).toBe(isPaused);
 });
 
 test("senders that each add one request and then wait do not grow the backlog without a bound", () => {
