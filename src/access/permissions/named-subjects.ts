@@ -54,7 +54,7 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
       !filter.denies(buf, from, to)
     )
       continue;
-    const isOfCopy = isStored ? !isTrace : isCopy && uses[i] === HeaderUse.Schedule;
+    const isOfCopy = (isStored || isCopy) && uses[i] === HeaderUse.Schedule;
     if (!(isOfCopy ? allowsStored(filter, buf, from, to) : allowsDestination(filter, buf, from, to)))
       return false;
   }

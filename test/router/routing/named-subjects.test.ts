@@ -45,6 +45,8 @@ const FORBIDDEN: readonly Named[] = [
   ["", block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
   ["", block("Nats-Consumer-Stalled: $JS.FC.s.c.1 secret.cmd")],
   ["", block("Nats-Stream: S", "Nats-Consumer-Stalled: secret.cmd")],
+  [`${ACK}@public.y`, block("Nats-Consumer-Stalled: secret.cmd")],
+  [`${ACK}@public.y`, block("Nats-Consumer-Stalled: $JS.API.STREAM.DELETE.X")],
   ["", block("Nats-Stream: S", `${TRACE}: secret.cmd`)],
   ["", "x\r\nNats-Schedule-Target: secret.cmd\r\n\r\n"],
 ];
