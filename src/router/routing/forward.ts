@@ -329,7 +329,13 @@ export class Forwarder {
     const start = frame.subjectFrom + prefixBytesOf(frame);
     const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
-    this.deliver(frame, set, viewsOf(this.#views, frame, start), null, null, false, now);
+    const usual = this.delivery;
+    if (frame.headerBytes > 0 && isTraced(frame)) this.delivery = this.#tracer.untraced();
+    try {
+      this.deliver(frame, set, viewsOf(this.#views, frame, start), null, null, false, now);
+    } finally {
+      this.delivery = usual;
+    }
   }
 
   // ---- cached receivers ----

@@ -3,6 +3,7 @@
 
 import { describe, expect, spyOn, test } from "bun:test";
 import type { Session } from "../../../src/connection/session/session.ts";
+import { hash6 } from "../../../src/lib/digest.ts";
 import type { Peer } from "../../support/peer.ts";
 import { leastProcessorMillis } from "../../support/processor-time.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
@@ -363,6 +364,18 @@ test.each([
   isthmus.client(A).send(`HPUB foo ${block.length} ${block.length}\r\n${block}`);
   const destinations = leaf.received().filter((line) => line.startsWith("Nats-Trace-Dest"));
   expect(destinations).toEqual(["Nats-Trace-Dest: trace disabled"]);
+});
+
+test.each(["leaf node", "region"])("a %s cannot use a routing prefix to trace in another account", (kind) => {
+  const streams = [{ account: "ACC", subject: "foo", to: "foo" }];
+  const isthmus = new TestServer({ leaf: { listen: {} }, traffic: [traffic("ACC2", { streams })] });
+  const leaf = isthmus.spoke("edge", { user: "b", pass: "b", protocol: 3 });
+  leaf.send("LS+ foo");
+  const [subject, headers] = [`_GR_.${hash6("A")}.dddddd.foo`, { "Nats-Trace-Dest": "secret" }];
+  if (kind === "region") isthmus.inbound("B").send(message(`HMSG ACC ${subject}`, headers));
+  else isthmus.spoke("one", A).send(message(`HMSG ${subject}`, headers));
+  const lines = leaf.received().filter((line) => /^(HMSG|Nats-Trace-Dest)/.test(line));
+  expect(lines).toEqual(["HMSG foo 45 46", "Nats-Trace-Dest: trace disabled"]);
 });
 
 test("a hop number cannot carry a header whose value differs from the one that was checked", () => {

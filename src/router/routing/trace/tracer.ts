@@ -31,19 +31,23 @@ export class Tracer {
     const trace = new Trace(sent, from, host.accounts.text(sent.account), now);
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
     if (trace.destination.length === 0) return deliver(null);
-    const deliverUntraced = (): void =>
-      deliver(new Deliverer(host.random, new UntracedWriter(host), host.clashes));
-    if (trace.isOff) return deliverUntraced();
+    if (trace.isOff) return deliver(this.untraced());
     if (trace.isReserved(host.isSystem(sent.account))) {
       if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
-    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliverUntraced();
+    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(this.untraced());
     const names = {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
     deliver(new Deliverer(host.random, new TraceWriter(trace, names, host), host.clashes));
     host.system.traced(trace);
+  }
+
+  /** Returns a Deliverer for one message that has a trace destination, but is not traced here. */
+  untraced(): Deliverer {
+    const { host } = this;
+    return new Deliverer(host.random, new UntracedWriter(host), host.clashes);
   }
 }
