@@ -254,12 +254,10 @@ export class Egress implements ArenaBlock {
   /** Records that the transport took `count` bytes of the block that head() returned. */
   consumed(count: number): void {
     this.wireBytes += count;
-    if (this.queue !== null && this.queue.bytes > 0) this.queue.noteProgress(count);
-    if (this.#encoded !== null) {
-      this.sentBytes += this.#encoded.consumed(count);
-      return this.#updateFull();
-    }
-    this.sentBytes += count;
+    const plainBytes = this.#encoded === null ? count : this.#encoded.consumed(count);
+    this.sentBytes += plainBytes;
+    if (this.queue !== null && this.queue.bytes > 0) this.queue.noteProgress(count, plainBytes);
+    if (this.#encoded !== null) return this.#updateFull();
     const sealed = this.#sealed[0];
     const block = sealed ?? this;
     block.from += count;

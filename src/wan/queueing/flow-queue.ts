@@ -348,12 +348,12 @@ export class FlowQueue {
   // ---- sending ----
 
   /** Must be called whenever the transport takes bytes, whether from the queue or from the output ahead of
-   *  it. */
-  noteProgress(bytes = 0): void {
+   *  it. `plainBytes` is their size before compression, which is how the backlog is measured. */
+  noteProgress(bytes = 0, plainBytes = bytes): void {
     const now = this.host.now();
     if (!this.isHeld) {
       this.#drainRate.sent(bytes, now);
-      this.pausePolicy.noteSent(bytes, now);
+      this.pausePolicy.noteSent(plainBytes, now);
     }
     if (now - this.#progressAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#progressAt = now;

@@ -227,6 +227,23 @@ test("a receiver that reads very slowly cannot keep a sender's later messages fr
   expect(seconds).toBeLessThanOrEqual(10);
 });
 
+test("an upload on a compressed link loses nothing if its backlog leaves within six minutes", () => {
+  const { server, us, client } = congestedLink();
+  us.answersPings = false;
+  const maxBytes = (length: number): number => Math.ceil(length / 10);
+  us.session.egress.encodeWith({
+    chunkBytes: 65_536,
+    maxBytes,
+    encode: (_buf, from, to, _target, at) => at + maxBytes(to - from),
+  });
+  const sender = client();
+  for (let seconds = 0; seconds < 30; seconds++, server.wait(1_000)) {
+    sendUntilPaused(sender, "PUB upload", 1_000);
+    expect(dropped(us)).toBe(0);
+    us.resumeReading(5_000);
+  }
+});
+
 test("a sender's first message does not pause it for a slow link if a healthy one gets that message too", () => {
   const server = new TestServer({ backlogBytesMax: LIMIT, leaf: {} });
   const [slow, healthy] = [server.spoke("slow", LOGINS.ACC), server.spoke("healthy", LOGINS.ACC)];
