@@ -27,9 +27,10 @@ export class PausePolicy {
   #windowBytes = 0;
   /** When the link last completed a window at full speed. */
   #fastAt: Millis = Number.NEGATIVE_INFINITY;
-  /** A step is the part of its backlog that the link must send within INPUT_PAUSE_MILLIS. */
-  #stepFrom: Millis = 0;
-  #stepBytes = 0;
+  /** The time up to which the link has kept the pace that sends its backlog in PAUSING_DRAIN_MILLIS_MAX. */
+  #onPaceUntil: Millis = 0;
+  /** What the link has sent since it fell INPUT_PAUSE_MILLIS behind, as time at that pace. */
+  #regainedMillis: Millis = 0;
 
   constructor(private readonly queue: Queue) {}
 
@@ -50,8 +51,8 @@ export class PausePolicy {
 
   /** Must be called when the first message enters the empty queue. */
   beginBacklog(now: Millis): void {
-    this.#backlogSince = this.#windowFrom = this.#stepFrom = now;
-    this.#windowBytes = this.#stepBytes = 0;
+    this.#backlogSince = this.#windowFrom = this.#onPaceUntil = now;
+    this.#windowBytes = this.#regainedMillis = 0;
     this.#fastAt = Number.NEGATIVE_INFINITY;
   }
 
@@ -66,11 +67,15 @@ export class PausePolicy {
 
   /** @hot Counts bytes that were sent, or that the peer has acknowledged while the socket was full. */
   noteDrained(bytes: number, now: Millis): void {
-    this.#stepBytes += bytes;
-    if (this.#stepBytes < (this.queue.bytes * INPUT_PAUSE_MILLIS) / PAUSING_DRAIN_MILLIS_MAX) return;
-    if (!this.#isDraining(now)) this.#unpausedBytes = 0;
-    this.#stepFrom = now;
-    this.#stepBytes = 0;
+    const millis = (bytes / Math.max(1, this.queue.bytes)) * PAUSING_DRAIN_MILLIS_MAX;
+    if (this.#isDraining(now)) {
+      this.#onPaceUntil = Math.min(now, this.#onPaceUntil + millis);
+      return;
+    }
+    this.#regainedMillis += millis;
+    if (this.#regainedMillis < INPUT_PAUSE_MILLIS) return;
+    this.#onPaceUntil = now;
+    this.#regainedMillis = this.#unpausedBytes = 0;
   }
 
   notePaused(): void {
@@ -111,7 +116,7 @@ export class PausePolicy {
   }
 
   #isDraining(now: Millis): boolean {
-    return now - this.#stepFrom < INPUT_PAUSE_MILLIS;
+    return now - this.#onPaceUntil < INPUT_PAUSE_MILLIS;
   }
 
   /** Whether a new backlog may still prove to be a burst on a fast link. It gets as long as a fast link would

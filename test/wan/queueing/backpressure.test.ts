@@ -244,6 +244,18 @@ test("an upload on a compressed link loses nothing if its backlog leaves within 
   }
 });
 
+test("an upload on a slow link loses nothing in a stall of five seconds", () => {
+  const { server, us, client } = congestedLink();
+  us.answersPings = false;
+  const sender = client();
+  for (let seconds = 0; seconds < 20; seconds++, server.wait(1_000)) {
+    sendUntilPaused(sender, "PUB upload", 1_000);
+    expect(dropped(us)).toBe(0);
+    // At this rate, the backlog takes less than four minutes.
+    if (seconds < 9 || seconds >= 13) us.resumeReading(30_000);
+  }
+});
+
 test("a sender's first message does not pause it for a slow link if a healthy one gets that message too", () => {
   const server = new TestServer({ backlogBytesMax: LIMIT, leaf: {} });
   const [slow, healthy] = [server.spoke("slow", LOGINS.ACC), server.spoke("healthy", LOGINS.ACC)];
