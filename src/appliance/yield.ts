@@ -58,16 +58,22 @@ export async function yieldRole(
   if (core?.isTunnel) return TUNNELS_ARE_ACTIVE;
   const pair = core?.pair ?? null;
   if (pair === null) return NO_STANDBY;
-  const wanted = rules ?? core!.rulesDigest.of(core!.gateways!.options);
-  const standby = pair.isForwarding ? peerWithOtherRules(pair, wanted, clock.now()) : null;
-  if (standby !== null && cause !== "stop") return otherRules(standby);
+  const compareRules = (): string | null => {
+    if (cause === "stop" || !pair.isForwarding) return null;
+    const wanted = rules ?? core!.rulesDigest.of(core!.gateways!.options);
+    const standby = peerWithOtherRules(pair, wanted, clock.now());
+    return standby === null ? null : otherRules(standby);
+  };
+  const mismatch = compareRules();
+  if (mismatch !== null) return mismatch;
   const backlog = isForced ? null : await lastingBacklog(server, pair, cause);
   if (backlog !== null) {
     if (cause === "yield") return `a yield would drop messages: ${backlog}; ${BACKLOG_REMEDY}`;
     if (cause === "reload") return `a yield would drop messages: ${backlog}`;
     log.warn(`Stopping will drop messages: ${backlog}`);
   }
-  const refusal = pair.yield(cause, clock.now());
+  // Either server may have reloaded its rules during the wait.
+  const refusal = compareRules() ?? pair.yield(cause, clock.now());
   server.planTurn();
   if (refusal !== null) return refusal;
   while (pair.isYielding) await Bun.sleep(POLL_MILLIS);

@@ -82,6 +82,15 @@ test.each(["stop", "reload"] as const)("a %s does not wait for an untrusted regi
   expect(scene.server.logged("info", "Waiting up to")).toEqual([]);
 });
 
+test.each(["yield", "reload"] as const)("a %s compares the rules again after its wait", async (cause) => {
+  const scene = withBacklog();
+  const refusal = await attempt(scene, cause, {}, (millis) => {
+    if (millis === 400) scene.says = { rules: "other" };
+    if (millis === 1_000) scene.toRegion.resumeReading();
+  });
+  expect([refusal, scene.role]).toEqual([expect.stringContaining("has different region rules"), "active"]);
+});
+
 test("a stop yields despite a lasting backlog, and says so", async () => {
   const scene = active();
   scene.toRegion.answersPings = false;
