@@ -232,8 +232,12 @@ function distanceOf({ keepalive, progress, startedAt }: Session, now: Millis): M
   return Math.max(keepalive.shortestMillis || now - startedAt, progress.tcp?.shortestRttMillis ?? 0);
 }
 
+/** A leaf node's backlog beyond `max_pending` is left out. `max_backlog` bounds it by dropping the newest
+ *  messages, whereas an eviction would lose them all. */
 function heldBytes({ transport, session }: Entry): number {
-  return transport.unconfirmedBytes + session.egress.pendingBytes;
+  const { pendingBytes, pendingMax } = session.egress;
+  const countedBytes = session.kind === Kind.Leaf ? Math.min(pendingBytes, pendingMax) : pendingBytes;
+  return transport.unconfirmedBytes + countedBytes;
 }
 
 /** Returns the links to evict so that the sizes of the remaining links add up to `max` at most. Each evicted

@@ -56,6 +56,17 @@ test("links that are disconnected hold 128 MiB beside the largest; the login wit
   expect(hub.server.log.join("\n")).toContain("Link abandoned: too much data is buffered");
 });
 
+test("two disconnected leaf nodes are not given up for a backlog that max_backlog allows", () => {
+  const hub = hubWith("off");
+  const leafs = [hub.resumable("LS+ big\r\n"), hub.resumable("LS+ big\r\n")];
+  for (const leaf of leafs) leaf.cut();
+  const messages = `PUB big 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(10);
+  for (let i = 0; i < 14; i++) hub.client(messages);
+  hub.driver.resumableLinks.tick(hub.server.now);
+  expect(leafs.map(({ session }) => session.closing)).toEqual([null, null]);
+  expect(hub.server.core.backlogBound.usedBytes).toBeGreaterThan(2 * 128 * 1024 * 1024);
+});
+
 test("a link that is given up releases its messages, although cached receivers name its session", () => {
   const hub = hubWith("off");
   const leafs = Array.from({ length: 10 }, () => hub.resumable("LS+ big\r\n"));
