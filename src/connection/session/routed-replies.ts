@@ -19,10 +19,12 @@ export interface ReplyPath {
   readonly hash: number;
   /** Id of the leaf node connection that the request came from; 0 for a gateway. */
   readonly leaf: number;
+  /** True if the request came through a stream import, so that the requester is in another account. */
+  readonly isImported?: boolean;
   readonly now: Millis;
 }
 
-export interface RoutedReply extends Pick<ReplyPath, "prefixBytes" | "leaf"> {
+export interface RoutedReply extends Pick<ReplyPath, "prefixBytes" | "leaf" | "isImported"> {
   /** The prefix and the original reply. */
   readonly prefixed: Uint8Array;
   readonly until: Millis;
@@ -51,13 +53,14 @@ export class RoutedReplies {
     return this.#mappings.size;
   }
 
-  remember({ hash, buf, from, to, prefixBytes, leaf, now }: ReplyPath): void {
+  remember({ hash, buf, from, to, prefixBytes, leaf, isImported = false, now }: ReplyPath): void {
     const { echoesDue = 0, echoesFrom = null } = this.#mappings.get(hash) ?? {};
     this.#sweep(now, to - from);
     this.#mappings.set(hash, {
       prefixed: buf.slice(from, to),
       prefixBytes,
       leaf,
+      isImported,
       until: now + REPLY_MAPPING_MILLIS,
       echoesDue,
       echoesFrom,

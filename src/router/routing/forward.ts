@@ -267,7 +267,8 @@ export class Forwarder {
     const wanted = isExclusive
       ? "none"
       : othersWant(this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo), from, destination);
-    if (wanted === "with requester" || (wanted === "others" && destination.to === "lost")) return false;
+    const missesRequester = destination.to === "lost" || reply.isImported;
+    if (wanted === "with requester" || (wanted === "others" && missesRequester)) return false;
     const view = viewOf(this.#responseView, frame, 0);
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;

@@ -284,6 +284,19 @@ describe.each(["", " crew"])(
   },
 );
 
+test("an exporter cannot make a region echo an importer's messages by naming their subject as a reply", () => {
+  const server = world();
+  const region = server.outbound("B");
+  region.send(start("B", "ACC2"), complete("B", "ACC2"));
+  const [client, subscriber] = [server.client(B), server.client(B)];
+  client.send("SUB im.st.x 1");
+  subscriber.send("SUB orders 1");
+  server.spoke("s1", A).send(`LMSG st.x _GR_.${hash6("B")}.dddddd.orders 1\r\n?`);
+  region.received();
+  client.send("PUB orders 1\r\na");
+  expect([subscriber.received(), region.received()]).toEqual([["MSG orders 1 1", "a"], []]);
+});
+
 describe("after a reload", () => {
   test("existing subscriptions receive new imports, and no longer receive removed ones", () => {
     const server = new TestServer();

@@ -96,7 +96,7 @@ export function stripReply(
  *  the request, because that connection belongs to the exporting account. Source: rewrites.md §1. */
 export function replyPathForImporter(path: ReplyPath, account: number, core: SessionCore): ReplyPath {
   const hash = expectResponse(core, account, path.buf, path.from + path.prefixBytes, path.to);
-  return { ...path, account, hash, leaf: 0 };
+  return { ...path, account, hash, leaf: 0, isImported: true };
 }
 
 /** Invalidates the fast path's cache entry for the reply buf[from, to), because only the slow path can
