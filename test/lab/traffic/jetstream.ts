@@ -27,6 +27,13 @@ const ELECTION_MILLIS = 60_000;
  * in between is lost, however long its timeout is.
  */
 export async function hasMetaLeader(servers: readonly Member[], client: NatsConnection): Promise<void> {
+  await electsMetaLeader(servers);
+  const manager = await jetstreamManager(client, { timeout: 1_000, checkAPI: false });
+  await until("the meta leader answers", () => manager.getAccountInfo(), ELECTION_MILLIS);
+}
+
+/** Waits until one of the servers is the meta leader, and knows all the others. */
+export async function electsMetaLeader(servers: readonly Member[]): Promise<void> {
   type Jsz = { meta_cluster?: { leader?: string; replicas?: { offline?: boolean }[] } };
   const leads = async (server: Member): Promise<boolean> => {
     const { leader, replicas = [] } = (await monitor<Jsz>(server, "jsz")).meta_cluster ?? {};
@@ -34,8 +41,6 @@ export async function hasMetaLeader(servers: readonly Member[], client: NatsConn
   };
   const anyLeads = async () => (await Promise.all(servers.map(leads))).includes(true);
   await until("the meta leader knows all servers", anyLeads, ELECTION_MILLIS);
-  const manager = await jetstreamManager(client, { timeout: 1_000, checkAPI: false });
-  await until("the meta leader answers", () => manager.getAccountInfo(), ELECTION_MILLIS);
 }
 
 /**

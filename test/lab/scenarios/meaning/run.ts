@@ -3,7 +3,7 @@
 import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
 import type { Kind } from "../../member.ts";
 import { World } from "../../topology/world.ts";
-
+import { electsMetaLeader } from "../../traffic/jetstream.ts";
 import { Barrier, type Probe } from "./barrier.ts";
 import type { Configuration } from "./configuration.ts";
 import { ALL_ACCOUNTS, SYSTEM_ACCOUNT, serversOf, siteOf, systemNetworkOf } from "./deployments.ts";
@@ -39,8 +39,12 @@ export class Run {
     for (const member of this.#world.members()) if (member.kind === "isthmus") member.command = [executable];
     // A site starts after its hub, because a failed dial costs a second. The control of a sidecar is the hub.
     const isReversed = tested !== "isthmus" && sites.some(({ isSidecar }) => isSidecar);
-    for (const { name } of isReversed ? sites.toReversed() : sites)
+    for (const { name, isCluster, store } of isReversed ? sites.toReversed() : sites) {
       await this.#world.startAll(this.#world.members(name));
+      // Until its first election, a JetStream cluster would count an edge server of another domain as a voter,
+      // and then wait for that vote forever. Source: monitorCluster in jetstream_cluster.go.
+      if (isCluster && store) await electsMetaLeader(this.#world.members(name));
+    }
     for (const account of ALL_ACCOUNTS) {
       const probeAt = async (server: string): Promise<Probe> => {
         const network = account === SYSTEM_ACCOUNT ? systemNetworkOf(sites, siteOf(sites, server)) : "";
