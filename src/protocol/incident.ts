@@ -19,7 +19,7 @@ export interface Incident {
   readonly causes: readonly string[];
   /** Accounts known to be affected; only the first INCIDENT_NAMES_MAX are listed. */
   readonly accounts: readonly string[];
-  /** The first INCIDENT_NAMES_MAX leaf nodes or hubs whose links lost messages. It is absent for other links. */
+  /** The first INCIDENT_NAMES_MAX leaf nodes or hubs whose links lost messages. Absent for other links. */
   readonly peers?: readonly string[];
   /** The number of messages that certainly did not arrive. */
   readonly lost: number;
