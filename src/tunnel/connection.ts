@@ -48,6 +48,16 @@ import type { TunnelSession } from "./sockets/session.ts";
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
 
+/** How long consumers stay paused after the login that follows a stale connection. A remote server that has
+ *  just woken up accepts our connection at once, but waits up to 1.1 s before it dials its own, and cannot
+ *  send anything until that handshake is over. A mirror that saw a gap in that time would lose its request
+ *  for a new consumer, and repeat it only after 40 s. Source: reconnectGateway in gateway.go, and
+ *  setupMirrorConsumer in stream.go of nats-server. */
+const RETURN_PATH_MILLIS: Millis = 2_000;
+
+/** The most entries in a destination's `staleDeliveries`. A server that never redials leaves one behind. */
+const STALE_SERVERS_MAX = 32;
+
 /** What a connection needs from its tunnel, in addition to what its accepted socket and its relay need. */
 interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly connections: ReadonlySet<AdmittedConnection>;
@@ -111,6 +121,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   #dialsAt: Millis;
   #cancelDial: (() => void) | null = null;
   #closedAt: Millis = NEVER;
+  #consumersResumeAt: Millis = NEVER;
 
   constructor(
     readonly tunnel: ConnectionContext,
@@ -136,7 +147,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   get deadline(): Millis {
     if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
-    return Math.min(this.#dialsAt, this.failover?.deadline ?? NEVER, this.remoteEnd?.deadline ?? NEVER);
+    const ownDeadline = Math.min(this.#dialsAt, this.#consumersResumeAt);
+    return Math.min(ownDeadline, this.failover?.deadline ?? NEVER, this.remoteEnd?.deadline ?? NEVER);
   }
 
   /** All open outbound connections of the same local nats-server, including this one, oldest first. */
@@ -162,6 +174,10 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
+    if (now >= this.#consumersResumeAt) {
+      this.#consumersResumeAt = NEVER;
+      this.relay?.interest.advertisePostponed();
+    }
     this.failover?.tick(now);
     this.remoteEnd?.tick(now);
   }
@@ -289,9 +305,21 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       assert(queue !== null, "a socket to another region has a queue");
       const failover = new TunnelFailover(common, dialed, relay, queue);
       admitted = Object.assign(common, { direction, queue, failover });
+      admitted.#postponeConsumers(now);
     }
     tunnel.admitted(admitted);
     accepted.admitted(admitted, now);
+  }
+
+  /** Keeps consumers paused for RETURN_PATH_MILLIS if the dialer's previous connection went stale. */
+  #postponeConsumers(this: Admitted, now: Millis): void {
+    const { staleDeliveries } = this.destination;
+    const serverId = this.accepted.login.asked.name;
+    const subjects = staleDeliveries.get(serverId);
+    if (subjects === undefined) return;
+    staleDeliveries.delete(serverId);
+    this.relay.interest.postpone(subjects);
+    this.#consumersResumeAt = now + RETURN_PATH_MILLIS;
   }
 
   /** Forwards the dialer's CONNECT, and stops reading from the dialer until the dialed socket is ready for
@@ -387,6 +415,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       destination.suspect = dialed.disconnectedAt === NEVER ? null : suspectOf(this);
       // The nats-server redials at once, and its new connection should not wait for the same silent peer.
       if (now - relay.toAcceptor.unansweredSince >= SUSPECT_MILLIS) destination.avoid(dialed.dial.url, now);
+      if (first === this.accepted && reason === "Stale Connection") this.#rememberConsumers();
     }
     // Until the resumable link has started, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed.isOpen ? lastError !== "" : peerError !== null;
@@ -398,6 +427,14 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (first === this.accepted && reason === "Stale Connection") this.#discardBacklog();
     opposite?.close(reason, isOurs ? `tunnel: ${lastError || reason}` : (peerError ?? fault));
     this.tunnel.updateListener(this.destination);
+  }
+
+  #rememberConsumers(this: Admitted): void {
+    const { staleDeliveries } = this.destination;
+    const subjects = this.relay.interest.takeDeliveries();
+    if (subjects.size === 0) return;
+    if (staleDeliveries.size >= STALE_SERVERS_MAX) staleDeliveries.clear();
+    staleDeliveries.set(this.accepted.login.asked.name, subjects);
   }
 
   /** Discards the backlog after the dialing nats-server has closed the connection as stale. That server now

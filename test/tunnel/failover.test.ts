@@ -576,6 +576,38 @@ describe("the interest that consumers deliver to", () => {
     expect([withdrawn(), world.arrived.length, world.dialer.isClosed]).toEqual([[], 4, false]);
   });
 
+  test.each([...BOTH])("waits until a server that was stale has had time to dial back: %s", (tunnels) => {
+    const world = new Failing({ tunnels, servers: 1 });
+    world.west.toggle("SHOP $JS.M.a", "SHOP $JS.M.ended", "PAY $JS.M.a");
+    const { deliver } = withConsumers(world);
+    const all = world.dialer.interest;
+    const missing = () => all.filter((each) => !world.toWest.current.interest.includes(each));
+    const reconnect = () => {
+      const old = world.toWest.current;
+      old.end.end();
+      while (world.toWest.current === old || world.toWest.current.interest.length === 0) world.pass(10);
+      world.pass(400);
+    };
+    world.cause("freeze", 9_000);
+    deliver("$JS.M.a");
+    deliver("$JS.M.ended");
+    world.pass(3_000);
+    world.dialer.send("-ERR 'Stale Connection'\r\n");
+    world.pass(1);
+    reconnect();
+    expect(missing()).toEqual(["SHOP $JS.M.a", "SHOP $JS.M.ended"]);
+    world.west.toggle("SHOP $JS.M.ended");
+    world.pass(1_200);
+    expect(missing()).toEqual(["SHOP $JS.M.a", "SHOP $JS.M.ended"]);
+    world.pass(500);
+    expect(missing()).toEqual(["SHOP $JS.M.ended"]);
+    // A connection that closes for another reason causes no wait.
+    world.toWest.current.send(message(`SHOP $JS.M.a ${ACK}`, 10));
+    world.pass(100);
+    reconnect();
+    expect(missing()).toEqual(["SHOP $JS.M.ended"]);
+  });
+
   test("comes back after a failover, unless it has ended meanwhile", () => {
     const { world, withdrawn } = withConsumers();
     world.cause("partition", 3_000);

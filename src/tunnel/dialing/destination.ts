@@ -88,6 +88,9 @@ export class Destination extends ResumableRemote<never> {
   lastArrivalAt: Millis | null = null;
   suspect: SuspectedHop | null = null;
   lastFailover: LastFailover | null = null;
+  /** The subjects that a local nats-server's consumers were delivering to when it closed its connection as
+   *  stale, by server ID. That server's next connection removes the entry. */
+  readonly staleDeliveries = new Map<string, ReadonlySet<string>>();
   /** Whether the last peer that answered a dial was a tunnel, rather than a nats-server. */
   hasTunnel = false;
   /** The host names in the URLs, sorted. */

@@ -8,7 +8,8 @@
 // - While a region is down or congested, its queue groups are withdrawn if a healthier region has them too.
 // - While a region is unreachable, the subscriptions that JetStream consumers deliver to are withdrawn.
 //   Otherwise the consumers would use up their delivery attempts, and skip those messages if the link is not
-//   resumed. The subscriptions for pull requests are withdrawn too; see delivery-subjects.ts.
+//   resumed. The subscriptions for pull requests are withdrawn too; see delivery-subjects.ts. After a stale
+//   connection, the consumers stay paused for the first moments of the next one.
 // - After a failover, the new server sends all of its interest again, and only the difference is forwarded.
 //
 // Each subscription is a row in the shared store of interest-cache.ts. Only the last two cases need rows for
@@ -69,6 +70,8 @@ export class AdvertisedInterest implements InterestOwner {
   readonly #deliveries: DeliverySubjects;
   /** Any client can send a pull request, so these subjects must not displace those of deliveries. */
   readonly #pulls: DeliverySubjects;
+  /** The subscriptions that are not advertised yet; see postpone(). */
+  #postponed: ReadonlySet<string> | null = null;
   #failovers = 0;
   /** These two fields track a failover: whether the new server has started to send every account's interest,
    *  and which accounts it has not finished. */
@@ -123,14 +126,15 @@ export class AdvertisedInterest implements InterestOwner {
     const isCorrectable = isGroup || !isAllowed;
     // In optimistic mode, a nats-server does not store non-queue subscriptions.
     if (!isCorrectable && (this.permanentGap !== null || !account.hasSnapshot)) return true;
-    const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | ADVERTISED);
+    const isPostponed = this.#postponed?.has(latin1TextOf(frame.buf, frame.accountFrom, frame.subjectTo));
+    const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | (isPostponed ? 0 : ADVERTISED));
     if (row === 0) {
       if (isCorrectable) this.forgotten.add(account);
       this.#untracked.add(frame);
       return isAllowed;
     }
     if (!isAllowed) account.deniedInterest++;
-    return isCorrectable ? this.#setAdvertised(row, this.#isWanted(account, row)) : true;
+    return isCorrectable ? this.#setAdvertised(row, this.#isWanted(account, row)) : !isPostponed;
   }
 
   #announcedAgain(account: TunnelAccount, row: number): boolean {
@@ -222,6 +226,24 @@ export class AdvertisedInterest implements InterestOwner {
   setReachable(): void {
     if (!this.#isUnreachable) return;
     this.#isUnreachable = false;
+    this.#review(ALL);
+  }
+
+  /** Returns the subjects that consumers are delivering to, each as "ACCOUNT subject", and forgets them. */
+  takeDeliveries(): Set<string> {
+    const subjects = new Set<string>();
+    for (let next = this.#deliveries.take(); next !== undefined; next = this.#deliveries.take())
+      subjects.add(wordsOf([this.scope.names.bytes(next.account.account), next.subject]));
+    return subjects;
+  }
+
+  /** Withholds new non-queue subscriptions to exactly these subjects, which come from takeDeliveries(). */
+  postpone(subjects: ReadonlySet<string>): void {
+    this.#postponed = subjects;
+  }
+
+  advertisePostponed(): void {
+    this.#postponed = null;
     this.#review(ALL);
   }
 
@@ -430,11 +452,15 @@ export class AdvertisedInterest implements InterestOwner {
     if (dialer.closing !== null) return;
     const queue = queues.bytes(store.groupQueue(store.rowGroup(row)));
     const parts = [names.bytes(account.account), this.#subjectOf(row), ...(queue.length > 0 ? [queue] : [])];
-    const words = parts.map((part) => latin1TextOf(part, 0, part.length)).join(" ");
+    const words = wordsOf(parts);
     // nats-server sends and reads only the weight 1. Source: gateway.md §2.2.
     const line = isAdded ? `RS+ ${words}${queue.length > 0 ? " 1" : ""}\r\n` : `RS- ${words}\r\n`;
     dialer.egress.bytes(Buffer.from(line, "latin1"));
   }
+}
+
+function wordsOf(parts: readonly Uint8Array[]): string {
+  return parts.map((part) => latin1TextOf(part, 0, part.length)).join(" ");
 }
 
 /** A fixed-size fingerprint of the subscriptions that there was no room to store. It is enough to detect when
