@@ -7,7 +7,8 @@ import { describeKind, type JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { collect } from "../../lab/traffic/messages.ts";
+import { World } from "../../lab/topology/world.ts";
+import { allReach, collect } from "../../lab/traffic/messages.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -76,3 +77,40 @@ for (const kind of ["2.15", "isthmus"] as const) {
     });
   });
 }
+
+// Isthmus does not copy this bug of nats-server; see docs/reference/limits.md.
+describeWith("a leaf node that is denied only the exporter's name of a stream", ["isthmus", "2.15"], () => {
+  test.each([
+    ["isthmus", ["before", "after", "last"]],
+    ["2.15", ["before", "last"]],
+  ] as const)("gets from %s, around an unrelated subscription: %j", async (kind, expected) => {
+    const leaf = {
+      user: "leaf",
+      password: "leaf",
+      permissions: { subscribe: { deny: ["news.a", "other.a"] } },
+    };
+    const imports = [{ stream: { account: "B", subject: "news.*" }, prefix: "in" }];
+    const accounts = {
+      A: { users: [...(A!["users"] as JsonObject[]), leaf], imports },
+      B: { ...B, exports: [{ stream: "news.*" }] },
+    };
+    await using world = await World.up({
+      clusters: [
+        { name: "hub", kind, top: { accounts } },
+        { name: "edge", kind: "2.15" },
+      ],
+      links: [{ from: "edge", to: "hub", account: "$G", login: "leaf:leaf" }],
+    });
+    const [a, b] = [await world.client("hub", { account: "A" }), await world.client("hub", { account: "B" })];
+    const edge = await world.client("edge");
+    const news = await collect(edge, "in.news.*");
+    await allReach(a, edge);
+    b.publish("news.a", "before");
+    await news.has(1);
+    await collect(a, "other.*");
+    b.publish("news.a", "after");
+    b.publish("news.b", "last");
+    await news.has(expected.length);
+    expect(news.texts).toEqual([...expected]);
+  });
+});

@@ -3,6 +3,7 @@
 
 import type { Draw } from "../../draw.ts";
 import { ACCOUNTS, type Site, sharesJetStream, superClusterOf } from "./deployments.ts";
+import { namesExport } from "./unsupported.ts";
 
 interface Common {
   readonly account: string;
@@ -222,8 +223,11 @@ export function drawRestrictions(draw: Draw, sites: readonly Site[], channels: r
       rules[0] = { ...limited, subscribe, publish: { allow }, responses: draw.of([1, 2, 10]) };
     }
     if (spokes.length === 0) return rules;
-    if (draw.chance(25))
-      rules.push({ ...common, user: "leaf", publish: list(subject), subscribe: list(subject) });
+    if (draw.chance(25)) {
+      const [publish, drawn] = [list(subject), list(subject)];
+      const deny = drawn.deny?.filter((entry) => !namesExport(entry, account, channels));
+      rules.push({ ...common, user: "leaf", publish, subscribe: { ...drawn, ...(deny && { deny }) } });
+    }
     for (const kind of ["deny_imports", "deny_exports"] as const)
       if (draw.chance(20)) rules.push({ kind, account, at: [draw.of(spokes).name], subject: subject() });
     return rules;

@@ -1,8 +1,10 @@
 // The features of nats-server that Isthmus lacks, and that the plans therefore leave out. A test checks that
 // this is the list in docs/reference/limits.md. A bug does not belong here.
 
+import { intersection } from "../../../../src/protocol/subject/match.ts";
 import { type Site, siteOf } from "./deployments.ts";
 import type { Client, Listener, Path } from "./plan.ts";
+import type { Channel } from "./rules.ts";
 
 interface Unsupported {
   /** The bold words with which the entry in limits.md begins. */
@@ -22,6 +24,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
   { title: "Message traces are incomplete." },
   { title: "A message for a queue group is not sent back." },
+  { title: "A leaf node's deny list does not apply to another account's subjects." },
 ];
 
 /** Changes a member of a queue group if nats-server could send the publisher's message back because of it. */
@@ -32,4 +35,14 @@ export function withoutReturn(sites: readonly Site[], from: Client, path: Path, 
   const spoke = sites.find(({ isTested, isSidecar, hub }) => isTested && !isSidecar && hub === site.name);
   const returnsToHub = spoke !== undefined && path === "mapping" && siteOf(sites, from.server) === site;
   return returnsToHub ? { ...member, client: { ...client, server: spoke.name } } : member;
+}
+
+/** Whether the entry overlaps the exporter's subject of a stream that the account imports and renames. */
+export function namesExport(entry: string, account: string, channels: readonly Channel[]): boolean {
+  return channels.some(
+    ({ kind, names: [exported, ...imported] }) =>
+      kind === "stream" &&
+      intersection(entry, exported!.pattern) !== null &&
+      imported.some((name) => name.account === account && name.subject !== exported!.subject),
+  );
 }
