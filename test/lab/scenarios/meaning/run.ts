@@ -41,8 +41,8 @@ export class Run {
     const isReversed = tested !== "isthmus" && sites.some(({ isSidecar }) => isSidecar);
     for (const { name, isCluster, store } of isReversed ? sites.toReversed() : sites) {
       await this.#world.startAll(this.#world.members(name));
-      // Until its first election, a JetStream cluster would count an edge server of another domain as a voter,
-      // and then wait for that vote forever. Source: monitorCluster in jetstream_cluster.go.
+      // Until its first election, a JetStream cluster would count an edge server of another domain as a
+      // voter, and then wait for that vote forever. Source: monitorCluster in jetstream_cluster.go.
       if (isCluster && store) await electsMetaLeader(this.#world.members(name));
     }
     for (const account of ALL_ACCOUNTS) {
