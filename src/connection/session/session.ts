@@ -188,8 +188,10 @@ export abstract class Session {
     return this.kind !== Kind.Client && this.kind !== Kind.Route;
   }
 
+  /** A leaf node has a connection for each account. With BBR, one busy account would keep overflowing the
+   *  link's buffer, and the other accounts would wait for retransmissions. */
   get prefersBbr(): boolean {
-    return this.isLongDistance;
+    return this.isLongDistance && this.kind !== Kind.Leaf;
   }
 
   /** Called after each flush of the session's output. */

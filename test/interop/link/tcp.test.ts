@@ -130,9 +130,9 @@ describeUnless(missing, "on a packet network", () => {
   const CAPPED = { max_rate: "256KB", traffic_classes: TRAFFIC_CLASSES };
   test.each([
     ["a gateway to a nats-server", "bbr", gateways("2.15", CAPPED)],
-    ["a resumable leaf node link with TLS", "bbr", leafs(CAPPED, "tls")],
-    ["an accepted WebSocket", "bbr", leafs(CAPPED, "ws")],
-    ["a link to a hub", "bbr", spoke(CAPPED)],
+    ["a resumable leaf node link with TLS", "cubic", leafs(CAPPED, "tls")],
+    ["an accepted WebSocket", "cubic", leafs(CAPPED, "ws")],
+    ["a link to a hub", "cubic", spoke(CAPPED)],
   ])("max_rate caps %s with %s, and urgent messages overtake", async (what, algorithm, description) => {
     await using link = await regions(40, description);
     const { east, near, received } = link;
