@@ -5,12 +5,11 @@
 #   docker compose -f compose-tunnel.yaml up --detach
 #   docker compose -f compose-tunnel.yaml exec tunnel isthmus status
 #
-# If the tunnel cannot start, the nats-server runs with plain gateways, and `isthmus status` says why. If you pass a file with
-# `-c`, a tunnel that has rules, or cannot read that file, stops instead, and the nats-server does not start. Add
-# `--on-failure bypass` or `--on-failure stop` to choose. To leave a bypass, or to apply a change of the `gateway` block, run
+# If the tunnel cannot start, the nats-server starts with plain gateways, and `isthmus status` says why. A nats-server that is
+# already running cannot fall back by itself. To enter or leave a bypass, or to apply a change of the `gateway` block, run
 # `docker compose down` and then `up`: with `restart`, the two containers are never stopped at the same time.
 #
-# A tunnel's rules are a traffic filter. They do not keep data in a region, whichever `--on-failure` you choose.
+# A tunnel's rules are a traffic filter. They do not keep data in a region, and they are off in a bypass.
 name: nats
 
 # The tunnel reads the nats-server's files as that server does. Put the variables of nats.conf here, under `environment`.

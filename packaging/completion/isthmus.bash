@@ -15,7 +15,7 @@ _isthmus() {
   case ${COMP_WORDS[1]} in
     demo) words="--nats-server -h --help" ;;
     survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
-    tunnel) words="run enable disable prepare --nats-conf --write -c --config --on-failure --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
+    tunnel) words="run enable disable prepare --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --server --price --json --admin --url -h --help" ;;
     dismiss) words="--json --admin -h --help" ;;
     check) words="-c --config --json -h --help" ;;

@@ -69,7 +69,6 @@ complete -c isthmus -n '__fish_seen_subcommand_from survey' -s h -l help -d 'Sho
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l nats-conf -r -F -d 'The nats-server\'s configuration file'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l write -r -F -d 'Configuration file to generate; start the nats-server with it'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s c -l config -r -F -d 'YAML file with rules and other tunnel settings'
-complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l on-failure -x -d 'What to do if the tunnel fails'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l loopback-port -x -d 'Port between the tunnel and its nats-server'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s t -d 'Test the configuration, generate the --write file, and exit'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l json -d 'With -t: print the result as JSON'

@@ -38,7 +38,7 @@ groups:
         expr: group by (region, server) (isthmus_tunnel_bypassed)
         for: 2m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.server }} runs without its tunnel. Run isthmus status on that host" }
+        annotations: { summary: "{{ $labels.server }} runs without its tunnel, so its filters are off. Run isthmus status on that host" }
       - alert: IsthmusTunnelMissing
         expr: >-
           group by (region, server) (instance:isthmus_tunnel_info:missing)

@@ -8,7 +8,6 @@
 #     enabled: false       # takes the tunnels out again
 #     image: {}            # with the keys of the chart's container.image; global.image applies too
 #     config: {}           # the file of `isthmus tunnel run -c`: rules (a traffic filter, not a boundary), links, monitoring
-#     onFailure: bypass    # if a tunnel cannot start: bypass (plain gateways) or stop; the default is stop if config has rules
 #     merge: {}            # is merged into the tunnel's container: resources, ports
 isthmus:
   enabled: true
@@ -28,8 +27,8 @@ isthmus:
       {{- $set := (include "nats.loadMergePatch" (merge $file $values.statefulSet) | fromYaml).spec }}
       {{- $pod := $set.template.spec }}
 
-      {{- range keys (omit $isthmus "enabled" "image" "config" "onFailure" "merge") }}
-      {{- fail (printf "isthmus.%s: there is no such value; write enabled, image, config, onFailure or merge" .) }}
+      {{- range keys (omit $isthmus "enabled" "image" "config" "merge") }}
+      {{- fail (printf "isthmus.%s: there is no such value; write enabled, image, config or merge" .) }}
       {{- end }}
       {{- if semverCompare "<1.29.0-0" .Capabilities.KubeVersion.Version }}
       {{- fail "isthmus: a sidecar container needs Kubernetes 1.29 or later" }}
@@ -68,18 +67,10 @@ isthmus:
       {{- if not (has .name $claims) }}{{ $mounts = append $mounts . }}{{ end }}
       {{- end }}
 
-      {{- /* A new pod cannot know what an invalid file used to hold. A rule counts at any level, but the accounts of a traffic class are no rule. */}}
-      {{- $withoutTrafficClasses := regexReplaceAll `"traffic_classes":\[(\{[^{}]*\},?)*\]` (toJson $isthmus.config) "" }}
-      {{- $hasRules := regexMatch `(?i)"(allow|deny|export|import|accounts)":` $withoutTrafficClasses }}
-      {{- $onFailure := $isthmus.onFailure | default (ternary "stop" "bypass" $hasRules) }}
-      {{- if not (has $onFailure (list "bypass" "stop")) }}
-      {{- fail "isthmus.onFailure: write bypass or stop" }}
-      {{- end }}
-
       {{- $written := "/var/lib/isthmus/nats.conf" }}
       {{- $files := list "--nats-conf" (index $nats.args $argument) "--write" $written "-c" "/etc/nats-config/isthmus.yaml" }}
       {{- /* The default port is privileged, to keep out other users of a host. A pod has none. */}}
-      {{- $files = concat $files (list "--loopback-port" "7219" "--on-failure" $onFailure) }}
+      {{- $files = concat $files (list "--loopback-port" "7219") }}
       {{- /* A command needs no open port, but a tenth of a second of processor time, so it runs seldom. */}}
       {{- $check := dict "exec" (dict "command" (list "isthmus" "healthcheck" "--live" "--timeout" "10")) "timeoutSeconds" 15 }}
       {{- $tunnel := mergeOverwrite

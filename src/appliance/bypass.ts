@@ -2,7 +2,6 @@
 // *bypass*, the file makes the server use its own gateways, without a tunnel. The file must not change while
 // a server runs with it, because that server reads it again at each reload.
 
-import { rmSync } from "node:fs";
 import { loadClusterFile, readFile } from "../config/load.ts";
 import { bypassFileText, hopAddressIn, OWN_FILE } from "../config/nats-conf/server-file.ts";
 import { listenOf } from "../config/nats-conf/tunnel.ts";
@@ -48,12 +47,6 @@ export function enterBypass({ natsConf, path }: ServerFiles): void {
   const hop = hopAddressIn(ownTextAt(path) ?? "");
   if (hop !== null && !isInUse(hop)) listenAt(hop).unref();
   replaceFile(path, bypassFileText(natsConf, path));
-}
-
-/** Removes the file if a tunnel has written it, so that no nats-server starts with it. Throws the system's
- *  error. */
-export function removeServerFile({ path }: ServerFiles): void {
-  if (ownTextAt(path) !== null) rmSync(path);
 }
 
 function ownTextAt(path: string): string | null {

@@ -23,7 +23,7 @@ import type { Snapshot } from "./snapshot.ts";
  * an earlier load. Rejects with ConfigurationError if the configuration is invalid, or with an Error if it
  * cannot be read.
  */
-export type Load = (instead: Pick<LoadRequest, "text" | "texts" | "isReload">) => Promise<Loaded>;
+export type Load = (instead: Pick<LoadRequest, "text" | "texts">) => Promise<Loaded>;
 
 /** What a reload reads. "secrets" reads only the files that contain secrets, which include a tunnel's
  *  nats.conf. */
@@ -146,7 +146,7 @@ export class Control {
     const result = await attempt(async () => {
       this.server.requireRunning();
       const before = this.#secrets.states();
-      const next = await this.#queueLoad(what === "file" ? { isReload: true } : { texts: this.#texts });
+      const next = await this.#queueLoad(what === "file" ? {} : { texts: this.#texts });
       const applied = { ...(await this.server.reload(next)), ...newWarnings(this.#warnings, next) };
       this.watchSecrets(next, before);
       this.#failed.secrets = false;

@@ -1,23 +1,17 @@
 // `isthmus tunnel run`: runs a tunnel at the gateway address of the nats-server on this host. If the tunnel
-// cannot start, the server either runs with plain gateways (bypass) or does not start.
+// cannot start, the server runs with plain gateways (bypass).
 
 import { existsSync, rmSync } from "node:fs";
 import { autoSocketPath } from "../appliance/admin.ts";
 import { IsthmusServer } from "../appliance/appliance.ts";
-import {
-  enterBypass,
-  removeServerFile,
-  runningServerOf,
-  type ServerFiles,
-  type ServerMode,
-} from "../appliance/bypass.ts";
+import { enterBypass, runningServerOf, type ServerFiles, type ServerMode } from "../appliance/bypass.ts";
 import type { Load } from "../appliance/control.ts";
 import { Predecessors } from "../appliance/predecessors.ts";
 import { idleUntilStopped } from "../appliance/process-events.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import { Snapshot } from "../appliance/snapshot.ts";
 import { prepareHost, replaceFile } from "../appliance/tunnel-host.ts";
-import { type Additions, loadClusterFile, loadConfiguration, readAndMark } from "../config/load.ts";
+import { adminSocketIn, loadClusterFile, loadConfiguration } from "../config/load.ts";
 import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.ts";
 import type { LoadedTunnel, ServerSettings } from "../config/nats-conf/server-settings.ts";
 import { serverSettingsOf } from "../config/nats-conf/tunnel.ts";
@@ -25,7 +19,7 @@ import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
-import { bypassNoteOf, isListening } from "../connection/net/unix-socket.ts";
+import { bypassNoteOf, isListening, TUNNELS_FOLDER } from "../connection/net/unix-socket.ts";
 import { printableLines } from "../lib/printable.ts";
 import { LOOPBACK_PORT } from "../tunnel/base/loopback.ts";
 import type { Flag, Invocation } from "./command.ts";
@@ -36,7 +30,8 @@ import type { CheckedTunnel } from "./systemd/preflight.ts";
 const PORT_MAX = 65_535;
 
 const IN_BYPASS =
-  "This host is in bypass: the tunnel could not start, so the nats-server uses plain gateways.";
+  "This host is in bypass: the tunnel could not start, so the nats-server uses plain gateways, " +
+  "and the tunnel's filters are off.";
 const WAY_OUT =
   "To leave the bypass, correct the cause, stop both the nats-server and the tunnel, and start them again.";
 
@@ -48,12 +43,6 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
     help: "Configuration file to generate; start the nats-server with it",
   },
   { names: ["-c", "--config"], takes: "file", help: "YAML file with rules, links, monitoring and logging" },
-  {
-    names: ["--on-failure"],
-    takes: "bypass|stop",
-    pattern: /^(?:bypass|stop)$/,
-    help: "What to do if the tunnel cannot start (default: stop if it has rules, else bypass)",
-  },
   {
     names: ["--loopback-port"],
     takes: "port",
@@ -68,9 +57,6 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
 interface TunnelRun extends ServerFiles, Invocation {
   /** The file given with `-c`. */
   readonly file: string | null;
-  /** The file whose existence permits a bypass; see `readAndMark`. */
-  readonly marker: string;
-  readonly additions: Additions;
   /** The path of the admin socket; null if there is none. */
   readonly socket: string | null;
 }
@@ -83,11 +69,9 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
     throw new Error(
       "both files are required, as in --nats-conf /etc/nats/nats.conf --write /var/lib/nats/tunneled.conf",
     );
-  const marker = `${path}.may-bypass`;
-  const additions = readAndMark(file, marker, environment);
-  const admin = flags["admin"] ?? additions.adminSocket;
+  const admin = flags["admin"] ?? (file && adminSocketIn(file, { environment }));
   const socket = admin === "auto" ? (autoSocketPath() ?? null) : admin;
-  const run: TunnelRun = { ...invocation, natsConf, path, file, marker, additions, socket };
+  const run: TunnelRun = { ...invocation, natsConf, path, file, socket };
   if (flags["t"] === "true") return check(run, out);
   // Stop before touching any files. They belong to the other process, which is probably the same tunnel.
   if (socket !== null && (await isListening(socket)))
@@ -100,8 +84,7 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
 
 /** Loads the tunnel's configuration for these nats-server settings. Throws if any of it is unusable. */
 function loadWith(run: TunnelRun, started: ServerSettings, natsConf: string | null = run.natsConf): Loaded {
-  const { texts } = run.additions;
-  const loaded = loadConfiguration(run.file, { ...optionsOf(run, started, natsConf), texts });
+  const loaded = loadConfiguration(run.file, optionsOf(run, started, natsConf));
   // Throws for a certificate that cannot be used.
   new TlsContexts(loaded.configuration);
   return loaded;
@@ -145,7 +128,6 @@ async function resume(run: TunnelRun, started: ServerSettings) {
 }
 
 async function check(run: TunnelRun, out: Out): Promise<number> {
-  if (run.additions.error !== null) throw run.additions.error;
   const { conf, loaded } = await prepare(run, await runningServerOf(run));
   const gateway = loaded.configuration.gateway!;
   const checked: CheckedTunnel = {
@@ -165,9 +147,8 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
 
 /** Starts the tunnel. If this rejects, no listener is left open. */
 async function start(run: TunnelRun): Promise<IsthmusServer> {
-  const { natsConf, file, marker, socket } = run;
+  const { natsConf, file, socket } = run;
   if (socket !== null) rmSync(bypassNoteOf(socket), { force: true });
-  if (run.additions.error !== null) throw run.additions.error;
   const running = await runningServerOf(run);
   const snapshot = new Snapshot(socket && `${socket}.snapshot`);
   if (running === "tunnel") snapshot.restore();
@@ -175,7 +156,7 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
   const { complete, ...prepared } = resumed ?? (await prepare(run, running));
   const loaded = complete(prepared.loaded);
   const load: Load = (instead) =>
-    loaderOf(file, { ...optionsOf(run, snapshot.settings, natsConf), marker })(instead).then(complete);
+    loaderOf(file, optionsOf(run, snapshot.settings, natsConf))(instead).then(complete);
   const server = new IsthmusServer(loaded, load, file);
   snapshot.settings = (loaded as LoadedTunnel).serverSettings;
   server.control.snapshot = snapshot;
@@ -192,23 +173,19 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
   return server;
 }
 
-/** Waits in bypass until the process is stopped. Throws an Error with the cause if a bypass is not allowed or
- *  not possible. */
+/** Waits in bypass until the process is stopped. Throws an Error with the cause if a bypass is not
+ *  possible. */
 async function bypassOrThrow(run: TunnelRun, cause: string, out: Out): Promise<void> {
   const failure = (outcome: string) => new Error(`the tunnel cannot start:\n${cause}\n${outcome}`);
-  const onFailure = run.flags["on-failure"] ?? (run.additions.mayBypass ? "bypass" : "stop");
+  // Under systemd, packaging/tunnel-supervisor starts the bypass, so the tunnel's unit must fail.
+  if (run.socket?.startsWith(`${TUNNELS_FOLDER}/`)) throw new Error(`the tunnel cannot start:\n${cause}`);
   const running = await runningServerOf(run);
   if (running === "tunnel") throw failure("The running nats-server has no gateways until the tunnel starts.");
-  if (running === "bypass" && onFailure === "stop")
-    throw failure("The running nats-server stays in bypass, where no rules apply, until it is stopped.");
   try {
-    if (onFailure === "stop") removeServerFile(run);
-    else if (running === null) enterBypass(run);
+    if (running === null) enterBypass(run);
   } catch (error) {
     throw failure((error as Error).message);
   }
-  if (onFailure === "stop")
-    throw failure(`No nats-server can start with ${run.path} until the tunnel is running.`);
   const text = `${IN_BYPASS}\n${cause}\n${WAY_OUT}\n`;
   const note = run.socket === null ? null : bypassNoteOf(run.socket);
   const stopped = idleUntilStopped();

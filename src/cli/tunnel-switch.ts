@@ -6,8 +6,8 @@ import { type Command, CommandError, type Flag, type Invocation } from "./comman
 import { type Out, table } from "./output.ts";
 import { droppedRestrictions } from "./systemd/confinement.ts";
 import { disableTunnel, needsRestart, type Progress, seconds } from "./systemd/disable.ts";
-import { choicesOf, namesWithTunnels, placesOf, type TunnelChoices } from "./systemd/drop-ins.ts";
-import { type EnablePlan, enableTunnel, planEnable, saveChoices } from "./systemd/enable.ts";
+import { namesWithTunnels, placesOf } from "./systemd/drop-ins.ts";
+import { type EnablePlan, enableTunnel, planEnable } from "./systemd/enable.ts";
 import { findNatsUnit, OutdatedCommandError, readNatsUnit } from "./systemd/nats-unit.ts";
 import { prepareTunnel } from "./systemd/prepare.ts";
 import { isSystemdRunning, showUnit } from "./systemd/systemctl.ts";
@@ -36,12 +36,6 @@ export const TUNNEL_ENABLE: Command = {
   flags: [
     { ...UNIT, help: "The nats-server's systemd unit (default: detected)" },
     { names: ["-c", "--config"], takes: "file", help: "YAML file with rules and other tunnel settings" },
-    {
-      names: ["--on-failure"],
-      takes: "bypass|stop|auto",
-      pattern: /^(?:bypass|stop|auto)$/,
-      help: "What to do if the tunnel fails (default: auto, which is stop if it has rules, else bypass)",
-    },
     ...COMMON,
   ],
   run: enable,
@@ -81,20 +75,10 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
   if (!isSystemdRunning())
     throw new Error("this command requires systemd; without it, see isthmus tunnel run --help");
   requireRoot();
-  const onFailure = flags["on-failure"] as TunnelChoices["onFailure"] | undefined;
   const name = flags["unit"]?.replace(/\.service$/, "") ?? (await findNatsUnit(namesWithTunnels()));
-  const earlier = choicesOf(name);
-  if (earlier !== null && onFailure !== undefined && flags["config"] === undefined) {
-    const choices = { ...earlier, onFailure };
-    out.line(`If its tunnel fails, ${failureText(name, choices)}.`);
-    // A reload may have added rules since the tunnel was enabled, so `hasRules` cannot decide this.
-    out.lines(TUNNEL_RULES_NOTE, false);
-    if (flags["dry-run"] !== "true") await saveChoices(name, choices);
-    return 0;
-  }
   let plan: EnablePlan;
   try {
-    plan = await planEnable(name, flags["config"], onFailure);
+    plan = await planEnable(name, flags["config"]);
   } catch (error) {
     throw new Error(`nothing was changed:\n${(error as Error).message}`);
   }
@@ -108,7 +92,7 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
 /** Returns the lines that `tunnel enable` prints before it asks for confirmation. */
 export function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan): string[] {
   const { name } = unit;
-  const note = plan.choices.hasRules ? TUNNEL_RULES_NOTE : [];
+  const note = found.has_rules ? TUNNEL_RULES_NOTE : [];
   if (action === "nothing") return [`${name} already runs with its tunnel; see isthmus status.`, ...note];
   const regions = [...new Set([...wanted.outbound, ...wanted.inbound])].join(", ");
   const guess = plan.isGuessed ? " (all regions in nats.conf, since no monitoring port responds)" : "";
@@ -127,17 +111,11 @@ export function planLines({ unit, found, setup, wanted, action, ...plan }: Enabl
     ],
     ["tunnel", `${placesOf(name).tunnelUnit}, at ${found.listen}`],
     ...(dropped === "" ? [] : [["not inherited", `${dropped}: these do not restrict the tunnel`]]),
-    ["on failure", failureText(name, plan.choices)],
+    ["on failure", `${name} restarts with plain gateways`],
     ["writes", placesOf(name).natsDropIn],
     ...(action === "restart" ? restart : [["restarts", noRestart]]),
   ]);
   return [...rows, ...note];
-}
-
-function failureText(name: string, { onFailure, hasRules }: TunnelChoices): string {
-  if (onFailure === "bypass" || (onFailure === "auto" && !hasRules))
-    return `${name} uses plain gateways${onFailure === "bypass" ? ", without any of the tunnel's rules" : ""}`;
-  return `${name} does not start, not even for local clients; use --on-failure bypass to allow plain gateways`;
 }
 
 async function disable({ flags }: Invocation, out: Out): Promise<number> {

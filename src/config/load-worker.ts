@@ -1,6 +1,6 @@
 // The worker thread that load-in-worker.ts starts. It loads one configuration and posts the result.
 
-import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE, readAndMark } from "./load.ts";
+import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE } from "./load.ts";
 import type { Loaded } from "./read/read.ts";
 import { ConfigurationError, type Diagnostic } from "./schema/diagnostic.ts";
 
@@ -8,10 +8,6 @@ export interface LoadRequest extends LoadOptions {
   readonly file: string | null;
   /** If set, this text is loaded instead of the file. */
   readonly text?: string | undefined;
-  /** The path of the file whose existence lets a tunnel's nats-server fall back to plain gateways; see
-   *  readAndMark(). The load creates or removes that file only if `isReload` is set. */
-  readonly marker?: string;
-  readonly isReload?: boolean;
 }
 
 /** Messages between threads keep only plain data, so a ConfigurationError is sent as its diagnostics. */
@@ -19,13 +15,8 @@ export type LoadResult = { readonly loaded: Loaded } | { readonly diagnostics: r
 
 addEventListener("message", ({ data }) => postMessage(load(data)));
 
-function load({ file, text, marker, isReload, ...options }: LoadRequest): LoadResult {
+function load({ file, text, ...options }: LoadRequest): LoadResult {
   try {
-    if (isReload && marker !== undefined) {
-      const { texts, error } = readAndMark(file, marker, options.environment);
-      if (error !== null) throw error;
-      options.texts = texts;
-    }
     return {
       loaded: text === undefined ? loadConfiguration(file, options) : loadText(text, REQUEST_FILE, options),
     };

@@ -1,25 +1,13 @@
 // Loads configuration files. All other files in this folder read from disk through the functions here.
 
 import { createHash } from "node:crypto";
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  readSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { textOf } from "../lib/bytes.ts";
-import { causeOf } from "../lib/system-error.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { readAdditions, readTunnel, type TunnelFiles } from "./nats-conf/tunnel.ts";
-import { hasRules, isAdditions, mentionsRules } from "./nats-conf/tunnel-additions.ts";
+import { isAdditions } from "./nats-conf/tunnel-additions.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
@@ -76,62 +64,16 @@ export function loadAnyFile(
   return { ...loaded, isAdditions: true };
 }
 
-/** The result of checking the file given to `isthmus tunnel run -c` on its own, without nats.conf. */
-export interface Additions {
-  /** The text that was checked, by path. The full load must reuse it, because the file may have changed
-   *  since. */
-  readonly texts: ReadonlyMap<string, string>;
-  /** An error that must fail the load: the file cannot be read, or the marker cannot be removed. */
-  readonly error: ConfigurationError | null;
-  /** Whether the tunnel goes into bypass by default if it cannot start. */
-  readonly mayBypass: boolean;
-  /** The admin socket as written; null if the file has none, or is invalid. */
-  readonly adminSocket: string | null;
-}
-
-/**
- * Reads a tunnel's additions and updates its bypass marker. The marker is an empty file which records that
- * the tunnel has no rules, so that the nats-server may safely fall back to plain gateways. It is created if
- * `file` is null, or is valid and has no rules. It is removed if the file has rules, even if the file is
- * invalid. Otherwise it is left alone, so that losing a file with rules never permits a bypass. Never throws.
- */
-export function readAndMark(
-  file: string | null,
-  marker: string,
-  environment: EnvironmentVariables,
-): Additions {
-  const texts = new Map<string, string>();
-  const read = file === null ? new Uint8Array() : readBounded(file, FILE_BYTES_MAX);
-  const name = file ?? NO_FILE;
-  let error: ConfigurationError | null = null;
-  let valid: Loaded["configuration"] | null = null;
+/** Returns the admin socket that a tunnel's additions name, without reading nats.conf. Returns null if they
+ *  name none or are invalid. */
+export function adminSocketIn(file: string, { environment, texts }: LoadOptions): string | null {
   try {
-    const text = decoded(name, read);
-    texts.set(name, text);
-    valid = withFiles(undefined, (disk) =>
-      readAdditions(text, { file: name, environment, ...disk }),
-    ).configuration;
-  } catch (thrown) {
-    // Keep only read errors. The full load reports mistakes in the text, together with those in nats.conf.
-    if (texts.size === 0) error = thrown as ConfigurationError;
-  }
-  const adminSocket = valid?.admin ?? null;
-  const lossyText = typeof read === "string" ? "" : new TextDecoder().decode(read);
-  if (valid === null ? mentionsRules(lossyText) : hasRules(valid.gateway!))
-    return { texts, error: removeMarker(marker) ?? error, mayBypass: false, adminSocket };
-  // If this fails, the tunnel only loses its permission to bypass.
-  if (valid !== null) writeNewFile(marker, "", 0o700);
-  return { texts, error, mayBypass: file === null || existsSync(marker), adminSocket };
-}
-
-function removeMarker(marker: string): ConfigurationError | null {
-  try {
-    // On a read-only file system, even the removal of a missing file fails.
-    if (lstatSync(marker, { throwIfNoEntry: false }) !== undefined) rmSync(marker);
+    const text = texts?.get(file) ?? readText(file);
+    return withFiles(texts, (disk) => readAdditions(text, { file, environment, ...disk })).configuration
+      .admin;
+  } catch {
+    // The full load reports the error.
     return null;
-  } catch (error) {
-    const why = "would let traffic bypass the rules, and cannot be removed";
-    return unusable(marker, `${why}: ${causeOf(error as Error)}`);
   }
 }
 
@@ -211,9 +153,9 @@ export function loadClusterFile(file: string, environment: EnvironmentVariables)
 
 /** Creates a file that only its owner can read, and any missing folders. Returns null on success, or else the
  *  reason for the failure, such as that the file exists. */
-export function writeNewFile(file: string, text: string, folderMode = 0o777): string | null {
+export function writeNewFile(file: string, text: string): string | null {
   try {
-    mkdirSync(dirname(file), { recursive: true, mode: folderMode });
+    mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text, { flag: "wx", mode: 0o600 });
     return null;
   } catch (error) {
@@ -240,13 +182,9 @@ export function readFile(file: string, read = readText): FileText {
 
 /** Throws ConfigurationError if the file cannot be read, is too large, or is not UTF-8. */
 export function readText(file: string): string {
-  return decoded(file, readBounded(file, FILE_BYTES_MAX));
-}
-
-function decoded(file: string, outcome: Uint8Array | string): string {
-  if (typeof outcome === "string") throw unusable(file, outcome);
+  const bytes = readBytes(file);
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(outcome);
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch {
     throw unusable(file, "is not UTF-8 text");
   }

@@ -6,11 +6,9 @@ import { BUILT_IN, droppedRestrictions, inheritedRestrictions } from "../../src/
 import {
   commandDropInText,
   environmentFileText,
-  natsDropInText,
   noteIn,
   placesOf,
   restartDropInText,
-  type TunnelChoices,
   type TunnelSetup,
   tunnelDropInText,
 } from "../../src/cli/systemd/drop-ins.ts";
@@ -175,13 +173,6 @@ describe("the drop-in", () => {
     ]);
     const { commandDropIn } = placesOf("nats@north");
     expect(commandDropInText(unitOf(unitText("upstream"), { [commandDropIn]: text }))).toBe(text);
-  });
-
-  test("that enable writes can stop the nats-server only if the tunnel may have to fail closed", () => {
-    const mayStop = (onFailure: TunnelChoices["onFailure"], config?: string) =>
-      valuesOf(natsDropInText("nats", { onFailure, config, hasRules: false }), "ExecStartPre").length > 0;
-    expect([mayStop("auto"), mayStop("bypass", "/a")]).toEqual([false, false]);
-    expect([mayStop("auto", "/a"), mayStop("stop")]).toEqual([true, true]);
   });
 
   test("for the restart replaces the unit's signal, and keeps its other commands", () => {

@@ -2,7 +2,7 @@
 // ../interop/tunnel/admission.test.ts has what it refuses in nats.conf.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfiguration } from "../../src/config/load.ts";
@@ -97,68 +97,6 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     },
   );
 
-  describe("the marker that permits a bypass", () => {
-    const entry = (keys: string) => `gateway: { gateways: [{ name: west, ${keys} }] }`;
-
-    test.each<[string, string | Buffer | null, "created" | "removed" | "kept"]>([
-      ["no rules", "http: 127.0.0.1:8221 # deny: [a]", "created"],
-      [
-        "the accounts of a traffic class",
-        entry("link: { traffic_classes: [{ name: a, accounts: [A] }] }"),
-        "created",
-      ],
-      ["deny", entry("deny: [a]"), "removed"],
-      ["an empty table of accounts", entry("accounts: {}"), "removed"],
-      ["a rule for one direction", entry("import: { deny: [a] }"), "removed"],
-      ["a rule for all regions", entry("deny: [a]").replace("west", '"*"'), "removed"],
-      ["a rule and an unknown key", `${entry("deny: [a]")}\nhtp: 1`, "removed"],
-      ["a rule at the wrong level", "gateway:\n  Deny: [a]", "removed"],
-      ["a rule in broken YAML", entry("deny: [a"), "removed"],
-      ["a rule in Latin-1", Buffer.from(`# Zürich\n${entry("deny: [a]")}`, "latin1"), "removed"],
-      ["an unknown key", "htp: 1", "kept"],
-      ["broken YAML", "gateway: {", "kept"],
-      ["no file", null, "kept"],
-    ])("with %s, even if nats.conf is broken", async (_, yaml, outcome) => {
-      const { words, written } = await check({ "nats.conf": "gateway {", "tunnel.yaml": yaml ?? "" });
-      if (yaml === null) rmSync(words.at(-1)!);
-      const marker = `${written}.may-bypass`;
-      for (const existed of [false, true]) {
-        if (existed) await Bun.write(marker, "");
-        else rmSync(marker, { force: true });
-        expect((await commandLine(words)).exitCode).toBe(1);
-        expect(existsSync(marker)).toBe(outcome === "kept" ? existed : outcome === "created");
-      }
-    });
-
-    test("is created without a file of -c", async () => {
-      const { written } = await check({ "nats.conf": "gateway {" });
-      expect(readFileSync(`${written}.may-bypass`, "utf8")).toBe("");
-    });
-
-    test("stops a tunnel with rules if it cannot be removed, and permits no bypass then", async () => {
-      const { words, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": entry("deny: [a]") });
-      mkdirSync(`${written}.may-bypass`);
-      const { exitCode, stderr } = await commandLine(words.filter((word) => word !== "-t"));
-      expect([exitCode, existsSync(written)]).toEqual([1, false]);
-      expect(stderr).toMatch(/may-bypass.* cannot be removed/);
-    });
-  });
-
-  test.each([
-    ["--on-failure stop", "", ["--on-failure", "stop"]],
-    ["rules", "gateway: { gateways: [{ name: west, deny: [a] }] }", []],
-  ])(
-    "with %s, a failed start removes the file of the last one, but a failed check does not",
-    async (_, yaml, flags) => {
-      const { words, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
-      rmSync(words.at(-1)!);
-      expect([(await commandLine([...words, ...flags])).exitCode, existsSync(written)]).toEqual([1, true]);
-      const { exitCode, stderr } = await commandLine([...words.filter((word) => word !== "-t"), ...flags]);
-      expect([exitCode, existsSync(written)]).toEqual([1, false]);
-      expect(stderr).toMatch(/cannot start:\n.*tunnel\.yaml.* no such file\nNo nats-server can start/);
-    },
-  );
-
   describe("refuses before it writes", () => {
     test.each([
       ["gateway: { listen: 0.0.0.0:7300 }", "tunnel.yaml:1:12 gateway.listen: does not belong in this file"],
@@ -188,7 +126,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       const run = words.filter((word) => word !== "-t");
       for (const file of [conf, conf.replace("nats.conf", "other.conf")]) {
         const text = readFileSync(file, "utf8");
-        for (const command of [words, run, [...run, "--on-failure", "stop"]])
+        for (const command of [words, run])
           expect((await commandLine([...command, "--write", file])).stderr).toContain(
             "a file that Isthmus did not generate",
           );

@@ -9,10 +9,9 @@ function printed(action: EnablePlan["action"], hasRules: boolean): string {
   const plan = {
     action,
     unit: { name: "nats-server", properties: { MainPID: "0" }, settings: [] },
-    found: { region: "east", listen: "127.0.0.1:7222" },
+    found: { region: "east", listen: "127.0.0.1:7222", has_rules: hasRules },
     setup: { natsConf: "nats.conf", lameDuckMillis: 1_000 },
     wanted: { outbound: ["west"], inbound: [] },
-    choices: { onFailure: "auto", hasRules },
   };
   return planLines(plan as unknown as EnablePlan).join(" ");
 }

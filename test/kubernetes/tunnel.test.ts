@@ -40,7 +40,6 @@ const PAYLOAD = "the same words again and again, ".repeat(128);
 const MESSAGES = 100;
 /** A link with so short a round trip is compressed only if it has a price. */
 const WITH_TUNNELS = ["-f", TUNNEL_VALUES, "--set-json", "isthmus.config.gateway.link.price_per_gb=0.02"];
-const NO_BYPASS = ["--set", "isthmus.onFailure=stop"];
 const MISTAKE = ["--set", "isthmus.config.htp=8221"];
 
 function denying(deny: string): string[] {
@@ -153,24 +152,9 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     await jetStream("$JS.API.STREAM.CREATE.ORDERS", stream);
   });
 
-  test("a tunnel with rules that cannot start stops the upgrade at the first pod, and a rollback repairs that", async () => {
-    const before = await livesOf("east");
-    await keepsOrder(async () => {
-      const flags = ["--reuse-values", "--wait", "--timeout", "30s", ...MISTAKE, ...denying("private.>")];
-      const failed = await cluster.helm("east", "upgrade", "nats", NATS_CHART, ...WITH_TUNNELS, ...flags);
-      expect(failed).toEqual({ code: 1, out: expect.stringContaining("UPGRADE FAILED") });
-      const log = async () => (await cluster.kubectl("east", "logs", "nats-2", "-c", "isthmus")).out;
-      await until("its log says why", async () => /isthmus\.yaml:\d+.*htp/.test(await log()), WAIT_MILLIS);
-      const [server] = (await cluster.pods("east"))[2]!.status!.containerStatuses!;
-      expect(server!.state).toHaveProperty("waiting");
-      expect(await cluster.helm("east", "rollback", "nats", "--wait", "--timeout", "3m")).toEqual(SUCCESS);
-    });
-    expect((await livesOf("east")).slice(0, 2)).toEqual(before.slice(0, 2));
-  });
-
-  test("without rules, its nats-server runs with plain gateways, and status says why", async () => {
-    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...MISTAKE));
-    const out = expect.stringMatching(/in bypass.*isthmus\.yaml:\d+.*htp/s);
+  test("if a tunnel with rules cannot start, its nats-server runs with plain gateways, and status says why", async () => {
+    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...MISTAKE, ...denying("private.>")));
+    const out = expect.stringMatching(/in bypass.*filters are off.*isthmus\.yaml:\d+.*htp/s);
     for (const pod of PODS) expect(await isthmusIn("east", pod, "status")).toEqual({ code: 1, out });
     expect(await wireShare()).toBeGreaterThan(1);
     await keepsOrder(async () => {
@@ -179,13 +163,13 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
   });
 
   test("one region gets them with one command, while the other has none", async () => {
-    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...NO_BYPASS));
+    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS));
     await useTunnels("east");
     expect(await wireShare()).toBeGreaterThan(1);
   });
 
   test("once the other has them too, each server's messages cross compressed", async () => {
-    await keepsOrder(() => upgrade("west", ...WITH_TUNNELS, ...NO_BYPASS));
+    await keepsOrder(() => upgrade("west", ...WITH_TUNNELS));
     await compressesAll();
     for (const region of REGIONS) {
       const restarts = (await livesOf(region)).map(({ restarts }) => restarts);

@@ -80,16 +80,15 @@ testUnless(
     started.push(await startWithFile(natsServer, files[1]!));
     // This network is not the container's own, and its commands would not find the socket.
     const port = ["--loopback-port", `${freePort()}`];
-    const noBypass = ["--on-failure", "stop"];
     const admin = ["--admin", here(tunnel, "/run/isthmus/admin.sock")];
-    const first = await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port, ...noBypass);
+    const first = await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
     expect(await isthmus(...tunnel.healthcheck.test.slice(2), ...admin)).toMatchObject({ code: 0 });
     await start("nats", nats, natsServer);
     const clients = await Promise.all(regions.map(({ listen }) => connect({ servers: listen })));
     try {
       await allReach(...clients);
       await first.kill();
-      await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port, ...noBypass);
+      await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
       await allReach(...clients);
       await until("the link is in time", async () => {
         const { links }: Superclusterz = JSON.parse((await isthmus("status", "--json", ...admin)).out);

@@ -95,26 +95,6 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     expect(tunnel.volumeMounts!.map(({ name }) => name)).toEqual(mounted);
   });
 
-  const withEntry = (keys: object) => ({ config: { gateway: { gateways: [{ name: "west", ...keys }] } } });
-  const trafficClasses = [{ name: "a", accounts: ["A"] }, { name: "b" }];
-
-  test.each([
-    ["bypass", "the accounts of a traffic class", withEntry({ link: { traffic_classes: trafficClasses } })],
-    [
-      "stop",
-      "a rule after a traffic class",
-      withEntry({ link: { traffic_classes: trafficClasses }, other: { deny: ["a"] } }),
-    ],
-    ["stop", "an empty table of accounts", withEntry({ accounts: {} })],
-    ["stop", "that choice", { onFailure: "stop" }],
-    ["bypass", "that choice in spite of a rule", { onFailure: "bypass", ...withEntry({ deny: ["a"] }) }],
-  ])("pass --on-failure %s for %s", (expected, _, isthmus) => {
-    expect(named(render(TUNNEL, { isthmus }).pod, "isthmus").args!.slice(-2)).toEqual([
-      "--on-failure",
-      expected,
-    ]);
-  });
-
   test("change nothing while they are not enabled", () => {
     const { error, manifests } = render(CUSTOM, TUNNEL, "--set=isthmus.enabled=false");
     expect([error, manifests]).toEqual(["", render(CUSTOM).manifests]);
@@ -137,7 +117,6 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     ["this release has no gateway", "--set=config.gateway.enabled=false"],
     ["needs Kubernetes 1.29 or later", "--kube-version=1.28.9"],
     ["the container nats must have --config", "--set=container.merge.args={--config=/nats.conf}"],
-    ["isthmus.onFailure: write bypass or stop", "--set=isthmus.onFailure=pass"],
     ["isthmus.confg: there is no such value", "--set=isthmus.confg.http=8221"],
   ])("refuse a release that cannot work: %s", (message, flag) => {
     expect(render(TUNNEL, flag).error).toContain(message);

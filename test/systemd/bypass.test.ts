@@ -37,7 +37,7 @@ const KILL_TUNNEL = `systemctl kill --signal=KILL ${TUNNEL}`;
 /** Undoes all that a test may have done to a host. */
 const RESTORE = `systemctl stop occupant; umount ${STATE}
   [ ! -e /srv/isthmus ] || mv /srv/isthmus /usr/bin/isthmus
-  cat good >${CONF}; echo 'max_backlog: 64MB' >${YAML}
+  cat good >${CONF}; echo '${RULES}' >${YAML}
   rm -f /etc/systemd/system/*.d/test.conf /etc/systemd/system/nats.slice; systemctl daemon-reload
   systemctl reset-failed; ${RESTART}`;
 
@@ -89,7 +89,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     for (const [host, shape] of Object.entries(SHAPES)) {
       await startNatsHost(host, shape, HOSTS, { hasJetStream: true });
       await mesh.add(host);
-      await at(host, `dpkg --install isthmus_*.deb && cp ${CONF} good && echo 'max_backlog: 64MB' >${YAML}`);
+      await at(host, `dpkg --install isthmus_*.deb && cp ${CONF} good && echo '${RULES}' >${YAML}`);
     }
     const stream = "stream add ORDERS --subjects 'orders.*,mesh' --replicas 3 --cluster east --defaults";
     await prints(HARDENED, `${NATS} ${stream}`, /was created/);
@@ -129,7 +129,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       [
         "the disk is full",
         HARDENED,
-        `${mount("size=4k")}; cd ${STATE}; touch nats.conf.may-bypass; head -c 4096 /dev/zero >filler`,
+        `${mount("size=4k")}; cd ${STATE}; head -c 4096 /dev/zero >filler`,
         /no space/i,
       ],
     ])("if %s", async (what, host, fault, cause) => {
@@ -138,7 +138,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       await expectHolder(host, "nats-server");
       expect(await commandOf(host)).not.toContain("isthmus");
       const status = await statusOf(host);
-      expect(status).toMatch(/exit 1.*started in bypass/s);
+      expect(status).toMatch(/exit 1.*started in bypass.*filters are off/s);
       expect(status).toMatch(cause);
       expect(await at(host, "journalctl --unit isthmus-tunnel-start@nats-server --priority err")).toMatch(
         cause,
@@ -214,33 +214,6 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     expect(await statusOf(DEBIAN)).toContain("loopback");
   });
 
-  test("a tunnel with rules fails closed, also without its file, unless the operator chooses the bypass", async () => {
-    await change(DEBIAN, `echo '${RULES}' >${YAML} && systemctl reload nats-server`);
-    await prints(DEBIAN, `ls ${STATE}`, /^(?!.*may-bypass)/s);
-    for (const fault of [`rm ${YAML}`, REMOVE_EXECUTABLE]) {
-      expect(await rejectionOf(at(DEBIAN, `${fault}; ${RESTART}`))).toMatch(/nats-server\.service failed/);
-      expect(await pidOf(DEBIAN)).toBe("0");
-      expect(await statusOf(DEBIAN)).toMatch(/was not started.*fail closed/s);
-    }
-    const reset = "/etc/systemd/system/nats-server.service.d/zzz.conf";
-    await put(DEBIAN, reset, "[Service]\nExecStartPre=\n");
-    await rejectionOf(at(DEBIAN, `systemctl daemon-reload; systemctl reset-failed; ${RESTART}`));
-    expect(await pidOf(DEBIAN)).toBe("0");
-    await at(DEBIAN, `rm ${reset}; systemctl daemon-reload`);
-    await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; echo '${RULES}' >${YAML}; ${RESTART}`);
-
-    const pid = await pidOf(DEBIAN);
-    await at(DEBIAN, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}; sleep 35; mv /srv/isthmus /usr/bin/isthmus`);
-    await expectHolder(DEBIAN, "isthmus");
-    expect(await at(DEBIAN, "isthmus tunnel enable --on-failure bypass")).toMatch(
-      /without any of the tunnel's rules.*traffic filter/s,
-    );
-    expect(await pidOf(DEBIAN)).toBe(pid);
-    await at(DEBIAN, `${UNSUPPORTED}; ${RESTART}`);
-    await expectHolder(DEBIAN, "nats-server");
-    await at(DEBIAN, `cat good >${CONF}; isthmus tunnel enable --on-failure auto`);
-  });
-
   test("a tunnel that dies for good is bypassed once, also on the last host of its region", async () => {
     const host = "east-3";
     const restarts = async () => (await timesOf(host, "Entering lame duck mode")).length;
@@ -264,7 +237,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await change("east-3", `systemctl revert nats-server; ${RESTART}`);
     await prints("east-3", `systemctl show --value --property=SubState ${TUNNEL}`, /dead/);
     await expectHolder("east-3", "nats-server");
-    expect(await statusOf("east-3")).toContain("systemctl revert");
+    expect(await statusOf("east-3")).toMatch(/systemctl revert.*filters are off/);
     await at("east-3", `isthmus tunnel enable -c ${YAML}`);
   });
 

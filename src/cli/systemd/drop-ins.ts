@@ -83,18 +83,10 @@ export function namesWithTunnels(): string[] {
 export interface TunnelChoices {
   /** The tunnel's own configuration. */
   readonly config?: string | undefined;
-  /** What the nats-server does if its tunnel cannot start: run with plain gateways ("bypass"), or not start
-   *  ("stop"). "auto" means "stop" if the tunnel has rules, and "bypass" otherwise. */
-  readonly onFailure: "auto" | "bypass" | "stop";
-  /** Whether the tunnel had rules when it was enabled. It is stored here so that the nats-server's user
-   *  cannot change it. */
-  readonly hasRules: boolean;
 }
 
-export interface TunnelInputs {
+export interface TunnelInputs extends TunnelChoices {
   readonly natsConf: string;
-  /** The tunnel's own configuration. */
-  readonly config?: string | undefined;
 }
 
 /** Returns the command line of a tunnel that writes the nats-server's file to `written`. Each `$` is escaped
@@ -134,22 +126,11 @@ function startUnitLines(name: string): string[] {
   return ["[Unit]", `Wants=${startUnit}`, `After=${startUnit}`];
 }
 
-/** Returns the drop-in that enables the tunnel. Its `Wants` would let the nats-server start even if the
- *  tunnel fails. Where that may be forbidden, an `ExecStartPre` blocks the start unless the tunnel has
- *  started or packaging/tunnel-supervisor has allowed a bypass. */
+/** Returns the drop-in that enables the tunnel. Its `Wants` lets the nats-server start even if the tunnel
+ *  fails. */
 export function natsDropInText(name: string, choices: TunnelChoices): string {
-  const { argumentsFile, startFolder } = placesOf(name);
-  const { config, onFailure } = choices;
-  const mayStop = onFailure === "stop" || (onFailure === "auto" && config !== undefined);
-  const check = [
-    `test -s ${argumentsFile}`,
-    `test -e ${startFolder}/may-bypass`,
-    '{ echo "The tunnel could not start, and is set to fail closed. Run isthmus status." >&2; exit 1; }',
-  ];
-  return textOf("# Written by `isthmus tunnel enable`.", startUnitLines(name), "[Service]", [
-    ...(mayStop ? [`ExecStartPre=/bin/sh -c '${check.join(" || ")}'`] : []),
-    NOTE + JSON.stringify(choices),
-  ]);
+  const note = NOTE + JSON.stringify(choices);
+  return textOf("# Written by `isthmus tunnel enable`.", startUnitLines(name), "[Service]", note);
 }
 
 /** Returns the drop-in that appends `-c FILE` to a copy of the nats-server's command, overriding its earlier
@@ -166,7 +147,7 @@ export function commandDropInText({ name, settings }: NatsUnit): string {
 
 export function tunnelDropInText(unit: NatsUnit, setup: TunnelSetup): string {
   const { written, socket, environmentFile } = placesOf(unit.name);
-  const command = [...tunnelCommand(setup, written), "--admin", socket, "--on-failure", "stop"];
+  const command = [...tunnelCommand(setup, written), "--admin", socket];
   const settings = [
     ...contextOf(unit, environmentFile),
     ...inheritedRestrictions(unit),

@@ -39,20 +39,15 @@ export interface EnablePlan extends TunnelCheck {
   readonly action: "restart" | "write" | "nothing";
 }
 
-/** Plans the change without making it. If the tunnel is already enabled, omitted choices keep their values.
+/** Plans the change without making it. If the tunnel is already enabled, `config` defaults to its file.
  *  Throws an Error with all the reasons if this unit cannot have a tunnel. */
-export async function planEnable(
-  name: string,
-  config: string | undefined,
-  onFailure: TunnelChoices["onFailure"] | undefined,
-): Promise<EnablePlan> {
+export async function planEnable(name: string, config: string | undefined): Promise<EnablePlan> {
   const unit = await readNatsUnit(name);
   const places = placesOf(unit.name);
   const earlier = choicesOf(unit.name);
   const file = config === undefined ? earlier?.config : resolve(config);
   const check = await checkTunnel(unit, file, "aside");
-  const hasRules = check.found.has_rules === true;
-  const choices = { config: file, onFailure: onFailure ?? earlier?.onFailure ?? "auto", hasRules };
+  const choices = { config: file };
   const { monitor } = check.setup;
   const known =
     pendingRegions(unit.name) ??
@@ -69,13 +64,6 @@ export async function planEnable(
     isGuessed: known === null,
     action: needsRestart ? "restart" : isDone ? "nothing" : "write",
   };
-}
-
-/** Saves new options for a tunnel that is already enabled. It runs no checks, because the operator must be
- *  able to change the options while the tunnel is failing. */
-export async function saveChoices(name: string, choices: TunnelChoices): Promise<void> {
-  writeDropIn(placesOf(name).natsDropIn, natsDropInText(name, choices));
-  await systemctl("daemon-reload");
 }
 
 /** Carries out the plan. If that fails, it rolls back any change and throws an Error with the reason. */

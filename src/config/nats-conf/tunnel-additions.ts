@@ -32,15 +32,6 @@ export function hasRules({ rules }: GatewayConfiguration): boolean {
   return rules.others !== null || rules.remotes.size > 0;
 }
 
-/** Matches a rule's key at any depth, in YAML's block or flow style. */
-const RULE_KEY = new RegExp(`(?:^|[\\s{\\[,])["']?(?:${Object.keys(RULES).join("|")})["']?\\s*:`, "i");
-
-/** Reports whether an invalid file seems to have rules. When in doubt it says yes, because the mistake may be
- *  a misplaced rule or broken YAML around one. So even a traffic class's `accounts` key counts. */
-export function mentionsRules(text: string): boolean {
-  return text.split("\n").some((line) => !line.trimStart().startsWith("#") && RULE_KEY.test(line));
-}
-
 /** Merges the additions into a value from nats.conf. The settings reader reports additions of the wrong
  *  type. */
 export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {

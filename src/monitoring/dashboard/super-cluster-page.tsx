@@ -122,7 +122,8 @@ function RegionView({
 const WHY: Readonly<Record<SuperClusterServer["state"], string>> = {
   tunnel: "",
   "no tunnel": "Without a tunnel, the delivery of its messages is not measured.",
-  bypass: "It runs with plain gateways. Run isthmus status on its host for the cause.",
+  bypass:
+    "It runs with plain gateways, so its filters are off. Run isthmus status on its host for the cause.",
   missing: "Its figures are the last known ones.",
   "not asked": "Run isthmus status on its host.",
 };

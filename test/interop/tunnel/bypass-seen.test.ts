@@ -49,7 +49,7 @@ describeUnless(whyNoTunnels(), "a server without its tunnel", () => {
     const { code, out } = await commandAt(other.tunnel, "status", "--all");
     expect([code, out]).toEqual([
       1,
-      expect.stringMatching(/^bypass: west-1\n.*\n.*isthmus status on that host/m),
+      expect.stringMatching(/^bypass: west-1\n.*filters are off.*\n.*isthmus status on that host/m),
     ]);
 
     await west.enable();

@@ -1,7 +1,7 @@
 // A tunnel that cannot start, with plain processes in the order in which a pod or Compose starts them.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { commandFor, type JsonObject } from "../../lab/member.ts";
 import { commandAt } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
@@ -21,7 +21,7 @@ guardProcesses();
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that cannot start", () => {
   const world = useWorld("each");
 
-  /** Starts west. The tunnel of east has no `--on-failure`, and nothing of east runs yet. */
+  /** Starts west. Nothing of east runs yet. */
   async function eastHost(): Promise<HostTunnel> {
     const [ports, westPorts] = [freePorts(), freePorts()];
     const west = { name: "west", listen: loopback(westPorts.gateway) };
@@ -29,7 +29,6 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that cannot start", () 
     const gateways = [{ name: "west", url: `nats://${west.listen}` }];
     const gateway = { name: "east", listen: loopback(ports.gateway), gateways };
     const host = new HostTunnel(world, world.add("east", "2.15", { gateway }, ports));
-    host.tunnel.command = host.tunnel.command!.filter((word) => !["--on-failure", "stop"].includes(word));
     await Promise.all([host.server.write(), host.tunnel.write()]);
     return host;
   }
@@ -83,26 +82,22 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that cannot start", () 
     expect(await portToWest(host)).toBe(HOP_PORT);
   });
 
-  test("exits beside a server that uses it, and keeps the server from starting once it has rules", async () => {
+  test("exits beside a server that uses it, and goes into bypass in spite of its rules once that has stopped", async () => {
     const host = await eastHost();
     const { server, tunnel, written } = host;
+    await tunnel.edit((config) => ({ ...config, gateway: { gateways: [{ name: "west", deny: ["a"] }] } }));
     await host.enable();
     await portToWest(host);
     const text = readFileSync(written, "utf8");
     await tunnel.stop();
-    using blocker = blockStart(host);
+    using _blocker = blockStart(host);
     expect(await rejectionOf(tunnel.start())).toMatch(/ended at start.*has no gateways until/s);
     expect(readFileSync(written, "utf8")).toBe(text);
 
-    blocker.stop();
-    await tunnel.start();
-    expect(existsSync(`${written}.may-bypass`)).toBe(true);
-    await tunnel.reload((config) => ({ ...config, gateway: { gateways: [{ name: "west", deny: ["a"] }] } }));
-    await Promise.all([server.stop(), tunnel.stop()]);
-    rmSync(tunnel.file);
-    const { exitCode, stderr } = Bun.spawnSync([...tunnel.command!, "-c", tunnel.file], { timeout: 60_000 });
-    expect([exitCode, `${stderr}`]).toEqual([1, expect.stringContaining("no such file")]);
-    expect(await rejectionOf(server.start())).toContain("ended at start");
+    await server.stop();
+    const waiting = await startInBypass(host);
+    const status = await commandAt(tunnel, "status").finally(() => waiting.stop());
+    expect(status).toMatchObject({ code: 1, out: expect.stringContaining("filters are off") });
   });
 
   test("makes a server fail that has read the previous file, so that it starts again in bypass", async () => {

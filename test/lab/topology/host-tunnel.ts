@@ -34,7 +34,7 @@ export class HostTunnel {
     this.tunnel = world.add(`tunnel.${server.name}`, "isthmus", { ...own, ...additions }, ports);
     this.written = join(world.dir, `${server.name}.tunnel`, "nats.conf");
     const enter = server.command?.slice(0, -commandFor(server.kind).length) ?? [];
-    const files = ["--nats-conf", server.file, "--write", this.written, "--on-failure", "stop"];
+    const files = ["--nats-conf", server.file, "--write", this.written];
     this.tunnel.command = [...enter, ...command, "tunnel", "run", ...files, `--loopback-port=${HOP_PORT}`];
     this.#installed = command;
   }
