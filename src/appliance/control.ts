@@ -14,6 +14,7 @@ import { changesRules, ruleTrialOf } from "../monitoring/status/traffic/rule-tri
 import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import type { LocalServerInfo } from "../tunnel/base/host.ts";
+import type { LastGood } from "./last-good.ts";
 import type { Predecessors } from "./predecessors.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -61,8 +62,9 @@ export class Control {
   history: History | null = null;
   /** It is null in a router. */
   superCluster: SuperClusterMonitor | null = null;
-  /** `snapshot` and `predecessors` are null unless this is a tunnel on its nats-server's host. */
+  /** These three are null unless this is a tunnel on its nats-server's host. */
   snapshot: Snapshot | null = null;
+  lastGood: LastGood | null = null;
   predecessors: Predecessors | null = null;
   /**
    * Which kinds of reload have failed. `file` is true if the last reload of the configuration file failed.
@@ -99,6 +101,7 @@ export class Control {
   watchSecrets(loaded: Loaded, before?: ReadonlyMap<string, string>): void {
     const { secretFiles, texts, warnings } = loaded;
     this.snapshot?.applied(loaded, this.server.log);
+    this.lastGood?.applied(loaded, this.server.log);
     this.#texts = texts;
     this.#warnings = warnings;
     this.#secrets.watch(secretFiles, before);

@@ -1,7 +1,7 @@
 // Checks the configuration on disk whenever its files change, and compares it with the configuration in use.
 // Without this check, a mistake would show only at the next restart. Nothing is applied.
 
-import { statSync } from "node:fs";
+import { readFile } from "../config/load.ts";
 import { type Change, planOf } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -35,7 +35,7 @@ export class FileCheck {
     private readonly load: Load,
     file: string | null,
   ) {
-    this.#file = file !== null && statSync(file, { throwIfNoEntry: false })?.isFile() ? file : null;
+    this.#file = file !== null && !isSpecial(file) ? file : null;
   }
 
   /** Returns what the last check found, or nothing if a reload has replaced the configuration since then. */
@@ -73,6 +73,12 @@ export class FileCheck {
     // A changed password or token needs no check: SecretWatch reloads it, and reports a failure.
     const others = loaded.files.keys().filter((file) => !loaded.secretFiles.includes(file));
     this.#watched = new WatchedFiles(isUnreadable ? [] : [this.#file!, ...others]);
-    if (isReload) this.#watched.readAgain();
+    // A tunnel may have started with an earlier version of the file.
+    if (isReload || (!isUnreadable && differsOnDisk(loaded, this.#file!))) this.#watched.readAgain();
   }
+}
+
+function differsOnDisk({ texts }: Loaded, file: string): boolean {
+  const read = readFile(file);
+  return "problem" in read || read.text !== texts.get(file);
 }

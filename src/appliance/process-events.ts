@@ -55,12 +55,17 @@ export function handleSignals(server: Signalled, exit: (code: number) => void): 
   });
 }
 
+/** Removes the handlers of a server that has failed to start. */
+export function removeHandlers(): void {
+  for (const event of [...Object.keys(NAMES), "SIGQUIT", "uncaughtException", "unhandledRejection"])
+    process.removeAllListeners(event);
+}
+
 /** Keeps a process without a server alive until SIGINT or SIGTERM, and ignores the other signals that a
- *  server handles. It replaces the handlers of a server that has failed to start. */
+ *  server handles. */
 export function idleUntilStopped(): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   for (const signal of Object.keys(NAMES)) {
-    process.removeAllListeners(signal);
     process.on(signal, () => {
       if (signal === "SIGINT" || signal === "SIGTERM") resolve();
     });

@@ -6,8 +6,9 @@ import { autoSocketPath } from "../appliance/admin.ts";
 import { IsthmusServer } from "../appliance/appliance.ts";
 import { enterBypass, runningServerOf, type ServerFiles, type ServerMode } from "../appliance/bypass.ts";
 import type { Load } from "../appliance/control.ts";
+import { LastGood } from "../appliance/last-good.ts";
 import { Predecessors } from "../appliance/predecessors.ts";
-import { idleUntilStopped } from "../appliance/process-events.ts";
+import { idleUntilStopped, removeHandlers } from "../appliance/process-events.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import { Snapshot } from "../appliance/snapshot.ts";
 import { prepareHost, replaceFile } from "../appliance/tunnel-host.ts";
@@ -57,6 +58,9 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
 interface TunnelRun extends ServerFiles, Invocation {
   /** The file given with `-c`. */
   readonly file: string | null;
+  readonly lastGood: LastGood | null;
+  /** If set, this is loaded in place of the file's current content. */
+  readonly texts?: Loaded["texts"];
   /** The path of the admin socket; null if there is none. */
   readonly socket: string | null;
 }
@@ -69,9 +73,11 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
     throw new Error(
       "both files are required, as in --nats-conf /etc/nats/nats.conf --write /var/lib/nats/tunneled.conf",
     );
-  const admin = flags["admin"] ?? (file && adminSocketIn(file, { environment }));
+  const lastGood = file === null ? null : new LastGood(`${path}.last-good`, file);
+  const adminIn = (texts?: Loaded["texts"]) => file && adminSocketIn(file, { environment, texts });
+  const admin = flags["admin"] ?? adminIn() ?? adminIn(lastGood?.texts);
   const socket = admin === "auto" ? (autoSocketPath() ?? null) : admin;
-  const run: TunnelRun = { ...invocation, natsConf, path, file, socket };
+  const run: TunnelRun = { ...invocation, natsConf, path, file, lastGood, socket };
   if (flags["t"] === "true") return check(run, out);
   // Stop before touching any files. They belong to the other process, which is probably the same tunnel.
   if (socket !== null && (await isListening(socket)))
@@ -84,7 +90,7 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
 
 /** Loads the tunnel's configuration for these nats-server settings. Throws if any of it is unusable. */
 function loadWith(run: TunnelRun, started: ServerSettings, natsConf: string | null = run.natsConf): Loaded {
-  const loaded = loadConfiguration(run.file, optionsOf(run, started, natsConf));
+  const loaded = loadConfiguration(run.file, { ...optionsOf(run, started, natsConf), texts: run.texts });
   // Throws for a certificate that cannot be used.
   new TlsContexts(loaded.configuration);
   return loaded;
@@ -145,31 +151,62 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
   return 0;
 }
 
-/** Starts the tunnel. If this rejects, no listener is left open. */
+/** Starts the tunnel, with the last good version of its file if the current one does not work. If this
+ *  rejects, no listener is left open. */
 async function start(run: TunnelRun): Promise<IsthmusServer> {
-  const { natsConf, file, socket } = run;
-  if (socket !== null) rmSync(bypassNoteOf(socket), { force: true });
+  if (run.socket !== null) rmSync(bypassNoteOf(run.socket), { force: true });
+  const host = await hostOf(run);
+  const server = await startOn(host, run).catch(async (error: Error) => {
+    const texts = run.lastGood?.texts;
+    if (texts === undefined) throw error;
+    const started = await startOn(host, { ...run, texts }).catch(() => null);
+    // If the copy no longer works, losing a rule is better than losing the tunnel.
+    if (started === null) return startOn({ ...host, keepsRules: false }, run);
+    for (const line of error.message.split("\n"))
+      started.log.error(`Using the last good version of ${run.file}: ${line}`);
+    return started;
+  });
+  // nats.conf is unusable, so this reload will fail. That puts the error in the log and in `isthmus status`.
+  if (host.ignoresNatsConf) void server.control.reloadSecrets();
+  return server;
+}
+
+/** Prepares everything that does not depend on the tunnel's own file. */
+async function hostOf(run: TunnelRun) {
+  const withoutFile = { ...run, file: null };
   const running = await runningServerOf(run);
-  const snapshot = new Snapshot(socket && `${socket}.snapshot`);
+  const snapshot = new Snapshot(run.socket && `${run.socket}.snapshot`);
   if (running === "tunnel") snapshot.restore();
-  const resumed = snapshot.settings && (await resume(run, snapshot.settings));
-  const { complete, ...prepared } = resumed ?? (await prepare(run, running));
-  const loaded = complete(prepared.loaded);
+  const resumed = snapshot.settings && (await resume(withoutFile, snapshot.settings));
+  const { complete, loaded } = resumed ?? (await prepare(withoutFile, running));
+  snapshot.settings = (loaded as LoadedTunnel).serverSettings;
+  // A tunnel can crash and restart at any time, including while its file is only half written.
+  const keepsRules = running === "tunnel";
+  return { keepsRules, snapshot, complete, ignoresNatsConf: resumed?.ignoresNatsConf === true };
+}
+
+async function startOn(host: Awaited<ReturnType<typeof hostOf>>, run: TunnelRun): Promise<IsthmusServer> {
+  const { natsConf, file, lastGood, socket } = run;
+  const { snapshot } = host;
+  const removedRules = (next: Loaded) => lastGood?.removedRules(next) ?? [];
+  const complete = (next: Loaded) =>
+    host.complete({ ...next, warnings: [...next.warnings, ...removedRules(next)] });
+  const loaded = complete(loadWith(run, snapshot.settings!, host.ignoresNatsConf ? null : natsConf));
+  const [removed] = host.keepsRules ? removedRules(loaded) : [];
+  if (removed !== undefined) throw new Error(`${removed.message}, and then run isthmus reload`);
   const load: Load = (instead) =>
     loaderOf(file, optionsOf(run, snapshot.settings, natsConf))(instead).then(complete);
   const server = new IsthmusServer(loaded, load, file);
-  snapshot.settings = (loaded as LoadedTunnel).serverSettings;
-  server.control.snapshot = snapshot;
+  Object.assign(server.control, { snapshot, lastGood });
   if (socket !== null)
     server.control.predecessors = new Predecessors(socket.replace(/[^/]*$/, "predecessors"));
   try {
     await startServer(server, loaded, run.exit);
   } catch (error) {
     await server.stop();
+    removeHandlers();
     throw error;
   }
-  // nats.conf is unusable, so this reload will fail. That puts the error in the log and in `isthmus status`.
-  if (resumed?.ignoresNatsConf) void server.control.reloadSecrets();
   return server;
 }
 

@@ -40,7 +40,7 @@ export interface LoadOptions {
 /** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all diagnostics. */
 export function loadConfiguration(file: string | null, { texts, ...options }: LoadOptions): Loaded {
   const name = file ?? NO_FILE;
-  const text = file === null ? "" : (texts?.get(file) ?? readText(file));
+  const text = file === null ? "{}" : (texts?.get(file) ?? readText(file));
   const loaded =
     isNatsConf(name) && options.tunnel === undefined
       ? withFiles(texts, (disk) => readNatsConf(text, { file: name, ...disk, ...options }))

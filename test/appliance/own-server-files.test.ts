@@ -14,11 +14,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { LastGood } from "../../src/appliance/last-good.ts";
 import { Predecessors } from "../../src/appliance/predecessors.ts";
 import { ServerCertificate } from "../../src/appliance/server-certificate.ts";
 import { Snapshot } from "../../src/appliance/snapshot.ts";
 import { buildTls } from "../../src/config/blocks/tls.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
+import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { newKey } from "../../src/connection/tls/issue.ts";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
@@ -35,9 +37,9 @@ beforeEach(() => {
   [path, conf, included] = [`${folder}/kept`, `${folder}/nats.conf`, `${folder}/gateway.conf`];
 });
 
-describe("the snapshot", () => {
-  const log = new Log({ write() {} }, new SystemClock(), "error");
+const log = new Log({ write() {} }, new SystemClock(), "error");
 
+describe("the snapshot", () => {
   function writeConf(keys: string): void {
     const others =
       'authorization { token: client-secret }\ncluster { routes: ["nats://r:route-secret@e2:6222"] }';
@@ -106,6 +108,49 @@ describe("the snapshot", () => {
   test.each(["{", "null", '{"format":0,"settings":{}}'])("is ignored if it is %s", (text) => {
     writeFileSync(path, text);
     expect(restored().settings).toBeNull();
+  });
+});
+
+describe("the last good settings file", () => {
+  const FILE = "tunnel.yaml";
+  const TEXT = `gateway:
+  gateways:
+    - name: west
+      deny:
+        - a.b
+        - c
+      accounts:
+        A: {}
+        B:
+          export: { deny: [d] }`;
+
+  function load(text: string) {
+    writeFileSync(conf, "gateway { name: east, port: 7222 }");
+    const tunnel = { natsConf: conf, started: null, loopbackPort: 7219 };
+    return loadConfiguration(FILE, { environment: {}, tunnel, texts: new Map([[FILE, text]]) });
+  }
+
+  beforeEach(() => new LastGood(path, FILE).applied(load(TEXT), log));
+
+  test("makes every truncation an error or a warning, with the file and a line", () => {
+    const reportOf = (text: string): string => {
+      try {
+        return new LastGood(path, FILE).removedRules(load(text)).map(formatDiagnostic).join();
+      } catch (error) {
+        return (error as Error).message;
+      }
+    };
+    const cuts = Array.from(TEXT, (_, length) => TEXT.slice(0, length));
+    expect(cuts.filter((text) => !/tunnel\.yaml:\d+/.test(reportOf(text)))).toEqual([]);
+    expect(reportOf(`${TEXT}\n          deny: [e]`)).toBe("");
+  });
+
+  test("is private, and is ignored if it is damaged or belongs to another file", () => {
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+    expect(new LastGood(path, FILE).texts?.get(FILE)).toBe(TEXT);
+    expect(new LastGood(path, "other.yaml").texts).toBeUndefined();
+    writeFileSync(path, "{");
+    expect(new LastGood(path, FILE).texts).toBeUndefined();
   });
 });
 

@@ -102,6 +102,11 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       ["gateway: { listen: 0.0.0.0:7300 }", "tunnel.yaml:1:12 gateway.listen: does not belong in this file"],
       ["gateway: { gateways: [{ name: west, url: nats://x }] }", "gateway.gateways[0].url: does not belong"],
       ["gateway: { gateways: 5 }", "gateway.gateways: expected a list"],
+      ["", "tunnel.yaml:1:1: is empty"],
+      ["# The rules of east\n", "tunnel.yaml:1:1: is empty"],
+      ["gateway:\n", "tunnel.yaml:1:1 gateway: has no value"],
+      ["gateway:\n  gateways:\n", "tunnel.yaml:2:3 gateway.gateways: has no value"],
+      ["gateway:\n  gateways:\n    - name: west\n      deny:\n", "tunnel.yaml:4:7 gateway.gateways[0].deny"],
       ["port: 4222", "tunnel.yaml:1:1 port: a tunnel has no clients"],
     ])("in its own file: %s", async (yaml, error) => {
       const { exitCode, stderr, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });

@@ -242,6 +242,22 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     expect(await livesOf("east")).toEqual(before);
   });
 
+  test("a tunnel that crashes after a mistake in its settings starts with the last good ones", async () => {
+    await upgrade("east", ...MISTAKE);
+    const isRefused = async () => /htp/.test((await isthmusIn("east", "nats-0", "plan")).out);
+    await until("the pod has the new file", isRefused, WAIT_MILLIS);
+    const kill = ["busybox", "killall", "-KILL", "isthmus"];
+    expect(await cluster.kubectl("east", "exec", "nats-0", "-c", "nats", "--", ...kill)).toEqual(SUCCESS);
+    const log = async () => (await cluster.kubectl("east", "logs", "nats-0", "-c", "isthmus")).out;
+    await until(
+      "its log says why",
+      async () => /last good.*isthmus\.yaml:\d+.*htp/.test(await log()),
+      WAIT_MILLIS,
+    );
+    await compressesAll();
+    expect((await livesOf("east"))[0]!.restarts).toEqual({ isthmus: 1, nats: 0, reloader: 0 });
+  });
+
   test("one command takes them out of each region", async () => {
     for (const region of REGIONS) {
       await keepsOrder(() => upgrade(region, "--set", "isthmus.enabled=false"));

@@ -4,7 +4,16 @@
 
 import { afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { describeUnless } from "../lab/skip.ts";
-import { at, prints, reboot, useFleet, whyNoFleet } from "../lab/systemd/fleet.ts";
+import {
+  answers,
+  at,
+  expectDenied,
+  prints,
+  reboot,
+  serve,
+  useFleet,
+  whyNoFleet,
+} from "../lab/systemd/fleet.ts";
 import { gatewayHolders, Mesh, property, put, startNatsHost } from "../lab/systemd/nats-hosts.ts";
 import { rejectionOf } from "../lab/wait.ts";
 
@@ -89,7 +98,8 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     for (const [host, shape] of Object.entries(SHAPES)) {
       await startNatsHost(host, shape, HOSTS, { hasJetStream: true });
       await mesh.add(host);
-      await at(host, `dpkg --install isthmus_*.deb && cp ${CONF} good && echo '${RULES}' >${YAML}`);
+      await at(host, `dpkg --install isthmus_*.deb && cp ${CONF} good`);
+      await put(host, YAML, EAST.includes(host) ? `${RULES}\n` : "{}");
     }
     const stream = "stream add ORDERS --subjects 'orders.*,mesh' --replicas 3 --cluster east --defaults";
     await prints(HARDENED, `${NATS} ${stream}`, /was created/);
@@ -116,14 +126,18 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
 
     test.each([
       ["its nats.conf has a key that a tunnel refuses", HARDENED, UNSUPPORTED, /conf:\d+.*ocsp_peer/],
-      ["tunnel.yaml is missing", DEBIAN, `rm ${YAML}`, /tunnel\.yaml/],
-      ["tunnel.yaml is invalid", HARDENED, `echo 'max_backlock: 1MB' >${YAML}`, /max_backlock/],
+      [
+        "tunnel.yaml is invalid and has no good version",
+        HARDENED,
+        `rm ${STATE}/*.last-good; echo 'max_backlock: 1MB' >${YAML}`,
+        /max_backlock/,
+      ],
       ["the executable is missing", DEBIAN, REMOVE_EXECUTABLE, /isthmus.*No such file/],
       ["the loopback port is in use", HARDENED, occupy(7219), /7219.*in use/],
       [
         "the monitoring port is in use",
         DEBIAN,
-        `echo 'http: 8221' >${YAML}; ${occupy(8221)}`,
+        `echo 'http: 8221' >${YAML}; isthmus reload; ${occupy(8221)}`,
         /8221.*in use/,
       ],
       [
@@ -212,6 +226,53 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await at(DEBIAN, RESTART);
     await expectHolder(DEBIAN, "nats-server");
     expect(await statusOf(DEBIAN)).toContain("loopback");
+  });
+
+  describe("a mistake in tunnel.yaml", () => {
+    /** Runs the command, and waits until the tunnel has logged these words. */
+    async function logs(command: string, words: RegExp): Promise<void> {
+      const journal = `journalctl --unit ${TUNNEL} --priority warning --since @${Date.now() / 1_000}`;
+      await change(DEBIAN, command);
+      await prints(DEBIAN, journal, words);
+    }
+
+    async function expectFilter(): Promise<void> {
+      await answers(DEBIAN, "open");
+      await expectDenied(DEBIAN, "secret");
+    }
+
+    beforeAll(async () => {
+      for (const subject of ["secret", "open"]) await serve("west-1", subject);
+    });
+
+    test.each([
+      ["empty", `: >${YAML}`, /tunnel\.yaml:1:1: is empty/, /file unusable.*tunnel\.yaml, line 1/s],
+      ["misspelt", `sed -i s/deny/denny/ ${YAML}`, /tunnel\.yaml:1:\d+ .*denny/, /tunnel\.yaml, line 1/],
+      ["missing", `rm ${YAML}`, /tunnel\.yaml: no such file/, /file unusable.*tunnel\.yaml/s],
+      ["set to a port that is in use", `echo 'http: 4222' >>${YAML}`, /4222.*in use/, /file not reloaded/],
+    ])("costs neither the tunnel nor its filter if the file is %s", async (_, fault, error, status) => {
+      const pid = await pidOf(DEBIAN);
+      await logs(`${fault}; ! isthmus reload`, error);
+      await logs(KILL_TUNNEL, error);
+      await prints(DEBIAN, "isthmus status --all", status);
+      await expectFilter();
+      expect(await pidOf(DEBIAN)).toBe(pid);
+      await logs(RESTART, error);
+      await expectFilter();
+    });
+
+    test("that leaves a valid file without a rule is not applied by a crash, and otherwise causes a warning", async () => {
+      const truncate = `printf 'gateway:\\n  gateways:\\n    - name: west\\n' >${YAML}`;
+      const warning = /removes the rule "west deny secret".*tunnel\.yaml.*line 3/;
+      await logs(`${truncate}; ${KILL_TUNNEL}`, warning);
+      await expectFilter();
+      for (const verb of ["plan", "reload"]) expect(await at(DEBIAN, `isthmus ${verb}`)).toMatch(warning);
+      await answers(DEBIAN, "secret");
+      await at(DEBIAN, `echo '${RULES}' >${YAML}; systemctl restart ${TUNNEL}`);
+      await expectFilter();
+      await logs(`${truncate}; ${RESTART}`, warning);
+      await answers(DEBIAN, "secret");
+    });
   });
 
   test("a tunnel that dies for good is bypassed once, also on the last host of its region", async () => {

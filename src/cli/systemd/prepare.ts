@@ -25,7 +25,8 @@ export async function prepareTunnel(name: string): Promise<string[]> {
   const choices = choicesOf(name);
   if (choices === null) throw new Error(`${places.natsDropIn} is damaged; run isthmus tunnel enable again`);
   const unit = await readNatsUnit(name);
-  const { setup } = await checkTunnel(unit, choices.config, "in place");
+  // The tunnel checks its own file when it starts, because it can fall back to the last good version.
+  const setup = { ...(await checkTunnel(unit, undefined, "in place")).setup, ...choices };
   writeDropIn(places.environmentFile, environmentFileText(unit), 0o600);
   writeDropIn(places.checkFile, natsCheckArguments(unit, places.environmentFile).join("\0"), 0o600);
   const changed = [

@@ -33,11 +33,19 @@ export function hasRules({ rules }: GatewayConfiguration): boolean {
 }
 
 /** Merges the additions into a value from nats.conf. The settings reader reports additions of the wrong
- *  type. */
+ *  type. An empty value is an error, because an interrupted write would otherwise remove the rules. */
 export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {
   const open = (kind: ValueKind, path: Path): OpenedValue | null => {
     const [own, more] = [conf.open(kind, path), added.open(kind, path)];
-    if (more?.is === "scalar" && more.value === null) return own;
+    if (more?.is === "scalar" && more.value === null) {
+      const { file, line, column } = added.location;
+      const why =
+        path.length === 0
+          ? "is empty; if the tunnel needs no settings, write {}"
+          : "has no value; is the file truncated?";
+      locations.at({ file, line: line || 1, column: column || 1 }, path, why);
+      return own;
+    }
     if (own?.is === "map" && more?.is === "map")
       return { is: "map", entries: mergedEntries(own.entries, more.entries, path, locations) };
     if (own?.is !== "list" || more?.is !== "list") return more;

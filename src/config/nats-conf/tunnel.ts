@@ -52,7 +52,7 @@ export interface TunnelFiles {
   readonly started: ServerSettings | null;
   /** The current content of nats.conf, or null to use only `started`. */
   readonly current: ClusterFile | null;
-  /** The text of the YAML file, or "" if there is none. */
+  /** The text of the YAML file, or "{}" if there is none. */
   readonly additions: string;
   readonly loopbackPort: number;
 }

@@ -76,7 +76,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const {
       gateway = {},
       more = "",
-      yaml = "",
+      yaml = "{}",
       isInvalid = false,
     } = make(new Authority(dir, "gateways"), dir);
     const inDir = (name: string): string => join(dir, name);

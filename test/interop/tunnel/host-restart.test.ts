@@ -30,7 +30,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
     await Promise.all([host.enable(), cluster.world.startAll(cluster.servers("west"))]);
     await cluster.linked(30_000);
     await server.edit(withGateway({ authorization: { user: "gateway", password: "the-next-password" } }));
+    await tunnel.edit((config) => ({ ...config, htp: 1 }));
     await tunnel.restart();
+    await tunnel.process.logged(/last good version.*\.yaml:\d+:\d+ htp/);
     const { reason } = await untilProblem(tunnel, "restart pending");
     expect(reason).toBe("the changes to gateway.authorization in nats.conf are not in use yet");
 

@@ -131,7 +131,7 @@ export const REMEDIES = {
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",
   "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
-  "file unusable": "correct the file before the next reload or restart; isthmus check shows what is wrong",
+  "file unusable": "correct the file before the next reload or restart; isthmus plan shows what is wrong",
   "file not reloaded": "on that server, isthmus plan shows the changes, and isthmus reload applies them",
   "restart pending": "restart that nats-server when the changes should take effect, or undo them",
   "next login fails":
