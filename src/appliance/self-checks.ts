@@ -18,7 +18,7 @@ import type { SelfCheckResults } from "../monitoring/status/problems/process.ts"
 import { learnIncidents } from "../monitoring/status/problems/region-losses.ts";
 import { REPORT_MILLIS, ReportSender } from "../monitoring/status/problems/report-sender.ts";
 import { StoppedTraffic, type TrafficStop } from "../monitoring/status/stopped-traffic.ts";
-import type { Load } from "./control.ts";
+import { type Load, publicError } from "./control.ts";
 import { FileCheck } from "./file-check.ts";
 import { probeTargets } from "./probe-targets.ts";
 import type { CertificateWatch } from "./secrets/certificate-watch.ts";
@@ -86,8 +86,9 @@ export class SelfChecks implements SelfCheckResults {
   }
 
   get unusableFiles(): string[] {
-    const { error } = this.#files.resultFor(this.inUse().loaded);
-    return [...(error === null ? [] : [error]), ...this.inUse().certificates.refusals];
+    const { loaded, certificates } = this.inUse();
+    const refusal = loaded.refusals && publicError({ diagnostics: loaded.refusals });
+    return [this.#files.resultFor(loaded).error ?? [], refusal ?? [], certificates.refusals].flat();
   }
 
   get pendingChanges(): readonly Change[] {

@@ -16,6 +16,8 @@ export class Snapshot {
   /** The settings with which the nats-server started. After the server restarts, this is null until the
    *  tunnel has applied nats.conf again. */
   settings: ServerSettings | null = null;
+  /** The settings that the tunnel still uses while `settings` is null. */
+  previous: ServerSettings | null = null;
   /** The nats-server's id, or "" until the server has sent its INFO to the tunnel. */
   #serverId = "";
 
@@ -49,6 +51,7 @@ export class Snapshot {
    *  when the tunnel restarts. */
   applied(loaded: Loaded, log: Log): void {
     const { serverSettings, isOfNewServer } = loaded as LoadedTunnel;
+    this.previous = serverSettings;
     // Ignore a load that started before the server restarted. Another load follows.
     if (this.settings === null && !isOfNewServer) return;
     this.settings = serverSettings;

@@ -194,8 +194,13 @@ async function startOn(host: Awaited<ReturnType<typeof hostOf>>, run: TunnelRun)
   const loaded = complete(loadWith(run, snapshot.settings!, host.ignoresNatsConf ? null : natsConf));
   const [removed] = host.keepsRules ? removedRules(loaded) : [];
   if (removed !== undefined) throw new Error(`${removed.message}, and then run isthmus reload`);
-  const load: Load = (instead) =>
-    loaderOf(file, optionsOf(run, snapshot.settings, natsConf))(instead).then(complete);
+  const load: Load = async (instead) => {
+    const loadFor = (started: ServerSettings | null) =>
+      loaderOf(file, optionsOf(run, started, natsConf))(instead);
+    if (snapshot.settings !== null) return complete(await loadFor(snapshot.settings));
+    // The nats-server has restarted. If the tunnel refuses its new settings, TLS changes must still apply.
+    return complete(await loadFor(null).catch(() => loadFor(snapshot.previous)));
+  };
   const server = new IsthmusServer(loaded, load, file);
   Object.assign(server.control, { snapshot, lastGood });
   if (socket !== null)

@@ -25,7 +25,7 @@ import { newKey } from "../../src/connection/tls/issue.ts";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
-import { testUnless } from "../lab/skip.ts";
+import { describeUnless, testUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
@@ -97,6 +97,26 @@ describe("the snapshot", () => {
       expect(secretFiles).toEqual([conf, included]);
     },
   );
+
+  describeUnless(whyNoCertificates(), "takes new pins, although the next start would refuse", () => {
+    test.each([
+      ["max_control_line", "max_control_line: 128KB", "", {}],
+      ["gateway.new_key", "", "new_key: 1", {}],
+      ["gateway.tls.ocsp_peer", "", "", { ocsp_peer: true }],
+    ])("%s", (key, top, inGateway, inTls) => {
+      const tls = new Authority(dirname(path), "gateways").tls("east");
+      const pins = { pinned_certs: ["a".repeat(64)] };
+      writeConf(`port: 7222\ntls: ${JSON.stringify(tls)}`);
+      load(restored(), "old");
+      writeConf(`port: 7222\n${inGateway}\ntls: ${JSON.stringify({ ...tls, ...pins, ...inTls })}`);
+      appendFileSync(conf, top);
+      expect(load(restored(), "old")).toMatchObject({
+        settings: { gateway: { tls: pins } },
+        refusals: [{ path: key }],
+      });
+      expect(() => load(new Snapshot(null), "old")).toThrow(key);
+    });
+  });
 
   test("holds no secret but the gateway logins, and only its user can read it", () => {
     writeConf("port: 7222");

@@ -64,10 +64,69 @@ const ROUTE_PORTS_MAX = 64;
  * Reads a tunnel's configuration. Throws ConfigurationError with all diagnostics if any is an error. As in a
  * nats-server, a reload applies only the gateway's `tls` blocks from nats.conf. Other changes wait for a
  * restart, so that an edit meant for the next rolling restart does not disconnect a region.
+ *
+ * The nats-server also reloads files that a tunnel would refuse at its start. Such a refusal must not keep a
+ * revoked peer connected, so a running tunnel reports it in `refusals`, and still applies the `tls` blocks.
  */
 export function readTunnel(files: TunnelFiles, source: ConfigurationSource): LoadedTunnel {
+  const { started, current } = files;
+  try {
+    return readWithSettings(current === null ? started! : serverSettingsOf(current), files, source);
+  } catch (error) {
+    if (!(error instanceof ConfigurationError) || started === null || current === null) throw error;
+    const loaded = readOnlyTls(started, current, files, source);
+    if (loaded === null) throw error;
+    const refusals = error.diagnostics.filter(({ severity }) => severity === "error");
+    const warnings = refusals.map((each): Diagnostic => {
+      return { ...each, severity: "warning", message: `the next start will refuse this: ${each.message}` };
+    });
+    return { ...loaded, refusals, warnings: [...warnings, ...loaded.warnings] };
+  }
+}
+
+/** Takes only the `tls` blocks from nats.conf. If those are refused too, it takes only their changed
+ *  `pinned_certs`. Returns null if there is nothing that it can take. */
+function readOnlyTls(
+  started: ServerSettings,
+  current: ClusterFile,
+  files: TunnelFiles,
+  source: ConfigurationSource,
+): LoadedTunnel | null {
+  const [before, after] = [gatewayKeyOf(started), current.root.get("gateway")];
+  if (!after.isMap) return null;
+  const pinned = withTls(before, after, withPins);
+  const hasNewPins = !isDeepStrictEqual(contentOf(pinned), contentOf(started.gateway));
+  const hasUnsetVariable = current.diagnostics.some(({ path }) => /\.tls\b/i.test(path));
+  for (const gateway of [
+    ...(hasUnsetVariable ? [] : [withTls(before, after)]),
+    ...(hasNewPins ? [pinned] : []),
+  ]) {
+    try {
+      const onDisk = { ...started, gateway, files: [...current.texts.keys()] };
+      return readWithSettings(onDisk, { ...files, current: null }, source);
+    } catch (error) {
+      if (!(error instanceof ConfigurationError)) throw error;
+    }
+  }
+  return null;
+}
+
+/** Returns the `tls` block `started` with the `pinned_certs` of `current`, if that has any. */
+function withPins(started: ConfValue, current: ConfValue): ConfValue {
+  if (started.is !== "map" || current.is !== "map") return started;
+  const isPins = ({ key }: ConfEntry): boolean => key.toLowerCase() === "pinned_certs";
+  const pins = current.entries.findLast(isPins);
+  if (pins === undefined) return started;
+  const at = started.entries.findLastIndex(isPins);
+  return { ...started, entries: at < 0 ? [...started.entries, pins] : started.entries.with(at, pins) };
+}
+
+function readWithSettings(
+  onDisk: ServerSettings,
+  files: TunnelFiles,
+  source: ConfigurationSource,
+): LoadedTunnel {
   const { started, current, additions, loopbackPort } = files;
-  const onDisk = current === null ? started! : serverSettingsOf(current);
   const { accountNames } = onDisk;
   const gateway = withTls(gatewayKeyOf(started ?? onDisk), gatewayKeyOf(onDisk));
   const settings = { ...(started ?? onDisk), gateway, accountNames, files: onDisk.files };
@@ -284,16 +343,16 @@ function hopOf(gateway: ConfKey, port: number): LoopbackHop {
 
 /** Returns the `started` block with its `tls` blocks, including those in `gateways`, replaced by the versions
  *  in `current`. It never adds or removes a `tls` block. */
-function withTls(started: ConfKey, current: ConfKey): ConfMap {
+function withTls(started: ConfKey, current: ConfKey, merge: typeof withPins = (_, tls) => tls): ConfMap {
   const currentOf = (entry: ConfKey): ConfKey =>
     current.get("gateways").items.findLast((each) => each.get("name").text === entry.get("name").text) ??
     entry;
   const renewed = (key: string, value: ConfValue): ConfValue => {
-    if (key === "tls") return current.get("tls").value ?? value;
+    if (key === "tls") return merge(value, current.get("tls").value ?? value);
     if (key !== "gateways" || value.is !== "list") return value;
     const items = started.get(key).items.map((entry, at) => ({
       ...value.items[at]!,
-      value: entry.isMap ? withTls(entry, currentOf(entry)) : entry.value!,
+      value: entry.isMap ? withTls(entry, currentOf(entry), merge) : entry.value!,
     }));
     return { ...value, items };
   };

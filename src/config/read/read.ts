@@ -34,6 +34,9 @@ export interface Loaded {
   /** For `isthmus tunnel run`: the keys of nats.conf whose edits wait for the next restart of the
    *  nats-server, such as `gateway.authorization`. */
   readonly waitingKeys?: readonly string[];
+  /** For `isthmus tunnel run`: the errors in nats.conf that will keep the tunnel from starting when its
+   *  nats-server restarts. */
+  readonly refusals?: readonly Diagnostic[];
 }
 
 /** A file that the configuration refers to, and the key that names it. */

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { Authority } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { untilProblem } from "../../lab/monitoring/commands.ts";
+import { untilNoProblem, untilProblem } from "../../lab/monitoring/commands.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -115,9 +115,16 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     await until("the new certificate is shown", async () => (await asked(stays)).shown === renewed, 30_000);
 
     const withdrawn = withGateway({ tls: { ...tls, pinned_certs: [pinOf(stays.tls)] } });
+    // The tunnel would not start with this limit, which must not keep it from withdrawing the pin.
+    await server.edit((config) => ({ ...config, max_control_line: 131_072 }));
+    await server.restart();
+    await tunnel.process.logged(/max_control_line: the next start will refuse this/, 30_000);
     await server.reload(withdrawn);
     await server.process.logged(/Reloaded server configuration/);
     await until("the withdrawn pin is refused", async () => !(await asked(leaves)).isAdmitted, 30_000);
+    expect((await untilProblem(tunnel, "file unusable")).reason).toContain(`${server.file}, line`);
+    await server.edit((config) => ({ ...config, max_control_line: 4_096 }));
+    await untilNoProblem([tunnel], "file unusable");
 
     // A nats-server does not reload its gateway's login either.
     await server.edit(withGateway({ authorization: { user: "gateway", password: "new" } }));
