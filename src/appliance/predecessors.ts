@@ -11,7 +11,7 @@ import { replaceFile } from "./tunnel-host.ts";
 const HOST = /^[\w.:][\w.:%-]*$/;
 
 /** A server that has left the cluster stays in the file for at least this long, because it may be restarting
- *  into bypass. It matches RESTART_SECONDS in packaging/tunnel-supervisor. */
+ *  into bypass. */
 const RESTART_MILLIS: Millis = 180_000;
 
 export class Predecessors {

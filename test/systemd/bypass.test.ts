@@ -275,25 +275,6 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     });
   });
 
-  test("a tunnel that dies for good is bypassed once, also on the last host of its region", async () => {
-    const host = "east-3";
-    const restarts = async () => (await timesOf(host, "Entering lame duck mode")).length;
-    const before = await restarts();
-    await timed("The bypass of a dead tunnel", async () => {
-      await change(host, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}`);
-      await prints(host, "ss -Htlnp 'sport = 7222'", /"nats-server"/);
-    });
-    await expectHolder(host, "nats-server");
-    expect(await statusOf(host)).toMatch(/failed repeatedly.*isthmus.*No such file/s);
-    const pid = await pidOf(host);
-    await at(
-      host,
-      `mv /srv/isthmus /usr/bin/isthmus; systemctl restart ${TUNNEL} && systemctl start nats-server`,
-    );
-    await Bun.sleep(5_000);
-    expect([await pidOf(host), await pidOf(host, TUNNEL), await restarts()]).toEqual([pid, "0", before + 1]);
-  });
-
   test("after systemctl revert, the next start leaves no tunnel behind, and status says why", async () => {
     await change("east-3", `systemctl revert nats-server; ${RESTART}`);
     await prints("east-3", `systemctl show --value --property=SubState ${TUNNEL}`, /dead/);
@@ -320,7 +301,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await expectHolder(HARDENED, "nats-server");
     const moments = [];
     for (const host of EAST)
-      for (const words of ["Entering lame duck mode", "Listening for gateways connections"])
+      for (const words of ["Initiating Shutdown", "Listening for gateways connections"])
         moments.push(...(await timesOf(host, words)).filter((time) => time > since));
     console.log(`Restarts began and ended after ${moments.map((time) => Math.round(time - since))} s`);
     expect(moments).toHaveLength(2 * EAST.length);

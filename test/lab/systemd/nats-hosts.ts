@@ -31,7 +31,7 @@ export async function startNatsHost(
   name: string,
   shape: UnitShape,
   known: readonly string[],
-  { hasJetStream = false } = {},
+  { hasJetStream = false, hasDefaultTimers = false } = {},
 ): Promise<NatsHost> {
   const region = regionOf(name);
   const isTemplate = shape === "template";
@@ -39,7 +39,8 @@ export async function startNatsHost(
   const conf = isTemplate ? `/etc/nats/${region}.conf` : "/etc/nats-server.conf";
   await boot(name);
   const storage = hasJetStream ? "jetstream { store_dir: /var/lib/nats }\n" : "";
-  await put(name, conf, confOf(name, shape, known) + storage);
+  const timers = hasDefaultTimers ? "" : 'lame_duck_grace_period: "1s"\nlame_duck_duration: "30s"\n';
+  await put(name, conf, confOf(name, shape, known) + timers + storage);
   const account = `jetstream: ${hasJetStream ? "enabled" : "disabled"}, users: [{ user: app, password: app }]`;
   await put(name, "/etc/nats/accounts.conf", `accounts { APP { ${account} }, SYS {} }\n`);
   await put(name, `/usr/lib/systemd/system/${unit.replace(/@.*/, "@")}.service`, unitText(shape));
@@ -76,8 +77,6 @@ function confOf(name: string, shape: UnitShape, known: readonly string[]): strin
 ${shape === "upstream" || shape === "debian" ? "http: 127.0.0.1:8222" : ""}
 include "${isTemplate ? "" : "nats/"}accounts.conf"
 system_account: SYS
-lame_duck_grace_period: "1s"
-lame_duck_duration: "30s"
 cluster { name: ${region}, port: 6222, routes: ${urls(region, 6222)} }
 gateway {
   name: ${region}
