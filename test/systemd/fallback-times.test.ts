@@ -22,6 +22,7 @@ const [FIRST, SECOND, LAST] = EAST as [string, string, string];
 const CLIENTS = 130;
 const TUNNEL = "isthmus-tunnel@nats-server";
 const WATCH = "isthmus-tunnel-watch@nats-server";
+const PREDECESSORS = "/run/isthmus-tunnel/nats-server/predecessors";
 const NATS = "nats -s app:app@127.0.0.1:4222";
 const BREAK = `mv /usr/bin/isthmus /srv/isthmus; systemctl kill --signal=KILL ${TUNNEL}`;
 const REPAIR = "[ ! -e /srv/isthmus ] || mv /srv/isthmus /usr/bin/isthmus";
@@ -82,7 +83,7 @@ describeUnless(whyNoFleet, "with default timers,", () => {
       await at(host, `systemctl is-active ${TUNNEL} || { ${restart}; }`);
     }
     for (const host of EAST) await untilHolder(host, "isthmus");
-    await prints(LAST, "cat /run/isthmus-tunnel/nats-server/predecessors", /east-\d.*east-\d/s);
+    await prints(LAST, `cat ${PREDECESSORS}`, /east-\d.*east-\d/s);
     await expectTraffic();
   }
 
@@ -117,7 +118,10 @@ describeUnless(whyNoFleet, "with default timers,", () => {
 
   test("a tunnel that the operator stops long after its start is given up within 40 s too", async () => {
     await prints(FIRST, `systemctl is-active ${WATCH}`, /inactive/);
-    const { back } = await fallbackOf(FIRST, await fail([FIRST], `systemctl stop ${TUNNEL}`));
+    // If root followed this link of the user nats, the host would wait for a closed port.
+    await at(FIRST, "umask 077; echo '127.0.0.1 1' >/srv/private");
+    const plant = `setpriv --reuid nats ln -sf /srv/private ${PREDECESSORS}`;
+    const { back } = await fallbackOf(FIRST, await fail([FIRST], `systemctl stop ${TUNNEL} && ${plant}`));
     expect(back).toBeLessThan(40);
   });
 
