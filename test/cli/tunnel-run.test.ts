@@ -108,7 +108,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       ["gateway:\n  gateways:\n", "tunnel.yaml:2:3 gateway.gateways: has no value"],
       ["gateway:\n  gateways:\n    - name: west\n      deny:\n", "tunnel.yaml:4:7 gateway.gateways[0].deny"],
       ["port: 4222", "tunnel.yaml:1:1 port: a tunnel has no clients"],
-    ])("in its own file: %s", async (yaml, error) => {
+    ])("in its own file: %j", async (yaml, error) => {
       const { exitCode, stderr, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
       expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
     });

@@ -32,18 +32,14 @@ export function hasRules({ rules }: GatewayConfiguration): boolean {
   return rules.others !== null || rules.remotes.size > 0;
 }
 
-/** Merges the additions into a value from nats.conf. The settings reader reports additions of the wrong
- *  type. An empty value is an error, because an interrupted write would otherwise remove the rules. */
+/** Merges the additions into a value from nats.conf. An addition of the wrong type is reported here, because
+ *  the merged value has its location in nats.conf. */
 export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {
   const open = (kind: ValueKind, path: Path): OpenedValue | null => {
     const [own, more] = [conf.open(kind, path), added.open(kind, path)];
-    if (more?.is === "scalar" && more.value === null) {
+    if (more !== null && own !== null && more.is !== own.is) {
       const { file, line, column } = added.location;
-      const why =
-        path.length === 0
-          ? "is empty; if the tunnel needs no settings, write {}"
-          : "has no value; is the file truncated?";
-      locations.at({ file, line: line || 1, column: column || 1 }, path, why);
+      locations.at({ file, line: line || 1, column: column || 1 }, path, mismatchText(own, more, path));
       return own;
     }
     if (own?.is === "map" && more?.is === "map")
@@ -55,6 +51,15 @@ export function withAdditions(conf: WrittenValue, added: WrittenValue, locations
     return { is: "list", items: mergedItems(own.items, more.items, nameOf, locations) };
   };
   return { location: conf === NOTHING ? added.location : conf.location, open };
+}
+
+/** An empty value is an error too, because an interrupted write would otherwise remove the rules. */
+function mismatchText(own: OpenedValue, more: OpenedValue, path: Path): string {
+  if (more.is !== "scalar" || more.value !== null)
+    return `expected ${own.is === "list" ? "a list" : "keys with values"}`;
+  return path.length === 0
+    ? "is empty; if the tunnel needs no settings, write {}"
+    : "has no value; is the file truncated?";
 }
 
 /** Merges the keys of one map. `path` refers to the top level, to `gateway`, or to an entry of `gateways`. */
