@@ -32,8 +32,8 @@ export class LastGood {
     return this.#text === null ? undefined : new Map([[this.file, this.#text]]);
   }
 
-  /** Returns a warning if `loaded` lacks rules that the copy has. A file that was cut off at the end of a line
-   *  can be valid, and this is the only sign of it. */
+  /** Returns a warning if `loaded` lacks rules that the copy has. A file that was cut off at the end of a
+   *  line can be valid, and this is the only sign of it. */
   removedRules(loaded: Loaded): Diagnostic[] {
     const { file } = this;
     const text = loaded.texts.get(file);
