@@ -20,6 +20,7 @@ const EAST = HOSTS.slice(0, 3);
 const [FIRST, SECOND, LAST] = EAST as [string, string, string];
 
 const CLIENTS = 130;
+const CONF = "/etc/nats-server.conf";
 const TUNNEL = "isthmus-tunnel@nats-server";
 const WATCH = "isthmus-tunnel-watch@nats-server";
 const PREDECESSORS = "/run/isthmus-tunnel/nats-server/predecessors";
@@ -134,8 +135,7 @@ describeUnless(whyNoFleet, "with default timers,", () => {
     expect((await fallbackOf(SECOND, since)).back).toBeLessThan(40);
   });
 
-  test("three hosts that fail together take turns, and have their gateways back within 75 s", async () => {
-    const since = await fail(EAST, BREAK);
+  async function expectTurns(since: number): Promise<void> {
     const moments = [];
     for (const host of EAST) {
       const { stopped, listening, back } = await fallbackOf(host, since);
@@ -144,6 +144,17 @@ describeUnless(whyNoFleet, "with default timers,", () => {
     }
     expect(moments).toEqual(moments.toSorted((one, other) => one - other));
     await expectTraffic();
+  }
+
+  test("three hosts that fail together take turns, and have their gateways back within 75 s", async () => {
+    await expectTurns(await fail(EAST, BREAK));
+  });
+
+  test("hosts also take turns after they have long waited for a corrected nats.conf", async () => {
+    await fail(EAST, `cp ${CONF} good; echo 'typo: {' >>${CONF}; ${BREAK}; sleep 55`);
+    const since = now();
+    for (const host of EAST.toReversed()) await at(host, `cat good >${CONF}; sleep 6`);
+    await expectTurns(since);
   });
 
   test("a repair cancels a restart that waits for its turn, and nobody waits long for a host that is down", async () => {
