@@ -161,7 +161,7 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
     if (texts === undefined) throw error;
     const started = await startOn(host, { ...run, texts }).catch(() => null);
     // If the copy no longer works, losing a rule is better than losing the tunnel.
-    if (started === null) return startOn({ ...host, keepsRules: false }, run);
+    if (started === null) return startOn(host, run, { keepsRules: false });
     for (const line of error.message.split("\n"))
       started.log.error(`Using the last good version of ${run.file}: ${line}`);
     return started;
@@ -180,19 +180,22 @@ async function hostOf(run: TunnelRun) {
   const resumed = snapshot.settings && (await resume(withoutFile, snapshot.settings));
   const { complete, loaded } = resumed ?? (await prepare(withoutFile, running));
   snapshot.settings = (loaded as LoadedTunnel).serverSettings;
-  // A tunnel can crash and restart at any time, including while its file is only half written.
-  const keepsRules = running === "tunnel";
-  return { keepsRules, snapshot, complete, ignoresNatsConf: resumed?.ignoresNatsConf === true };
+  return { snapshot, complete, ignoresNatsConf: resumed?.ignoresNatsConf === true };
 }
 
-async function startOn(host: Awaited<ReturnType<typeof hostOf>>, run: TunnelRun): Promise<IsthmusServer> {
+async function startOn(
+  host: Awaited<ReturnType<typeof hostOf>>,
+  run: TunnelRun,
+  { keepsRules = true } = {},
+): Promise<IsthmusServer> {
   const { natsConf, file, lastGood, socket } = run;
   const { snapshot } = host;
   const removedRules = (next: Loaded) => lastGood?.removedRules(next) ?? [];
   const complete = (next: Loaded) =>
     host.complete({ ...next, warnings: [...next.warnings, ...removedRules(next)] });
   const loaded = complete(loadWith(run, snapshot.settings!, host.ignoresNatsConf ? null : natsConf));
-  const [removed] = host.keepsRules ? removedRules(loaded) : [];
+  // Nobody may be watching a start, and a crash or a power failure can leave the file half written.
+  const [removed] = keepsRules ? removedRules(loaded) : [];
   if (removed !== undefined) throw new Error(`${removed.message}, and then run isthmus reload`);
   const load: Load = async (instead) => {
     const loadFor = (started: ServerSettings | null) =>

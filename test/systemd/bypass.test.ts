@@ -261,7 +261,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       await expectFilter();
     });
 
-    test("that leaves a valid file without a rule is not applied by a crash, and otherwise causes a warning", async () => {
+    test("that leaves a valid file without a rule is applied only by a reload, which warns", async () => {
       const truncate = `printf 'gateway:\\n  gateways:\\n    - name: west\\n' >${YAML}`;
       const warning = /removes the rule "west deny secret".*tunnel\.yaml.*line 3/;
       await logs(`${truncate}; ${KILL_TUNNEL}`, warning);
@@ -271,7 +271,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       await at(DEBIAN, `echo '${RULES}' >${YAML}; systemctl restart ${TUNNEL}`);
       await expectFilter();
       await logs(`${truncate}; ${RESTART}`, warning);
-      await answers(DEBIAN, "secret");
+      await expectFilter();
     });
   });
 
