@@ -110,7 +110,7 @@ function missing(members: readonly Member<Status>[]): Finding[] {
 function bypassed(members: readonly Member<Status>[]): Finding[] {
   const all = members.filter(({ isBypassed }) => isBypassed);
   if (all.length === 0) return [];
-  const reason = "the nats-server has lost its tunnel and runs with plain gateways, so its filters are off";
+  const reason = "the nats-server has fallen back to plain gateways, so its filters are off";
   return [findingOf({ kind: "bypass", about: namesOf(all), reason }, "warning")];
 }
 
