@@ -1,5 +1,6 @@
 // A tunnel beside a nats-server of the lab, as `isthmus tunnel run` puts it there.
 
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { commandFor, ISTHMUS_COMMAND, type Member } from "../member.ts";
 import { freePorts } from "../ports.ts";
@@ -33,6 +34,8 @@ export class HostTunnel {
     const own = { listen: undefined, admin: join(world.dir, `${ports.monitor}.sock`) };
     this.tunnel = world.add(`tunnel.${server.name}`, "isthmus", { ...own, ...additions }, ports);
     this.written = join(world.dir, `${server.name}.tunnel`, "nats.conf");
+    // An earlier test may have used this folder, and a new host must not inherit its settings.
+    rmSync(`${this.written}.last-good`, { force: true });
     const enter = server.command?.slice(0, -commandFor(server.kind).length) ?? [];
     const files = ["--nats-conf", server.file, "--write", this.written];
     this.tunnel.command = [...enter, ...command, "tunnel", "run", ...files, `--loopback-port=${HOP_PORT}`];
