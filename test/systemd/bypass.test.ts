@@ -122,7 +122,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     const mount = (options: string) =>
       `systemctl stop nats-server ${TUNNEL}; mount -t tmpfs -o ${options} tmpfs ${STATE}`;
     const occupy = (port: number) =>
-      `systemctl stop nats-server; systemd-run --unit occupant nats-server -p ${port}; sleep 1`;
+      `systemctl stop nats-server ${TUNNEL}; systemd-run --unit occupant nats-server -p ${port}; sleep 1`;
 
     test.each([
       ["its nats.conf has a key that a tunnel refuses", HARDENED, UNSUPPORTED, /conf:\d+.*ocsp_peer/],
