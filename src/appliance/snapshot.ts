@@ -10,7 +10,7 @@ import { replaceFile } from "./tunnel-host.ts";
 /** The version of the file's format. Increase it whenever ServerSettings or the tree of a parsed nats.conf
  *  changes, because after an upgrade the file was written by the previous release. A file in another format
  *  is ignored. */
-const FORMAT = 1;
+const FORMAT = 2;
 
 export class Snapshot {
   /** The settings with which the nats-server started. After the server restarts, this is null until the

@@ -113,6 +113,12 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
     });
 
+    test.each([4222, 6222, 8222])("a monitoring port that the nats-server needs: %d", async (port) => {
+      const conf = `http: "localhost:8222"\ncluster { port: 6222 }\nmqtt { port: $UNSET }\n${gateway()}`;
+      const { stderr } = await check({ "nats.conf": conf, "tunnel.yaml": `http: ${port}` });
+      expect(stderr).toContain(`tunnel.yaml:1:7 http: port ${port} is in use by the nats-server`);
+    });
+
     test("a loopback port that another program has on all addresses", async () => {
       using other = Bun.listen({ hostname: "0.0.0.0", port: freePort(), socket: { data() {} } });
       const { stderr, written } = await check(

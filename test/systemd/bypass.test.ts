@@ -249,7 +249,13 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       ["empty", `: >${YAML}`, /tunnel\.yaml:1:1: is empty/, /file unusable.*tunnel\.yaml, line 1/s],
       ["misspelt", `sed -i s/deny/denny/ ${YAML}`, /tunnel\.yaml:1:\d+ .*denny/, /tunnel\.yaml, line 1/],
       ["missing", `rm ${YAML}`, /tunnel\.yaml: no such file/, /file unusable.*tunnel\.yaml/s],
-      ["set to a port that is in use", `echo 'http: 4222' >>${YAML}`, /4222.*in use/, /file not reloaded/],
+      ["set to the server's port", `echo 'http: 4222' >>${YAML}`, /4222.*in use/, /tunnel\.yaml, line 2/],
+      [
+        "set to another host's address",
+        `echo 'http: 203.0.113.1:8221' >>${YAML}`,
+        /203\.0\.113\.1/,
+        /file not reloaded/,
+      ],
     ])("costs neither the tunnel nor its filter if the file is %s", async (_, fault, error, status) => {
       const pid = await pidOf(DEBIAN);
       await logs(`${fault}; ! isthmus reload`, error);

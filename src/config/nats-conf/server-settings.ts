@@ -11,6 +11,8 @@ export interface ServerSettings {
   readonly writeDeadline: ConfValue | undefined;
   readonly systemAccount: string;
   readonly routePorts: readonly number[];
+  /** The ports on which the nats-server listens, except for its gateway port. */
+  readonly serverPorts: readonly number[];
   readonly accountNames: readonly string[] | null;
   /** The paths of nats.conf and of its includes. */
   readonly files: readonly string[];

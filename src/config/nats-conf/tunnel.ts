@@ -60,6 +60,9 @@ export interface TunnelFiles {
 /** A generous limit, since a cluster's servers usually share one route port. */
 const ROUTE_PORTS_MAX = 64;
 
+/** nats-server's default. */
+const CLIENT_PORT = 4222;
+
 /**
  * Reads a tunnel's configuration. Throws ConfigurationError with all diagnostics if any is an error. As in a
  * nats-server, a reload applies only the gateway's `tls` blocks from nats.conf. Other changes wait for a
@@ -134,7 +137,7 @@ function readWithSettings(
   const waiting = `the changes of ${waitingKeys.join(", ")} take effect when the nats-server restarts`;
   if (waitingKeys.length > 0) current?.root.get("gateway").warn(waiting);
   const hop = hopOf(gatewayKeyOf(settings), loopbackPort);
-  const loaded = readWithAdditions(settingsOf(settings, hop), additions, accountNames, source);
+  const loaded = readWithAdditions(settingsOf(settings, hop), additions, settings, source);
   const built = loaded.configuration.gateway!;
   const advice = [...loaded.warnings];
   for (const { name } of built.remotes.filter(({ urls }) => urls.length === 0)) {
@@ -173,6 +176,7 @@ export function serverSettingsOf(file: ClusterFile): ServerSettings {
     serverName: name?.is === "text" ? name.value : "",
     writeDeadline: deadline.isOn ? deadline.value : undefined,
     systemAccount: wireSystemAccount(file),
+    serverPorts: serverPortsOf(root),
     files: [...file.texts.keys()],
   };
   file.requireNoError();
@@ -207,13 +211,18 @@ function differingKeys(one: ServerSettings, other: ServerSettings): string[] {
 export function readAdditions(additions: string, source: ConfigurationSource): Loaded {
   const settings = serverSettingsOf(confOf("gateway { name: this-region, port: 7222 }"));
   const hop = hopOf(gatewayKeyOf(settings), LOOPBACK_PORT);
-  return readWithAdditions(settingsOf(settings, hop), additions, null, source);
+  return readWithAdditions(
+    settingsOf(settings, hop),
+    additions,
+    { accountNames: null, serverPorts: [] },
+    source,
+  );
 }
 
 function readWithAdditions(
   conf: ConfMap,
   additions: string,
-  accountNames: readonly string[] | null,
+  { accountNames, serverPorts }: Pick<ServerSettings, "accountNames" | "serverPorts">,
   source: ConfigurationSource,
 ): Loaded {
   const parse = (locations: Locations): WrittenValue | null => {
@@ -224,9 +233,23 @@ function readWithAdditions(
   const isShown = ({ severity, file, line }: Diagnostic): boolean =>
     severity === "error" || (file === source.file && line > 0);
   try {
-    const loaded = readWritten(parse, source, ({ gateway }, locations) => {
-      if (gateway !== undefined && accountNames !== null) checkAccountNames(gateway, accountNames, locations);
-    });
+    const loaded = readWritten(
+      parse,
+      source,
+      ({ gateway, http, https, http_port, https_port }, locations) => {
+        // The tunnel starts first, so it would get the port, and the nats-server would fail to start.
+        for (const [key, port] of Object.entries({
+          http: http?.port,
+          https: https?.port,
+          http_port,
+          https_port,
+        }))
+          if (port !== undefined && serverPorts.includes(port))
+            locations.onValue([key], `port ${port} is in use by the nats-server; choose another one`);
+        if (gateway !== undefined && accountNames !== null)
+          checkAccountNames(gateway, accountNames, locations);
+      },
+    );
     return { ...loaded, warnings: loaded.warnings.filter(isShown) };
   } catch (error) {
     throw error instanceof ConfigurationError
@@ -319,7 +342,19 @@ function routePortsOf(cluster: ConfKey): number[] {
   return [...new Set(ports)].slice(0, ROUTE_PORTS_MAX);
 }
 
-/** Returns a `gateway` or `cluster` block's listen address. A missing host is "", and a missing port is 0. */
+function serverPortsOf({ value, location }: ConfKey): number[] {
+  // A port in an unset variable is skipped, so the diagnostics of this copy are discarded.
+  const root = new ConfKey(confOf(""), value, [], location);
+  const ofBlocks = ["cluster", "leafnodes", "leaf", "websocket", "ws", "mqtt"].map(
+    (name) => listenOf(root.get(name)).port,
+  );
+  const monitoring = ["http", "https", "http_port", "https_port", "monitor_port"].map((name) =>
+    Number(root.get(name).text.split(":").at(-1)),
+  );
+  return [listenOf(root).port || CLIENT_PORT, ...ofBlocks, ...monitoring].filter((port) => port > 0);
+}
+
+/** Returns a block's listen address. A missing host is "", and a missing port is 0. */
 export function listenOf(gateway: ConfKey): { host: string; port: number } {
   const written = gateway.get("listen").text;
   const parsed = parseListen(/^\d+$/.test(written) ? Number(written) : written);
