@@ -282,6 +282,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
   });
 
   test("after systemctl revert, the next start leaves no tunnel behind, and status says why", async () => {
+    await prints("east-3", "systemctl is-active isthmus-tunnel-watch@nats-server", /inactive/);
     await change("east-3", `systemctl revert nats-server; ${RESTART}`);
     await prints("east-3", `systemctl show --value --property=SubState ${TUNNEL}`, /dead/);
     await expectHolder("east-3", "nats-server");

@@ -67,7 +67,8 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
     for (const verb of ["stop", "reset-failed"])
       await systemctl(verb, watchUnit, tunnelUnit, startUnit).catch(() => {});
   }
-  for (const path of [places.commandDropIn, places.watchDropIn, tunnelDropIn]) removeDropIn(path);
+  for (const path of [places.commandDropIn, places.watchDropIn, places.watchLink, tunnelDropIn])
+    removeDropIn(path);
   if (isSystemdRunning()) await endRestart(name);
   // Two of the folders belong to the nats-server's user, who could plant a symlink during the removal. Unlike
   // rmSync, rm would not follow it.

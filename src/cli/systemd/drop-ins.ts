@@ -64,6 +64,8 @@ export function placesOf(name: string) {
     commandDropIn: `${RUNTIME_UNITS}/${name}.service.d/${DROP_IN_PREFIX}-command.conf`,
     tunnelDropIn: `${RUNTIME_UNITS}/${tunnelUnit}.d/nats-server.conf`,
     watchDropIn: `${RUNTIME_UNITS}/${watchUnit}.d/nats-server.conf`,
+    /** Starts the watch with the nats-server. Unlike a drop-in, this link survives `systemctl revert`. */
+    watchLink: `${RUNTIME_UNITS}/${name}.service.wants/${watchUnit}`,
     /** Exists from before a restart until its result is known. */
     restartDropIn: `${RUNTIME_UNITS}/${name}.service.d/${DROP_IN_PREFIX}-restart.conf`,
   };

@@ -2,6 +2,8 @@
 // This runs as root in isthmus-tunnel-start@.service. If it fails, packaging/tunnel-supervisor reports the
 // cause, and the nats-server's command is left unchanged.
 
+import { existsSync, mkdirSync, symlinkSync } from "node:fs";
+import { dirname } from "node:path";
 import { droppedRestrictions } from "./confinement.ts";
 import {
   choicesOf,
@@ -18,6 +20,7 @@ import { checkTunnel, natsCheckArguments } from "./preflight.ts";
 import { lastLogLines, systemctl } from "./systemctl.ts";
 
 const LOG_LINES = 8;
+const WATCH_TEMPLATE = "/usr/lib/systemd/system/isthmus-tunnel-watch@.service";
 
 /** Returns lines for the log. Throws an Error with the reason why the nats-server cannot have its tunnel. */
 export async function prepareTunnel(name: string): Promise<string[]> {
@@ -35,6 +38,8 @@ export async function prepareTunnel(name: string): Promise<string[]> {
     { path: places.commandDropIn, text: commandDropInText(unit), mode: startFileMode(unit) },
   ].filter(({ path, text }) => readDropIn(path) !== text);
   for (const { path, text, mode } of changed) writeDropIn(path, text, mode);
+  mkdirSync(dirname(places.watchLink), { recursive: true });
+  if (!existsSync(places.watchLink)) symlinkSync(WATCH_TEMPLATE, places.watchLink);
   // Avoid a needless `daemon-reload`, because it also activates the operator's pending edits of other units.
   if (changed.length > 0) await systemctl("daemon-reload");
   const since = new Date();
