@@ -111,7 +111,9 @@ async function useTunnels(...regions: RegionName[]): Promise<void> {
     for (const pod of PODS) {
       const doesSo = async (): Promise<boolean> => {
         const { out } = await isthmusIn(region, pod, "status", "--json");
-        if ((JSON.parse(out) as Superclusterz).links[0]?.state !== "in time") throw new Error(out);
+        // kubectl adds this line if the status has a problem.
+        const json = out.replace("command terminated with exit code 1", "");
+        if ((JSON.parse(json) as Superclusterz).links[0]?.state !== "in time") throw new Error(out);
         return true;
       };
       await until(`${region}/${pod} uses its tunnel`, doesSo, WAIT_MILLIS);
