@@ -128,6 +128,10 @@ describeUnless(whyNoFleet, "with default timers,", () => {
 
   test.each([
     ["hangs at each start", "ExecStartPre=/bin/sleep 1h"],
+    [
+      "runs only once between failed starts",
+      `ExecStartPre=/bin/sh -c 'cd $RUNTIME_DIRECTORY; echo >>starts; [ $(wc -l <starts) = 13 ]'\nRuntimeMaxSec=3`,
+    ],
     ["runs for a few seconds between failures", "RuntimeMaxSec=4"],
   ])("a tunnel that %s is given up within 40 s too", async (_, line) => {
     await put(SECOND, `/etc/systemd/system/${TUNNEL}.service.d/test.conf`, `[Service]\n${line}\n`);
