@@ -12,7 +12,7 @@ import {
   namesText,
   savedText,
 } from "../monitoring/api/format.ts";
-import { messagesText } from "../monitoring/api/losses.ts";
+import { lostText, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
@@ -134,12 +134,17 @@ function totalsTexts(totals: SuperClusterTotals, isPartial = false): string[] {
   ];
 }
 
-/** Such as "all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents". */
+/** Such as "all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents". Next to unknown
+ *  losses, a count of 0 would mislead, so it is left out. */
 function lossTotalsText(totals: SuperClusterTotals): string {
-  const { lost_messages = 0, unconfirmed_messages = 0, unknown_loss_incidents: incidents = 0 } = totals;
-  const unconfirmed = `${unconfirmed_messages.toLocaleString("en-US")} unconfirmed`;
-  const unknown = incidents === 0 ? "" : `, unknown losses in ${many(incidents, "incident")}`;
-  return `all time: ${messagesText(lost_messages)} lost, ${unconfirmed}${unknown}`;
+  const { lost_messages: lost = 0, unconfirmed_messages: unconfirmed = 0 } = totals;
+  const unknown = unknownLossesText(totals);
+  const parts = [
+    lost > 0 || unknown === "" ? `${messagesText(lost)} lost` : "",
+    unconfirmed > 0 || unknown === "" ? `${unconfirmed.toLocaleString("en-US")} unconfirmed` : "",
+    unknown,
+  ];
+  return `all time: ${parts.filter(Boolean).join(", ")}`;
 }
 
 /** Formats a table, and drops optional columns before it truncates any cell. Cells are longest during an
@@ -261,7 +266,7 @@ function totalCells(
   superCluster: SuperClusterTotals,
   isPartial: boolean,
 ): string[] {
-  const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost, lost_messages: lost } = totals;
+  const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost } = totals;
   const known = (value: number | undefined, text: (value: number) => string): string =>
     value === undefined ? UNKNOWN : text(value);
   return [
@@ -269,7 +274,7 @@ function totalCells(
     known(wire_bytes, (wire) => (isPartial ? "≥ " : "") + bytes(wire)),
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
     ...(superCluster.cost === undefined ? [] : [known(cost, costText)]),
-    known(lost, count),
+    lostText(totals),
     ...(superCluster.unconfirmed_messages ? [known(totals.unconfirmed_messages, count)] : []),
   ];
 }

@@ -1,8 +1,9 @@
 // The texts about lost and unconfirmed messages that the command line and the dashboard share.
 // docs/reference/problems.md defines the terms.
 
-import { duration, timeOf } from "./format.ts";
-import type { RegionLoss } from "./shapes/statusz.ts";
+import { count, duration, many, timeOf } from "./format.ts";
+import type { RegionLoss, Statusz } from "./shapes/statusz.ts";
+import type { SuperClusterTotals } from "./shapes/superclusterz.ts";
 
 /** The counts that are reported separately, by their names in /superclusterz. */
 export const LOSS_COUNTS = ["lost_messages", "unconfirmed_messages", "unknown_loss_incidents"] as const;
@@ -40,6 +41,35 @@ export function lossCountsOf(losses: readonly RegionLoss[]): Record<LossCount, n
 /** Such as "2,977 messages lost and 46 unconfirmed in the last hour"; "" without incidents. */
 export function lossSummary(losses: readonly RegionLoss[] = []): string {
   return losses.length === 0 ? "" : amountText(losses, "", " in the last hour");
+}
+
+/** Like lossSummary(), but without incidents it says whether every region has reported its losses. */
+export function recentLossesText({ losses, regions }: Pick<Statusz, "losses" | "regions">): string {
+  // Only a tunnel has `connections`. It expects no reports, and shows other regions' losses on another page.
+  const silent = regions.filter(
+    ({ link, report, connections }) => link !== "own" && !report && !connections,
+  ).length;
+  const none =
+    silent === 0 ? "no loss recorded in the last hour" : `losses unknown in ${many(silent, "region")}`;
+  return lossSummary(losses) || none;
+}
+
+/** Such as "unknown losses in 2 incidents and at 1 server"; "" if all losses were counted. */
+export function unknownLossesText(totals: SuperClusterTotals): string {
+  const { unknown_loss_incidents: incidents, unknown_loss_servers: servers } = totals;
+  const places = [
+    ...(incidents ? [`in ${many(incidents, "incident")}`] : []),
+    ...(servers ? [`at ${many(servers, "server")}`] : []),
+  ];
+  return places.length === 0 ? "" : `unknown losses ${places.join(" and ")}`;
+}
+
+/** Formats the number of lost messages. If some losses are unknown, it is a lower bound, or "?" in place of
+ *  0. */
+export function lostText(totals: SuperClusterTotals, format: (lost: number) => string = count): string {
+  const { lost_messages: lost } = totals;
+  if (lost !== undefined && unknownLossesText(totals) === "") return format(lost);
+  return lost ? `≥${format(lost)}` : "?";
 }
 
 /** Such as "7 messages of APP lost, and an unknown number possibly lost in 55 s without a link". */

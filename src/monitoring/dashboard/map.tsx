@@ -4,7 +4,7 @@
 import type { JSX } from "preact";
 import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../api/format.ts";
 import { isAccepted, LINK_KINDS } from "../api/links.ts";
-import { lossSummary } from "../api/losses.ts";
+import { recentLossesText } from "../api/losses.ts";
 import { regionLinks } from "../api/regions.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import { type Card, cardsOf, cardsOnMap } from "./cards.ts";
@@ -117,11 +117,7 @@ function Figures({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
       />
       <Figure name="Clients" text={count(varz.connections)} more={many(varz.subscriptions, "subscription")} />
       <Figure name="Suppressed" text={count(suppressed)} more="no interest at the receiver" />
-      <Figure
-        name="Send buffer"
-        text={bytes(pending)}
-        more={lossSummary(status.losses) || "no loss recorded in the last hour"}
-      />
+      <Figure name="Send buffer" text={bytes(pending)} more={recentLossesText(status)} />
     </dl>
   );
 }

@@ -3,6 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../api/format.ts";
+import { lostText, unknownLossesText } from "../api/losses.ts";
 import type {
   SuperClusterLink,
   SuperClusterRegion,
@@ -209,7 +210,7 @@ function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }):
       />
       <Figure
         name="Messages lost, all time"
-        text={shown(lost_messages, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
+        text={lostText(totals, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
         more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
       />
     </>
@@ -217,11 +218,10 @@ function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }):
 }
 
 /** Such as "46 unconfirmed; unknown losses in 2 incidents". */
-function otherLossesText({
-  unconfirmed_messages = 0,
-  unknown_loss_incidents = 0,
-}: SuperClusterTotals): string {
-  const unconfirmed = `${count(unconfirmed_messages)} unconfirmed`;
-  if (unknown_loss_incidents === 0) return unconfirmed;
-  return `${unconfirmed}; unknown losses in ${many(unknown_loss_incidents, "incident")}`;
+function otherLossesText(totals: SuperClusterTotals): string {
+  const unconfirmed = `${count(totals.unconfirmed_messages ?? 0)} unconfirmed`;
+  // The figure has room for only one reason, and the servers are the more urgent one.
+  const unknown = unknownLossesText({ ...totals, unknown_loss_incidents: 0 }) || unknownLossesText(totals);
+  if (unknown === "") return unconfirmed;
+  return totals.unconfirmed_messages ? `${unconfirmed}; ${unknown}` : unknown;
 }

@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { bytes, count, duration, NONE } from "../api/format.ts";
+import { lostText } from "../api/losses.ts";
 import type { Delivery } from "../api/shapes/delivery.ts";
 import type {
   SuperClusterLink,
@@ -28,7 +29,7 @@ const TOTALS: readonly Column<{ readonly totals: SuperClusterTotals }>[] = [
   figure("Sent this month", ({ totals }) => shown(totals.wire_bytes, bytes)),
   figure("Saved", ({ totals }) => shown(totals.saved_bytes, bytes)),
   figure("Money saved", ({ totals }) => shown(totals.saved_cost, moneyText)),
-  figure("Lost", ({ totals }) => shown(totals.lost_messages, count)),
+  figure("Lost", ({ totals }) => lostText(totals)),
   figure("Unconfirmed", ({ totals }) => shown(totals.unconfirmed_messages, count)),
 ];
 

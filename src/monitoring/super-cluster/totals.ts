@@ -39,6 +39,7 @@ const FIGURES = [
   "saved_cost",
   "bytes_per_second",
   ...LOSS_COUNTS,
+  "unknown_loss_servers",
 ] as const;
 
 const NO_LOSSES = lossCountsOf([]);
@@ -50,11 +51,6 @@ export function totalsOfSuperCluster(
   priceOf: PriceOf,
 ): Pick<Superclusterz, "regions" | "links" | "totals"> {
   const answered = [...members.values()].flat().filter((member) => "response" in member);
-  const contributions = [
-    ...ledgers.flatMap((ledger) => contributionsOfLedger(ledger, month, priceOf)),
-    ...answered.flatMap(({ region, response }) => ratesOf(region, response)),
-  ];
-  const byRegion = Map.groupBy(contributions, ({ from }) => from);
   const deliveries = Map.groupBy(answered, ({ region }) => region);
   const deliveriesFrom = (from: string) =>
     (deliveries.get(from) ?? []).flatMap(({ response }) => response.deliveries);
@@ -62,6 +58,12 @@ export function totalsOfSuperCluster(
   const named = answered.flatMap(({ response }) => response.deliveries.map(({ to }) => to));
   const unknown = [...new Set(named)].filter((name) => !members.has(name)).slice(0, REGIONS_MAX);
   const names = [own, ...[...others, ...unknown].sort()];
+  const contributions = [
+    ...ledgers.flatMap((ledger) => contributionsOfLedger(ledger, month, priceOf)),
+    ...answered.flatMap(({ region, response }) => ratesOf(region, response)),
+    ...names.flatMap((name) => unreportedIn(name, members.get(name))),
+  ];
+  const byRegion = Map.groupBy(contributions, ({ from }) => from);
   const dialers = new Set(answered.flatMap(({ response }) => response.dialers.map(dialerKey)));
   const linkOf = (from: string, to: string): SuperClusterLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((contribution) => contribution.to === to);
@@ -78,7 +80,8 @@ export function totalsOfSuperCluster(
       .map(({ name }) => name);
     const worst = worstOf(judged);
     const delivery = worst.state === "in time" && mayBeCutOff(members.get(from)) ? UNKNOWN : worst;
-    return [{ from, to, ...delivery, totals: sumOf(ofLink), uncounted: isHidden ? [from] : uncounted }];
+    const totals = sumOf([...ofLink, ...(byRegion.get(from) ?? []).flatMap(unknownOnEveryLink)]);
+    return [{ from, to, ...delivery, totals, uncounted: isHidden ? [from] : uncounted }];
   };
   return {
     regions: names.map((name) => {
@@ -96,6 +99,20 @@ export function totalsOfSuperCluster(
 function mayBeCutOff(all: readonly Member<Status>[] = []): boolean {
   const isBesideServers = all.some((member) => "response" in member && member.response.serverVersion !== "");
   return isBesideServers && all.some(isMissing);
+}
+
+/** Returns a contribution for each of a region's servers that has not reported its losses. */
+function unreportedIn(from: string, all: readonly Member<Status>[] = []): Contribution[] {
+  const names = all.length === 0 ? [""] : all.flatMap((member) => ("response" in member ? [] : member.name));
+  return names.map((server) => ({ from, to: "", server, unknown_loss_servers: 1 }));
+}
+
+/** An unknown loss at a server, such as a crash, may have affected any link that leaves its region. */
+function unknownOnEveryLink(contribution: Contribution): SuperClusterTotals[] {
+  const { to, unknown_loss_incidents, unknown_loss_servers } = contribution;
+  return to === ""
+    ? [present({ unknown_loss_incidents: unknown_loss_incidents || undefined, unknown_loss_servers })]
+    : [];
 }
 
 function dialerKey({ name, from, to }: Status["dialers"][number]): string {
@@ -141,7 +158,7 @@ function ratesOf(region: string, { name: server, sentRates, receivedRates }: Sta
   ];
 }
 
-function sumOf(contributions: readonly Contribution[]): SuperClusterTotals {
+function sumOf(contributions: readonly SuperClusterTotals[]): SuperClusterTotals {
   const sums: { -readonly [Name in keyof SuperClusterTotals]: number } = {};
   for (const contribution of contributions)
     for (const name of FIGURES)

@@ -154,6 +154,8 @@ describeInBrowser("the dashboard", () => {
       await shows('[aria-label="Links"] tr', /^eastweststopped: \w+/);
       // Delay, round trip, last arrival and rate are unknown; the bytes are the last known ones.
       await shows('[aria-label="Links"] tr', /^westeastunknown––––[\d.]+ k?B/);
+      await shows('[aria-label="Links"] tr', /^westeast.*[?≥]/);
+      await shows(".figures div", /^Messages lost, all time[?≥].*unknown losses at \d server/);
       await shows('[aria-label="Problems"] li', /west.*Remedy: \w+/);
       await shows(".health.is-down", /\d problem/);
       expect([await lowContrasts(watched.page), watched.complaints]).toEqual([[], []]);

@@ -81,7 +81,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "status", () => {
     );
     expect(totals.lost_messages! - before.lost_messages!).toBeLessThanOrEqual(lost);
     const { out } = await commandAt(tunnel, "status", "--all");
-    expect(out).toMatch(/^all time: .*, unknown losses in \d+ incident/m);
+    expect(out).toMatch(/^all time: .*unknown losses in \d+ incident/m);
     expect(out.replaceAll(/\s+/g, " ")).toMatch(/unknown number.* possibly lost.*Isthmus was stopped/);
   });
 });

@@ -95,4 +95,7 @@ export interface SuperClusterTotals {
   readonly unconfirmed_messages?: number;
   /** How often a tunnel has recorded an incident whose losses it could not count. */
   readonly unknown_loss_incidents?: number;
+  /** The servers whose current losses are unknown, because no tunnel responded for them. A region whose
+   *  servers are unknown counts as one. Absent if there are none. */
+  readonly unknown_loss_servers?: number;
 }

@@ -44,7 +44,7 @@ export const REMEDIES = {
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "reduce that account's traffic, give the link more bandwidth, or raise max_backlog",
   "server missing":
-    "start its nats-server and its tunnel; if it was removed for good, run isthmus dismiss with its name",
+    "its tunnel or its nats-server is down, so run isthmus status on that host; if it was removed for good, run isthmus dismiss",
   bypass:
     "isthmus status on that host shows the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
   "server silent":
