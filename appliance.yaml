@@ -31,4 +31,6 @@ gateway:
   gateways:
     - name: west          # another Isthmus, or nats-servers with a gateway block
       url: nats://127.0.0.1:7223
-      deny: ["private.>"] # not forwarded in either direction, but still readable from a stream
+      # These subjects are not forwarded in either direction. Remove $JS.> to use JetStream across regions.
+      # A deny rule is only a filter; to protect data, see docs/how-to/data-in-a-region.md.
+      deny: ["private.>", "$JS.>"]

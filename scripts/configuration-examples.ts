@@ -25,7 +25,7 @@ gateway:
       allow: ["orders.>", "prices.>"]         # only these subjects and their responses cross
       export: { deny: ["orders.draft.>"] }    # and these are not sent
     - name: "*"                               # every region without rules of its own
-      accounts: { EU: { export: { allow: ["orders.>"] } } }
+      accounts: { EU: { allow: ["orders.>"] } }
 `,
   "leafnodes.remotes[]": `
 accounts: [ORDERS]                            # a sidecar can leave this out

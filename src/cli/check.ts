@@ -1,5 +1,6 @@
 // `isthmus check` and `-t`: validate a configuration file and print its diagnostics.
 
+import { hasAnyAllowList } from "../access/border/rules.ts";
 import {
   aboutCertificate,
   certificateWarnings,
@@ -28,12 +29,18 @@ export const TUNNEL_RULES_NOTE = [
   "account or messages stored in JetStream, and they do not apply in a bypass.",
 ];
 
+/** Printed for a gateway box whose rules let the system account cross, which it needs to use JetStream. */
+const BOX_RULES_NOTE = [
+  "Note: this box shares its system account with another region. JetStream requests travel in that account, so",
+  "the rules for other accounts do not cover stored messages. See docs/how-to/data-in-a-region.md.",
+];
+
 interface Checked {
   readonly digest: string | null;
   readonly diagnostics: readonly Diagnostic[];
   /** Whether the file holds a tunnel's additions to nats.conf, and not a complete configuration. */
   readonly isAdditions?: boolean | undefined;
-  readonly hasTunnelRules?: boolean;
+  readonly note?: readonly string[];
 }
 
 /** Prints all diagnostics to standard error, and the digest of a valid file. With --json, it prints an array
@@ -63,13 +70,24 @@ function checkFile(file: string, load: () => Loaded & Pick<Checked, "isAdditions
   try {
     const { digest, warnings, configuration, isAdditions } = load();
     const diagnostics = [...warnings, ...fileDiagnostics(file, configuration)];
-    const { gateway } = configuration;
-    const hasTunnelRules = gateway !== null && gateway.tunnel !== null && hasRules(gateway);
-    return { digest: diagnostics.some(isError) ? null : digest, diagnostics, isAdditions, hasTunnelRules };
+    const note = rulesNote(configuration);
+    return { digest: diagnostics.some(isError) ? null : digest, diagnostics, isAdditions, note };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { digest: null, diagnostics: error.diagnostics };
   }
+}
+
+/** Returns the lines that say what the rules of a tunnel or a gateway box cannot do. */
+function rulesNote({ gateway, leaf, accounts: { systemAccount } }: Configuration): readonly string[] {
+  if (gateway === null || !hasRules(gateway)) return [];
+  if (gateway.tunnel !== null) return TUNNEL_RULES_NOTE;
+  // A sidecar's system account is not its cluster's.
+  if (leaf?.remotes.some(({ hub }) => !hub)) return [];
+  const sharesSystemAccount = [gateway.rules.others, ...gateway.rules.remotes.values()].some(
+    (rules) => rules !== null && (rules.accounts?.has(systemAccount) ?? !hasAnyAllowList(rules)),
+  );
+  return sharesSystemAccount ? BOX_RULES_NOTE : [];
 }
 
 /** Checks the certificate and credentials files that the configuration names. */
@@ -104,7 +122,7 @@ function credentialsWarnings(configuration: Configuration): string[] {
   return [...[...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason), ...mismatches];
 }
 
-function report(file: string, { digest, diagnostics, isAdditions, hasTunnelRules }: Checked): string {
+function report(file: string, { digest, diagnostics, isAdditions, note = [] }: Checked): string {
   if (digest === null) return errorReport(new ConfigurationError(diagnostics));
   const warnings = diagnostics.length === 0 ? "" : `, with ${counted(diagnostics.length, "warning")}`;
   const valid = isAdditions
@@ -112,8 +130,7 @@ function report(file: string, { digest, diagnostics, isAdditions, hasTunnelRules
       `To check its regions and accounts too, run isthmus plan -c ${file} on the tunnel's host, or isthmus ` +
       `tunnel enable --dry-run -c ${file}\n`
     : `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
-  const note = hasTunnelRules ? `${TUNNEL_RULES_NOTE.join("\n")}\n` : "";
-  return diagnosticLines(diagnostics) + valid + note;
+  return diagnosticLines(diagnostics) + valid + note.map((line) => `${line}\n`).join("");
 }
 
 /** Renames the diagnostic's `path` to `key`, the term used in the output. */

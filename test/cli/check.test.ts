@@ -40,6 +40,21 @@ test("a file with warnings is valid, and the warnings are printed", async () => 
   );
 });
 
+test("a box with rules gets a note if it shares its system account, but a sidecar does not", async () => {
+  const hasNote = async (accounts: string, more = ""): Promise<boolean> => {
+    const gateway = `{ name: east, listen: 127.0.0.1:7222, gateways: [{ name: "*", accounts: { ${accounts} } }] }`;
+    const { exitCode, lines } = await check(
+      `accounts: [A, S]\nsystem_account: S\ngateway: ${gateway}\n${more}`,
+    );
+    expect(exitCode).toBe(0);
+    return /shares its system account.*stored messages/.test(lines.join(" "));
+  };
+  const remote = "leafnodes: { remotes: [{ url: nats-leaf://127.0.0.1:7422, account: A }] }";
+  expect(await hasNote("A: { allow: a }, S: {}")).toBe(true);
+  expect(await hasNote("A: { allow: a }")).toBe(false);
+  expect(await hasNote("A: { allow: a }, S: {}", remote)).toBe(false);
+});
+
 test("an invalid file is reported with all diagnostics and the number of errors", async () => {
   const { exitCode, lines } = await check("prot: 1\nport: 1\nmax_payload: 1XB\n");
   expect(exitCode).toBe(1);
@@ -250,6 +265,7 @@ describe("the file that a tunnel adds to nats.conf", () => {
       return stderr;
     };
     expect(await stderrOf(RULES)).toMatch(/traffic filter.*system\saccount.*stored in JetStream.*bypass/s);
+    expect(await stderrOf(RULES)).not.toContain("JetStream API");
     expect(await stderrOf("gateway: { link: { max_rate: 2MB } }")).not.toContain("traffic filter");
     const west = "{ name: west, url: nats://127.0.0.1:7223, deny: a }";
     const router = `gateway: { name: east, listen: 127.0.0.1:7222, gateways: [${west}] }`;

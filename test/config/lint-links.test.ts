@@ -226,6 +226,25 @@ table("wide-allow-list", [
   ],
 ]);
 
+table("stored-messages", [
+  [
+    ruled("deny: [a]"),
+    "1:49 gateway.gateways[0].deny: warning: the region can still read stored messages through the JetStream API",
+    ruled("deny: [a], allow: [b]"),
+  ],
+  [ruled("export: {deny: [a]}"), "1:58 gateway.gateways[0].export.deny", ruled("import: {deny: [a]}")],
+  [ruled("export: {allow: [a]}"), "1:59 gateway.gateways[0].export.allow", ruled("allow: [a]")],
+  [ruled("export: {allow: []}"), "1:59", ruled('export: {deny: [">"]}')],
+  [ruled('deny: ["$KV.B.>"]'), "1:49", ruled('deny: ["$JS.EVENT.>"]')],
+  [ruled('deny: [a, "$JS.*.API.STREAM.>"]'), "1:49", ruled('deny: [a, "$JS.>"]')],
+  [ruled("deny: [a], accounts: {$G: {}}"), "1:49", ruled("deny: [a], accounts: {$G: {allow: [b]}}")],
+  [
+    ruled('deny: [a.b], allow: ["a.>", "$JS.a.API.DIRECT.GET.S"]'),
+    "1:49",
+    ruled('deny: ["a.>"], allow: ["a.>", "$JS.a.API.DIRECT.GET.S"]'),
+  ],
+]);
+
 const sidecar = (...remotes: string[]): string =>
   `leafnodes: {remotes: [${remotes.map((each) => `{${LEAF_URLS}, ${each}}`).join(", ")}]}\n` +
   "accounts: [A, B]\ngateway: {name: a}";

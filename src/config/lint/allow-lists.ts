@@ -1,5 +1,5 @@
-// Warns about allow list entries that give another region more access than they appear to. The subjects come
-// from jetstream_api.go, stream.go and events.go in nats-server 2.15.4.
+// Warns about rules that give another region more access than they appear to. The subjects come from
+// jetstream_api.go, stream.go and events.go in nats-server 2.15.4.
 
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -101,18 +101,14 @@ interface Lists {
   readonly path: Path;
   readonly directions: readonly Direction[];
   readonly allow: readonly string[];
+  readonly deny: readonly string[];
   readonly filter: SubjectFilter;
 }
 
 export function lintAllowLists({ settings: { gateway }, locations }: LintInput): void {
   for (const [at, remote] of (gateway?.gateways ?? []).entries()) {
-    const path = ["gateway", "gateways", at];
-    const common = listsOf(remote, path);
-    const accounts = Object.entries(remote.accounts ?? {});
-    const own = accounts.map(([name, rules]) => listsOf(rules, [...path, "accounts", name]));
-    // A message must pass both the region's lists and its account's lists.
-    const crossings = own.length === 0 ? [common] : own.map((lists) => [...common, ...lists]);
-    for (const lists of [...common, ...own.flat()]) {
+    const crossings = crossingsOf(remote, at);
+    for (const lists of new Set(crossings.flat())) {
       const applying = crossings.filter((crossing) => crossing.includes(lists));
       for (const entry of lists.allow) {
         const warning = warningOf(entry, lists.directions, applying);
@@ -122,12 +118,60 @@ export function lintAllowLists({ settings: { gateway }, locations }: LintInput):
   }
 }
 
+/** The requests that return stored messages, or that have them sent somewhere. */
+const READS = api(
+  ...["MSG.GET", "SNAPSHOT", "CREATE", "UPDATE"].map((request) => `STREAM.${request}.*`),
+  ...["CREATE", "DURABLE.CREATE", "MSG.NEXT"].map((request) => `CONSUMER.${request}.>`),
+  "DIRECT.GET.>",
+);
+
+/** Subjects of NATS's own protocols. A rule that denies them is not meant to protect a stream. */
+const NOT_STORED = /^(\$(JS|JSC|SYS|LDS)|_INBOX|_R_)\./;
+
+/** Warns about rules that keep a subject from leaving, but let the region read it from a stream. A tunnel has
+ *  no remedy for this, so `isthmus check` prints a note for it instead. */
+export function lintStoredMessages({ settings: { gateway }, locations }: LintInput): void {
+  if (gateway === undefined || gateway.tunnel !== undefined) return;
+  const bypassed = new Set((gateway.gateways ?? []).flatMap(crossingsOf).flatMap(bypassedLists));
+  const paths = [...bypassed].map(({ path, deny }) => [...path, deny.length > 0 ? "deny" : "allow"]);
+  const message =
+    "the region can still read stored messages through the JetStream API; to keep them here, write an " +
+    "allow list for both directions without $JS subjects, as in docs/how-to/data-in-a-region.md";
+  locations.dangers("stored-messages", paths, message);
+}
+
+/** Returns the lists for leaving messages that a request to the JetStream API can get around. */
+function bypassedLists(crossing: readonly Lists[]): Lists[] {
+  const listsFor = (direction: Direction) =>
+    crossing.filter(({ directions }) => directions.includes(direction));
+  const leaving = listsFor("export");
+  if (leaving.some(({ deny }) => deny.includes(">"))) return [];
+  if (!READS.some((request) => passes(request, "import", crossing))) return [];
+  const admitsAnyRequest = !listsFor("import").some(({ filter }) => filter.hasAllowList);
+  // A subject that is both allowed and denied is meant to cross only from a stream.
+  const allowed = new Set(leaving.flatMap(({ allow }) => allow));
+  const isPrivate = (entry: string): boolean => !allowed.has(entry) && !NOT_STORED.test(entry);
+  return leaving.filter(
+    ({ deny, filter }) => deny.some(isPrivate) || (filter.hasAllowList && admitsAnyRequest),
+  );
+}
+
+/** Returns the lists that apply to each account. A message must pass the region's lists and its account's. */
+function crossingsOf(remote: RemoteSettings, at: number): Lists[][] {
+  const path = ["gateway", "gateways", at];
+  const common = listsOf(remote, path);
+  const accounts = Object.entries(remote.accounts ?? {});
+  const own = accounts.map(([name, rules]) => listsOf(rules, [...path, "accounts", name]));
+  return own.length === 0 ? [common] : own.map((lists) => [...common, ...lists]);
+}
+
 function listsOf(rules: Pick<RemoteSettings, "allow" | "deny" | Direction>, path: Path): Lists[] {
   const of = (written: RemoteSettings[Direction], at: Path, directions: readonly Direction[]): Lists => {
     const allow = written?.allow === undefined ? null : listOf(written.allow);
-    const filter = new SubjectFilter({ allow, deny: listOf(written?.deny) });
+    const deny = listOf(written?.deny);
+    const filter = new SubjectFilter({ allow, deny });
     // An allow list with `>` deliberately allows everything, so its entries get no warning.
-    return { path: at, directions, allow: filter.hasAllowList ? allow! : [], filter };
+    return { path: at, directions, allow: filter.hasAllowList ? allow! : [], deny, filter };
   };
   return [
     of(rules, path, DIRECTIONS),

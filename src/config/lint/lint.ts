@@ -11,7 +11,7 @@ import {
   lintSystemAccount,
   lintUnverified,
 } from "./access.ts";
-import { lintAllowLists } from "./allow-lists.ts";
+import { lintAllowLists, lintStoredMessages } from "./allow-lists.ts";
 import {
   lintSelfConnections,
   lintSingleUrls,
@@ -37,6 +37,7 @@ const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
   "unknown-gateways": lintUnknownGateways,
   "unproven-name": lintUnprovenNames,
   "wide-allow-list": lintAllowLists,
+  "stored-messages": lintStoredMessages,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,

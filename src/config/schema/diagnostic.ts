@@ -35,6 +35,7 @@ export type Danger =
   | "plain-password"
   | "shared-token"
   | "single-url"
+  | "stored-messages"
   | "system-account"
   | "unknown-gateways"
   | "unproven-name"
