@@ -141,6 +141,11 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     return folder;
   }
 
+  /** Returns the address that stands in for a page's HOST:PORT. */
+  address(written: string): string {
+    return this.#here(written, READER);
+  }
+
   /** Follows the text of a page, or a part of it, and returns the output of its commands. */
   async follow(page: string): Promise<string> {
     let said = "";
