@@ -196,6 +196,8 @@ table("wide-allow-list", [
       ["import", "$JS.a.API.STREAM.SNAPSHOT.S", "choose a deliver subject", "$JS.a.API.STREAM.INFO.S"],
       ["import", "$JS.a.API.CONSUMER.MSG.>", "take or skip", "$JS.a.API.CONSUMER.MSG.NEXT.S.C"],
       ["import", "$JS.a.API.CONSUMER.RESET.S.*", "take or skip", "$JS.a.API.CONSUMER.RESET.S.C"],
+      ["import", "$JS.a.API.STREAM.MSG.GET.*", "read the stored", "$JS.a.API.STREAM.MSG.GET.S"],
+      ["import", "$JS.a.API.DIRECT.GET.>", "read the stored", "$JS.a.API.DIRECT.GET.S.>"],
       ["import", "$JS.ACK.>", "acknowledge", "$JS.ACK.S.C.>"],
       ["import", "$JS.ACK.a.*.S.>", "acknowledge", "$JS.ACK.a.*.S.C.>"],
       ["export", "$JS.ACK.S.>", "make clients here acknowledge", "$JS.ACK.S.C.>"],

@@ -55,6 +55,11 @@ const RISKS: readonly Risk[] = [
     remedy: SINGLE_CONSUMERS,
   },
   {
+    subjects: api("STREAM.MSG.GET.?", "DIRECT.GET.?", "DIRECT.GET.?.>"),
+    import: "read the stored messages of every stream",
+    remedy: "name the streams that it may read",
+  },
+  {
     // The acknowledgement and flow control subjects, each without and with `js_ack_fc_v2`.
     subjects: ["$JS.ACK.*.?.?.?.?.?.?", "$JS.ACK.*.?.*.?.?.?.?.?.?", "$JS.FC.*.?.?", "$JS.FC.*.?.*.?.?"],
     export: "make clients here acknowledge messages of your own consumers",
