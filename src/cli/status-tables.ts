@@ -4,7 +4,6 @@
 import {
   bytes,
   bytesPerSecond,
-  count,
   duration,
   IN_CURRENCY,
   many,
@@ -12,7 +11,7 @@ import {
   namesText,
   savedText,
 } from "../monitoring/api/format.ts";
-import { lostText, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
+import { lossCountText, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
@@ -274,7 +273,7 @@ function totalCells(
     known(wire_bytes, (wire) => (isPartial ? "≥ " : "") + bytes(wire)),
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
     ...(superCluster.cost === undefined ? [] : [known(cost, costText)]),
-    lostText(totals),
-    ...(superCluster.unconfirmed_messages ? [known(totals.unconfirmed_messages, count)] : []),
+    lossCountText(totals, "lost_messages"),
+    ...(superCluster.unconfirmed_messages ? [lossCountText(totals, "unconfirmed_messages")] : []),
   ];
 }

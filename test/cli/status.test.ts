@@ -62,7 +62,7 @@ cost: 0.040 spent and 0.12 saved, in the currency of your price per GB
 all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents
 
 LINK                  DELIVERY                DELAY  RATE      LOST  UNCONFIRMED
-frankfurt → virginia  stopped: remote server  ?      118 kB/s  ≥7    46
+frankfurt → virginia  stopped: remote server  ?      118 kB/s  ≥7    ≥46
 The totals leave out some traffic of fra-2, which no tunnel has reported.
 `,
   );

@@ -64,12 +64,16 @@ export function unknownLossesText(totals: SuperClusterTotals): string {
   return places.length === 0 ? "" : `unknown losses ${places.join(" and ")}`;
 }
 
-/** Formats the number of lost messages. If some losses are unknown, it is a lower bound, or "?" in place of
- *  0. */
-export function lostText(totals: SuperClusterTotals, format: (lost: number) => string = count): string {
-  const { lost_messages: lost } = totals;
-  if (lost !== undefined && unknownLossesText(totals) === "") return format(lost);
-  return lost ? `≥${format(lost)}` : "?";
+/** Formats the number of lost or unconfirmed messages. If some losses are unknown, it is a lower bound, or
+ *  "?" in place of 0. */
+export function lossCountText(
+  totals: SuperClusterTotals,
+  name: LossCount,
+  format: (messages: number) => string = count,
+): string {
+  const messages = totals[name];
+  if (messages !== undefined && unknownLossesText(totals) === "") return format(messages);
+  return messages ? `≥${format(messages)}` : "?";
 }
 
 /** Such as "7 messages of APP lost, and an unknown number possibly lost in 55 s without a link". */

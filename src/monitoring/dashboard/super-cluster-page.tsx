@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../api/format.ts";
-import { lostText, unknownLossesText } from "../api/losses.ts";
+import { lossCountText, unknownLossesText } from "../api/losses.ts";
 import type {
   SuperClusterLink,
   SuperClusterRegion,
@@ -210,7 +210,9 @@ function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }):
       />
       <Figure
         name="Messages lost, all time"
-        text={lostText(totals, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
+        text={lossCountText(totals, "lost_messages", (lost) =>
+          lost < 1e9 ? lost.toLocaleString("en-US") : count(lost),
+        )}
         more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
       />
     </>

@@ -1,8 +1,8 @@
 // The super-cluster's tables: links between regions, the servers of a region, and the deliveries of a server.
 
 import type { JSX } from "preact";
-import { bytes, count, duration, NONE } from "../api/format.ts";
-import { lostText } from "../api/losses.ts";
+import { bytes, duration, NONE } from "../api/format.ts";
+import { lossCountText } from "../api/losses.ts";
 import type { Delivery } from "../api/shapes/delivery.ts";
 import type {
   SuperClusterLink,
@@ -29,8 +29,8 @@ const TOTALS: readonly Column<{ readonly totals: SuperClusterTotals }>[] = [
   figure("Sent this month", ({ totals }) => shown(totals.wire_bytes, bytes)),
   figure("Saved", ({ totals }) => shown(totals.saved_bytes, bytes)),
   figure("Money saved", ({ totals }) => shown(totals.saved_cost, moneyText)),
-  figure("Lost", ({ totals }) => lostText(totals)),
-  figure("Unconfirmed", ({ totals }) => shown(totals.unconfirmed_messages, count)),
+  figure("Lost", ({ totals }) => lossCountText(totals, "lost_messages")),
+  figure("Unconfirmed", ({ totals }) => lossCountText(totals, "unconfirmed_messages")),
 ];
 
 const LINKS: readonly Column<SuperClusterLink>[] = [

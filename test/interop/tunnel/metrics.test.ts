@@ -121,7 +121,7 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
     expect((cost["north west"]! * 1e9) / PRICES.variable).toBeWithin(200_000, 260_000);
     const saved = (200_000 * PRICES.east + 100_000 * PRICES.variable) / 1e9;
     expect(totalOf("Money saved") / saved).toBeWithin(0.9, 1.3);
-    expect([totalOf("Tunnels missing"), totalOf("Messages lost")]).toEqual([0, 0]);
+    expect([totalOf("Tunnels missing"), totalOf("Counted as lost")]).toEqual([0, 0]);
     expect(byLink(panels["Delivery"])).toEqual({
       "east north": 0,
       "east west": 0,
@@ -144,7 +144,7 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
     expect(panels["Hop at fault"]).toContainEqual({ labels, value: 1 });
     expect(byLink(panels["Delay"])["east west"]).toBeGreaterThan(1);
     expect(byLink(panels["Losses"])["east west"]).toBeGreaterThan(0);
-    expect(panels["Messages lost"]![0]!.value).toBeGreaterThan(0);
+    expect(panels["Counted as lost"]![0]!.value).toBeGreaterThan(0);
     expect(await alertsButLosses(healthy, late)).toEqual(["warning IsthmusDeliveryLate east"]);
     expect(await firedAlerts(late)).toContain("warning IsthmusMessagesLost east");
   });
