@@ -92,7 +92,7 @@ export const REMEDIES = {
   "receive window":
     "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
   "packet loss":
-    "allow BBR (modprobe tcp_bbr; docs/how-to/regions.md#system-settings has the sysctls), and restart " +
+    "use BBR (modprobe tcp_bbr, and set the sysctl net.ipv4.tcp_congestion_control to bbr), and restart " +
     "this server",
   "slow round trip":
     "look for a full queue on the path, and set link.max_rate below its bandwidth; also check the load of both servers",
