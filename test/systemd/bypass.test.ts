@@ -299,6 +299,16 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await expectHolder(HARDENED, "nats-server");
   });
 
+  test("a server that systemd would refuse to restart keeps running until its unit is corrected", async () => {
+    const pid = await pidOf(DEBIAN);
+    await dropIn(DEBIAN, "nats-server", "[Unit]\nRefuseManualStart=yes");
+    await change(DEBIAN, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}`);
+    await prints(DEBIAN, "journalctl --unit 'isthmus-tunnel-watch@*'", /systemd refuses to restart/);
+    expect(await pidOf(DEBIAN)).toBe(pid);
+    await dropIn(DEBIAN, "nats-server", "");
+    await expectHolder(DEBIAN, "nats-server");
+  });
+
   test("if the tunnels of a region all crash in a loop, its servers restart one after the other", async () => {
     const since = Date.now() / 1_000;
     for (const host of EAST)
