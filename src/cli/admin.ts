@@ -19,7 +19,9 @@ interface Reloaded extends Partial<AppliedPlan> {
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
   ({ changes = [], diagnostics, yielded_to: active, warning, new_warnings = [] }) =>
-    diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
+    diagnostics?.map(
+      ({ file, line, path, message }) => `${file}:${line}: ${path && `${path}: `}${message}`,
+    ) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
       ...new_warnings.map(formatDiagnostic),
       ...(active === undefined ? [] : [yieldLine(active)]),

@@ -105,3 +105,9 @@ test("one huge cell does not widen all rows of a table", () => {
   ]);
   expect(short!.length).toBeLessThan(1_000);
 });
+
+test("a reload's error that concerns the whole file names no key", async () => {
+  const diagnostics = [{ file: "tunnel.yaml", line: 1, path: "", message: "is empty" }];
+  await using server = serve(() => Response.json({ diagnostics }, { status: 400 }));
+  expect((await run("reload", server.socket)).stdout).toContain("tunnel.yaml:1: is empty");
+});
