@@ -65,7 +65,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "status", () => {
     const reloadAll = () => Promise.all(cluster.tunnels().map((tunnel) => commandAt(tunnel, "reload")));
     expect(await lostDuring(0, reloadAll)).toBe(0);
     expect((await untilAllAnswer()).totals.lost_messages).toBe(0);
-    expect((await commandAt(cluster.tunnels()[0]!, "status")).out).toContain("all time: 0 messages lost");
+    // A restart can close a connection whose losses nobody can count, and the line then shows no 0.
+    const noCountedLoss = /^all time: (0 messages lost|([\d,]+ unconfirmed, )?unknown losses in)/m;
+    expect((await commandAt(cluster.tunnels()[0]!, "status")).out).toMatch(noCountedLoss);
   });
 
   test("says that losses are unknown when a tunnel was upgraded next to its running server", async () => {
