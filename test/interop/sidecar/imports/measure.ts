@@ -121,8 +121,11 @@ async function mirrored(regions: Measurable, { origin, isOwn }: NonNullable<Shap
   const config = { name: "EV", subjects: ["ev.>"], storage: "memory" };
   await until("the stream exists", () => api(owner, "STREAM.CREATE.EV", config), WAIT_MILLIS);
   // Large messages need flow control.
-  for (let i = 0; i < COUNT; i++)
-    await owner.request("ev.x", "x".repeat(isOwn ? 300_000 : 10), { timeout: WAIT_MILLIS });
+  const store = () => owner.request("ev.x", "x".repeat(isOwn ? 300_000 : 10), { timeout: WAIT_MILLIS });
+  // In a cluster, the stream's interest takes another route than the API's response, and can arrive later.
+  // Only "no responders" is repeated, because a timeout uses up the whole wait.
+  await until("the stream's interest is known", store, WAIT_MILLIS);
+  for (let i = 1; i < COUNT; i++) await store();
   const ownDomain = regions.layout.sidecars === 0 ? undefined : { api: "$JS.west.API" };
   const mirror = { name: "EV", external: isOwn ? ownDomain : { api: "JS.a", deliver: "copy.b" } };
   const create = () => api(copier, "STREAM.CREATE.M", { name: "M", storage: "memory", mirror });
