@@ -242,6 +242,17 @@ describe("the verdict", () => {
     expect(worse(between(10, 60, LOST), held(10, 30))).toContain("p99 delay");
   });
 
+  test("counts a late message as delay unless the control has waited for it in vain", () => {
+    const requests = { application: { kind: "requests" } } as const;
+    const timedOut = between(10, 14, { ...LOST, failure: "timeout" });
+    expect(worse(timedOut, held(10, 14), requests)).toEqual([]);
+    expect(worse(timedOut, held(20, 24), requests)).toEqual(["p99 delay"]);
+    expect(worse(between(10, 14, LOST), held(10, 14), requests)).toEqual(["p99 delay"]);
+    const mirror = { application: { kind: "mirror" } } as const;
+    expect(worse(between(10, 60, LOST), held(10, 30), mirror)).toEqual([]);
+    expect(worse(between(40, 60, LOST), held(10, 30), mirror)).toContain("p99 delay");
+  });
+
   test("judges a fault of a sidecar by the gap that the guide promises", () => {
     const of = (fault: FaultKind, fates: Fates) =>
       worse(usual, fates, { deployment: "pairs", target: "sidecar", fault, seconds: 5 });

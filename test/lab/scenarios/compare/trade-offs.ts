@@ -248,7 +248,9 @@ function isConfinedTo(
 ): boolean {
   const periodAt = (at: number) =>
     periods.findLast(({ from, to }) => at >= from - IN_FLIGHT_MILLIS && at < to);
-  const outside = (messages: readonly TrackedMessage[]) => messages.filter(({ sentAt }) => !periodAt(sentAt));
+  // Both systems lose the same messages here, because the comparison pairs them by their index.
+  const outside = (messages: readonly TrackedMessage[], index: number) =>
+    messages.filter((_, at) => !periodAt(observed.isthmus[index]![at]!.sentAt));
   const rest = {
     ...observed,
     control: observed.control.map(outside),

@@ -8,6 +8,7 @@ import {
   describeFault,
   hasSidecarFaults,
   isPause,
+  isReader,
   type PlannedApplication,
   victimOf,
 } from "./plan.ts";
@@ -126,8 +127,10 @@ function toleranceOf(
 /** One comparison for each measure of each application. */
 export function compareAll(plan: ComparisonPlan, observed: Observations): Comparison[] {
   return plan.applications.flatMap((application, index) => {
-    const control = figuresOf(observed.control[index]!, observed);
-    const isthmus = figuresOf(observed.isthmus[index]!, observed);
+    // If the control's application has waited for a message in vain, a late arrival is an improvement.
+    const isTimed = (at: number): boolean => !wasAwaitedInVain(observed.control[index]![at]!, application);
+    const control = figuresOf(observed.control[index]!, observed, isTimed);
+    const isthmus = figuresOf(observed.isthmus[index]!, observed, isTimed);
     // A heavy flood makes the control lose most messages on its link. The few that arrive are those from
     // before the flood, so their delay says nothing.
     const isSwamped =
@@ -142,12 +145,22 @@ export function compareAll(plan: ComparisonPlan, observed: Observations): Compar
   });
 }
 
-function figuresOf(all: readonly TrackedMessage[], observed: Observations): Record<Measure, number> {
+/** True for a request that has timed out, and for a stored message that its reader never got. Nobody waits
+ *  for a lost core message or after "no responders", so delivering those late can make a user worse off. */
+function wasAwaitedInVain({ copies, failure }: TrackedMessage, application: PlannedApplication): boolean {
+  return copies === 0 && (isReader(application) ? failure !== "not stored" : failure === "timeout");
+}
+
+/** `isTimed` selects the messages whose delay counts, by their index. */
+function figuresOf(
+  all: readonly TrackedMessage[],
+  observed: Observations,
+  isTimed: (at: number) => boolean,
+): Record<Measure, number> {
   const messages = all.filter(({ failure, copies }) => failure !== "not stored" || copies > 0);
   const { lost, duplicated, reordered } = deliveryOf(messages);
-  const delays = messages.flatMap(({ copies, sentAt, arrivedAt }) =>
-    copies > 0 ? [arrivedAt - sentAt] : [],
-  );
+  const timed = all.filter(({ copies }, at) => copies > 0 && isTimed(at));
+  const delays = timed.map(({ sentAt, arrivedAt }) => arrivedAt - sentAt);
   // From the repair until the first message arrives that was sent after it.
   const recoveryFrom = ({ to }: Period): number => {
     const later = all.filter(({ sentAt }) => sentAt >= to);
@@ -160,7 +173,7 @@ function figuresOf(all: readonly TrackedMessage[], observed: Observations): Reco
     reordered,
     timeouts: messages.filter(({ failure }) => failure === "timeout").length,
     "mean delay": sum(delays) / Math.max(1, delays.length),
-    "p99 delay": ageMillis(messages, 99) ?? 0,
+    "p99 delay": ageMillis(timed, 99) ?? 0,
     recovery: longest(observed.faults.map(recoveryFrom)),
   };
 }
