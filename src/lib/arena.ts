@@ -1,5 +1,5 @@
-// A single memory area for received bytes and for output buffers. Messages are copied within it by
-// copyWithin, which is twice as fast as a copy between two buffers.
+// A single memory area for output buffers, and for the input that WebAssembly reads. In a router with the
+// fast path, it is a part of that module's memory.
 
 import { freeBytes } from "./bytes.ts";
 import { BLOCK_BYTES, BLOCK_POOL_BYTES, INPUT_BYTES } from "./limits.ts";

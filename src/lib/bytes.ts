@@ -48,6 +48,10 @@ export function startsWith(buf: Uint8Array, from: number, to: number, prefix: Ui
   return true;
 }
 
+/** Works for any Uint8Array. Unlike set(), it needs no view of the source, which would double the cost of a
+ *  small message. */
+const copyRange: Buffer["copy"] = Buffer.prototype.copy;
+
 /** Up to this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 24;
 
@@ -65,8 +69,7 @@ export function copyBytes(
   } else if (source === target) {
     target.copyWithin(at, from, to);
   } else {
-    // Allocates only between two buffers: a view, which costs as much as copying some hundred bytes.
-    target.set(length === source.length ? source : source.subarray(from, to), at);
+    copyRange.call(source, target, at, from, to);
   }
   return at + length;
 }

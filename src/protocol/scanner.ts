@@ -1,13 +1,15 @@
 // The lower layer of the parser. It splits the input into lines, arguments and payloads, and knows nothing
 // about verbs, which line-reader.ts adds.
 //
-// Each received chunk is copied into a window and parsed there. The window is normally the arena's receive
-// buffer, which all connections share. Between chunks, a connection retains only the bytes of an incomplete
-// frame, in its own buffer, and parses that frame again from the start when more bytes arrive.
+// The bytes that are being parsed are called the window. It is in one of three places:
+//
+//   - Normally it is the received chunk itself, so nothing is copied.
+//   - A frame that spans chunks is assembled in the connection's own buffer, and parsed again from its start.
+//   - stage() moves the window to the arena, because WebAssembly can read only its own memory.
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, isBlank, LF, SP } from "../lib/ascii.ts";
-import { freeBytes } from "../lib/bytes.ts";
+import { copyBytes, freeBytes } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import type { FaultName } from "./fault.ts";
 import type { Frame } from "./frame.ts";
@@ -22,6 +24,8 @@ const NEAR_BYTES = 40;
 /** An incomplete line shorter than this is parsed again from its start when more bytes arrive. For a longer
  *  line, the search for its end resumes where it stopped. */
 const REREAD_BYTES_MAX = 1024;
+/** Copying a larger message to the arena costs more time than WebAssembly saves. */
+const STAGED_BYTES_MAX = 32 * 1024;
 
 export abstract class Scanner {
   /** The window, in which buf[at, end) has not been parsed yet. */
@@ -34,7 +38,7 @@ export abstract class Scanner {
   /** Maximum size of a payload in bytes. A larger one is the fault "payload-too-large". */
   payloadMax = 0;
   /** When set, a message or interest line over `lineMax` or `payloadMax` is skipped and reported to this
-   *  callback, instead of being a fault. The line must still fit into the window. */
+   *  callback, instead of being a fault. The line must still be shorter than the arena's `inputBytes`. */
   onSkipped: ((isMessage: boolean) => void) | null = null;
   /** When set, a payload over `payloadMax` is truncated to that size, and the rest is discarded as it
    *  arrives. This callback receives the original size just before the message is returned. */
@@ -51,8 +55,13 @@ export abstract class Scanner {
   /** The fault's position in the window, or -1 for the line that was just parsed. */
   #faultAt = -1;
 
+  /** The bytes of the chunk from `#chunkAt` on follow the window in the stream. */
   #chunk: Uint8Array = EMPTY;
   #chunkAt = 0;
+  /** Whether the window is known to hold no complete frame. */
+  #isStarved = true;
+  /** The payload size of the latest message, which may still be incomplete. */
+  #payloadBytes = 0;
   /** The connection's own buffer, which holds an incomplete frame between two chunks. */
   #rest: Uint8Array = EMPTY;
   /** The total length of the incomplete frame that begins at `at`, or 0 if there is none or its length is not
@@ -70,24 +79,32 @@ export abstract class Scanner {
     private readonly arena: Arena,
   ) {}
 
-  /** Adds the next bytes of the stream. The caller must then call next() until it returns Starved, after
-   *  which the chunk is no longer referenced. */
+  /** Adds the next bytes of the stream. The caller must then call next() until it returns Starved, or call
+   *  take(). The chunk must stay unchanged until then, and is never read afterwards. */
   feed(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
-    this.#chunk = chunk;
+    // Users of the frame copy bytes with slice(), which would return a view if the chunk were a Buffer.
+    this.#chunk = Buffer.isBuffer(chunk)
+      ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
+      : chunk;
     this.#chunkAt = 0;
-    this.#refill();
   }
 
-  /** Parses the next frame and returns its kind. The fields of `frame` are valid until the next call. */
+  /** Parses the next frame and returns its kind. The fields of `frame` are valid until the next call of
+   *  next() or stage(), and only as long as the chunk is. */
   next(): Op {
-    for (;;) {
+    while (!this.#isStarved || this.#refill()) {
       const op = this.scan();
-      if (op !== Op.Starved) return op;
-      if (this.#refill()) continue;
-      if (this.#chunkAt === this.#chunk.length) this.#forgetChunk();
-      return op;
+      this.#isStarved = op === Op.Starved;
+      if (!this.#isStarved) return op;
     }
+    this.#forgetChunk();
+    return Op.Starved;
+  }
+
+  /** The number of received bytes that follow the window. */
+  get #leftBytes(): number {
+    return this.#chunk.length - this.#chunkAt;
   }
 
   /** Drops the reference to the last chunk, which an idle connection would otherwise keep in memory. */
@@ -99,13 +116,28 @@ export abstract class Scanner {
   /** Parses one frame from the window, or returns Starved. */
   protected abstract scan(): Op;
 
-  /** The number of unparsed bytes in the shared receive buffer. It is 0 while we parse from the connection's
-   *  own buffer instead. */
-  get near(): number {
-    return this.buf === this.arena.bytes ? this.end - this.at : 0;
+  /** @hot Makes the unparsed input readable for WebAssembly, by copying it to the arena unless it is there
+   *  already. Returns the number of unparsed bytes in the arena. It copies nothing and returns 0 while a
+   *  frame is known to be incomplete, and while messages are large. */
+  stage(): number {
+    const { bytes, inputBytes } = this.arena;
+    if (this.buf === bytes) return this.end - this.at;
+    const unparsed = this.end - this.at + this.#leftBytes;
+    const isLarge = this.#payloadBytes > STAGED_BYTES_MAX || this.#scannedBytes >= REREAD_BYTES_MAX;
+    if (unparsed === 0 || unparsed < this.#need || isLarge || this.#need > inputBytes) return 0;
+    if (this.buf === this.#chunk) this.#chunkAt = this.end = this.at;
+    const rest = copyBytes(this.buf, this.at, this.end, bytes, 0);
+    this.#moveWindow(bytes, 0, rest);
+    this.#freeLargeRest();
+    this.#append(Math.min(this.#leftBytes, inputBytes - rest));
+    bytes[this.end] = 0; // This sentinel stops WebAssembly's loops that scan a word.
+    this.#need = 0;
+    this.#isStarved = false;
+    this.#skipPayload();
+    return this.end - this.at;
   }
 
-  /** Where the unparsed bytes in the shared receive buffer begin and end. */
+  /** Where the unparsed bytes of the window begin and end. */
   get from(): number {
     return this.at;
   }
@@ -144,7 +176,7 @@ export abstract class Scanner {
     this.at = this.end = this.#chunkAt = this.#need = this.#scannedBytes = 0;
   }
 
-  /** Returns the fault's location, for the log. */
+  /** Returns the fault's location, for the log. It must be called while the chunk is still valid. */
   where(peer: string): { peer: string; offset: number; near: string } {
     const from = Math.min(this.#faultAt < 0 ? this.#lineFrom : this.#faultAt, this.end);
     const near = String.fromCharCode(...this.buf.subarray(from, Math.min(this.end, from + NEAR_BYTES)));
@@ -179,18 +211,20 @@ export abstract class Scanner {
   #plainLine(): number {
     const { buf, at, frame } = this;
     const { tokens } = frame;
+    // The line's LF may be at this position at the latest.
+    const last = Math.min(this.end - 1, at + this.arena.inputBytes - 1);
     let i = at;
-    while (buf[i]! > SP) i++;
+    while (i < last && buf[i]! > SP) i++;
     const verbTo = i;
     let slot = 0;
-    while (buf[i] === SP) {
+    while (i < last && buf[i] === SP) {
       const from = ++i;
-      while (buf[i]! > SP) i++;
+      while (i < last && buf[i]! > SP) i++;
       if (i === from || slot === tokens.length) return -1;
       tokens[slot++] = from;
       tokens[slot++] = i;
     }
-    if (buf[i] !== CR || buf[i + 1] !== LF || i + 1 >= this.end || i + 1 - at > this.lineMax) return -1;
+    if (i === last || buf[i] !== CR || buf[i + 1] !== LF || i + 1 - at > this.lineMax) return -1;
     frame.buf = buf;
     frame.lineFrom = Math.min(verbTo + 1, i);
     frame.lineTo = i;
@@ -206,8 +240,7 @@ export abstract class Scanner {
     const buf = this.buf;
     let i = this.at + this.#scannedBytes;
     while (i < this.end && buf[i] !== LF) i++;
-    if ((i - this.at > this.lineMax && this.onSkipped === null) || i - this.at >= this.arena.inputBytes)
-      return -2;
+    if (i - this.at > this.#longestLine) return -2;
     if (i >= this.end) {
       this.#scannedBytes = this.end - this.at;
       return -1;
@@ -227,6 +260,12 @@ export abstract class Scanner {
     this.#lineFrom = this.at;
     this.#split();
     return word;
+  }
+
+  /** The length above which a line is a fault. The LF does not count. */
+  get #longestLine(): number {
+    const most = this.arena.inputBytes - 1;
+    return this.onSkipped === null ? Math.min(this.lineMax, most) : most;
   }
 
   #split(): void {
@@ -254,11 +293,13 @@ export abstract class Scanner {
   protected payload(from: number): Op {
     const frame = this.frame;
     if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
+    this.#payloadBytes = frame.size;
     if (frame.size > this.payloadMax) return this.#largePayload(from);
     const to = from + frame.size;
     const end = to + CRLF_BYTES;
     if (end > this.end) {
-      if (this.keepsMessage?.(end - this.at) === false) this.discard(to - from);
+      const hasArrived = end <= this.end + this.#leftBytes;
+      if (!hasArrived && this.keepsMessage?.(end - this.at) === false) this.discard(to - from);
       else this.#need = end - this.at;
       return Op.Starved;
     }
@@ -313,64 +354,59 @@ export abstract class Scanner {
     this.#skippedBytes -= bytes;
   }
 
-  /** Moves more of the chunk into the window, and returns whether there is more to parse. When the chunk is
-   *  used up, it saves any incomplete frame. */
+  /** Continues with the rest of the chunk, after the window has run out of complete frames. Returns false if
+   *  the chunk is used up. The window is then in the connection's own buffer. */
   #refill(): boolean {
-    const left = this.#chunk.length - this.#chunkAt;
-    const rest = this.end - this.at;
-    if (left === 0 || this.#need > this.arena.inputBytes || rest + left < this.#need)
-      return this.#saveIncomplete(rest, left);
-    const { bytes, inputBytes } = this.arena;
-    const taken = Math.min(left, inputBytes - rest);
-    if (taken === 0) return false;
-    this.#offset += this.at;
-    if (rest > 0) {
-      if (this.buf === bytes) bytes.copyWithin(0, this.at, this.end);
-      else bytes.set(this.buf.subarray(this.at, this.end), 0);
-    }
-    const whole = this.#chunkAt === 0 && taken === this.#chunk.length;
-    bytes.set(whole ? this.#chunk : this.#chunk.subarray(this.#chunkAt, this.#chunkAt + taken), rest);
-    this.#chunkAt += taken;
-    this.#need = 0;
-    this.buf = bytes;
-    this.at = 0;
-    this.end = rest + taken;
-    bytes[this.end] = 0; // This sentinel stops every loop that scans a word.
+    if (this.at < this.end) return this.#assemble();
     this.#freeLargeRest();
+    if (this.#leftBytes === 0) {
+      this.#moveWindow(this.#rest, 0, 0);
+      return false;
+    }
+    this.#moveWindow(this.#chunk, this.#chunkAt, this.#chunk.length);
+    this.#chunkAt = this.end;
     this.#skipPayload();
     return true;
   }
 
-  /** Moves the unparsed bytes of the window to this connection's own buffer, and appends as much of the chunk
-   *  as the incomplete frame needs. Returns true if that completes the frame. */
-  #saveIncomplete(rest: number, left: number): boolean {
-    const wanted = this.#need === 0 ? left : Math.min(left, this.#need - rest);
+  /** Moves the incomplete frame to the connection's own buffer, and appends as much of the chunk as its line
+   *  or its payload still needs. Returns whether there was anything to append. */
+  #assemble(): boolean {
+    const rest = this.end - this.at;
+    const wanted = Math.min(this.#leftBytes, this.#need > 0 ? this.#need - rest : this.#restOfLine(rest));
     const total = rest + wanted;
-    if (total === 0) {
-      this.#freeLargeRest();
-      this.#offset += this.at;
-      this.buf = this.#rest;
-      this.at = this.end = 0;
-      return false;
-    }
-    if (this.buf !== this.#rest || this.at > 0 || total + 1 > this.#rest.length) {
+    if (this.buf !== this.#rest || this.at > 0 || total > this.#rest.length) {
       let kept = this.#rest;
-      if (total + 1 > kept.length)
-        kept = new Uint8Array(Math.max(256, Math.min(this.#need || total * 2, total * 2), total) + 1);
-      kept.set(this.buf.subarray(this.at, this.end), 0);
-      this.#offset += this.at;
+      if (total > kept.length)
+        kept = new Uint8Array(Math.max(256, Math.min(this.#need || Infinity, total * 2)));
+      this.#moveWindow(kept, 0, copyBytes(this.buf, this.at, this.end, kept, 0));
       if (kept !== this.#rest) this.#freeLargeRest();
       this.#rest = kept;
     }
-    this.#rest.set(this.#chunk.subarray(this.#chunkAt, this.#chunkAt + wanted), rest);
-    this.#chunkAt += wanted;
-    this.buf = this.#rest;
-    this.at = 0;
-    this.end = total;
-    if (this.#need === 0 || total < this.#need) return false;
-    this.#need = 0;
-    this.#rest[total] = 0;
-    return true;
+    this.#append(wanted);
+    if (total === this.#need) this.#need = 0;
+    return wanted > 0;
+  }
+
+  /** Returns how many bytes of the chunk complete a line that has `bytes` so far, or make it too long. */
+  #restOfLine(bytes: number): number {
+    const lineFeed = this.#chunk.indexOf(LF, this.#chunkAt);
+    const untilTooLong = Math.max(1, this.#longestLine + 1 - bytes);
+    return lineFeed < 0 ? untilTooLong : Math.min(untilTooLong, lineFeed + 1 - this.#chunkAt);
+  }
+
+  /** Declares that the next unparsed byte of the stream is now buf[at]. */
+  #moveWindow(buf: Uint8Array, at: number, end: number): void {
+    this.#offset += this.at - at;
+    this.buf = buf;
+    this.at = at;
+    this.end = end;
+  }
+
+  /** Copies the next bytes of the chunk to the end of the window. */
+  #append(bytes: number): void {
+    this.end = copyBytes(this.#chunk, this.#chunkAt, this.#chunkAt + bytes, this.buf, this.end);
+    this.#chunkAt += bytes;
   }
 
   #freeLargeRest(): void {

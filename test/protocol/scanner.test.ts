@@ -4,8 +4,9 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { LineReader } from "../../src/protocol/line-reader.ts";
+import { Op } from "../../src/protocol/op.ts";
 import { anyCuts, byteByByte, bytes, cutAt, inChunksOf, joined, latin } from "../support/bytes.ts";
-import { anyLines } from "../support/protocol-lines.ts";
+import { anyGarbage, anyLines } from "../support/protocol-lines.ts";
 import {
   Desk,
   type Fault,
@@ -76,7 +77,7 @@ test("frames of about the window size arrive whole however they are split", () =
     const body = pattern(size);
     const whole = joined([bytes(`RMSG ACC a ${size}\r\n`), body, bytes("\r\nPING\r\n")]);
     for (const part of [100_000, 512 * KIB, 700_001, whole.length]) {
-      const [message, ping] = readAll(new Desk().gateway(), takeServer, inChunksOf(whole, part));
+      const [message, ping] = readAll(new Desk().gateway(), takeServer, inChunksOf(whole, part), () => true);
       expect([size, part, (message as Message).payload === latin(body), ping?.op]).toEqual([
         size,
         part,
@@ -90,7 +91,7 @@ test("frames of about the window size arrive whole however they are split", () =
 test("a chunk larger than the window is parsed to its end", () => {
   const one = joined([bytes("RMSG ACC a 1000\r\n"), pattern(1_000), bytes("\r\n")]);
   const whole = joined(Array.from({ length: 3_000 }, () => one));
-  const readings = readAll(new Desk().gateway(), takeServer, [whole]);
+  const readings = readAll(new Desk().gateway(), takeServer, [whole], () => true);
   expect(readings).toHaveLength(3_000);
   expect(new Set((readings as Message[]).map(({ payload }) => payload)).size).toBe(1);
 });
@@ -209,7 +210,7 @@ test("two streams that share a receive window do not affect each other", () => {
       while (sides.some(({ chunks }) => chunks.length > 0)) {
         for (const { reader, take, chunks, readings } of sides) {
           const chunk = chunks.shift();
-          if (chunk !== undefined) readings.push(...sense(readChunk(reader, take, chunk)));
+          if (chunk !== undefined) readings.push(...sense(readChunk(reader, take, chunk, () => true)));
         }
       }
       for (const [at, { lines }] of streams.entries())
@@ -261,10 +262,83 @@ test("a fault does not contain the credentials of CONNECT", () => {
 test("the buffer of a large message is freed without a garbage collection", () => {
   const reader = new Desk().gateway();
   const whole = joined([bytes("RMSG ACC big 2000000\r\n"), pattern(2_000_000), bytes("\r\n")]);
-  reader.feed(whole);
+  readChunk(reader, takeServer, whole.slice(0, 100));
+  reader.feed(whole.subarray(100));
   reader.next();
   const { buf } = reader.frame;
   expect(buf.length).toBeGreaterThan(2_000_000);
   reader.next();
   expect(buf.length).toBe(0);
 });
+
+/** For each frame that a chunk completes, whether it was parsed in that chunk's own memory. */
+function placesOf(reader: LineReader, texts: readonly string[], stages: boolean): boolean[][] {
+  return texts.map((text) => {
+    const chunk = bytes(text);
+    const places = [];
+    for (reader.feed(chunk); ; places.push(reader.frame.buf.buffer === chunk.buffer)) {
+      if (stages) reader.stage();
+      if (reader.next() === Op.Starved) return places;
+    }
+  });
+}
+
+test("only a frame that spans two chunks is copied", () => {
+  const one = "RMSG ACC a 5\r\nhello\r\n";
+  for (let cut = 1; cut < one.length; cut++) {
+    const texts = [one + one.slice(0, cut), one.slice(cut) + one + one];
+    expect(placesOf(new Desk().gateway(), texts, false)).toEqual([[true], [false, true, true]]);
+  }
+});
+
+test("input is copied for WebAssembly only while the messages are small", () => {
+  const [small, large] = [100, 40 * KIB].map((size) => `RMSG ACC a ${size}\r\n${"x".repeat(size)}\r\n`);
+  const texts = [`${small}${large}`, `${large}${large}`, `${small}${small}`];
+  expect(placesOf(new Desk().gateway(), texts, true)).toEqual([
+    [false, false],
+    [true, true],
+    [true, false],
+  ]);
+});
+
+test("a slice of a frame is a copy, even if the chunk is a Buffer", () => {
+  const reader = new Desk().gateway();
+  const chunk = Buffer.from("RMSG ACC orders 0\r\n\r\n");
+  reader.feed(chunk);
+  reader.next();
+  const subject = reader.frame.buf.slice(reader.frame.subjectFrom, reader.frame.subjectTo);
+  chunk.fill(0);
+  expect(latin(subject)).toBe("orders");
+});
+
+test.each(["client", "gateway", "leaf", "route"] as const)(
+  "a %s stream gives the same frames, skips and fault, however it is split and wherever it is parsed",
+  (protocol) => {
+    const inputs = fc.record({
+      lines: anyLines(protocol),
+      garbage: anyGarbage(protocol),
+      cuts: anyCuts(600),
+      staging: fc.array(fc.boolean(), { minLength: 1 }),
+      lineMax: fc.integer({ min: 20, max: 300 }),
+      payloadMax: fc.nat(300),
+      excess: fc.constantFrom("fault", "skip", "truncate"),
+    });
+    const isSame = fc.property(inputs, ({ lines, garbage, cuts, staging, lineMax, payloadMax, excess }) => {
+      const read = (chunks: readonly Uint8Array[], stages: readonly boolean[]) => {
+        const reader = new Desk()[protocol](payloadMax);
+        const excesses: unknown[] = [];
+        reader.lineMax = lineMax;
+        if (excess === "skip") reader.onSkipped = (isMessage) => excesses.push(isMessage);
+        if (excess === "truncate") reader.onTruncated = (size) => excesses.push(size);
+        const take = protocol === "client" ? takeClient : takeServer;
+        let frames = 0;
+        return [readAll(reader, take, chunks, () => stages[frames++ % stages.length]!), excesses];
+      };
+      const whole = joined([...lines.map(({ bytes }) => bytes), garbage]);
+      const expected = read([whole], [false]);
+      for (const chunks of [[whole], cutAt(whole, cuts), byteByByte(whole)])
+        expect(read(chunks, staging)).toEqual(expected);
+    });
+    fc.assert(isSame, { numRuns: 200 });
+  },
+);

@@ -3,6 +3,7 @@
 
 import { type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
+import { lend } from "../support/bytes.ts";
 import type { VirtualClock } from "./clock.ts";
 import { type Line, LineReader } from "./frames.ts";
 import { Stream } from "./stream.ts";
@@ -189,7 +190,7 @@ export class Connection {
         if (receiver.isGone) return;
         if (receiver.isClosed) return this.over();
         this.received(to, chunk);
-        receiver.events?.data(chunk);
+        lend(chunk, (lent) => receiver.events?.data(lent));
       },
       drained: () => this[from].events?.drain(),
     });

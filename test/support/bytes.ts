@@ -47,3 +47,11 @@ export function inChunksOf(whole: Uint8Array, size: number): Uint8Array[] {
 export function anyCuts(length: number): fc.Arbitrary<number[]> {
   return fc.array(fc.nat(Math.max(1, length)), { maxLength: 12 });
 }
+
+/** Passes a copy of the bytes to `read`, and then overwrites it. Like a socket's buffer, it is valid only
+ *  during the call, so code that keeps a view of it goes wrong visibly. */
+export function lend(bytes: Uint8Array, read: (chunk: Uint8Array) => void): void {
+  const chunk = new Uint8Array(bytes);
+  read(chunk);
+  chunk.fill(0x21);
+}

@@ -4,6 +4,7 @@ import type { CloseReason } from "../../src/connection/session/close.ts";
 import type { Session } from "../../src/connection/session/session.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { NEVER } from "../../src/lib/clock.ts";
+import { lend } from "./bytes.ts";
 
 /** What a peer needs from Isthmus that it is connected to. */
 interface World {
@@ -37,7 +38,9 @@ export class Peer<S extends Session> {
   }
 
   sendRaw(bytes: string | Uint8Array): void {
-    this.session.receive(typeof bytes === "string" ? bytesOf(bytes) : bytes, this.world.now);
+    lend(typeof bytes === "string" ? bytesOf(bytes) : bytes, (chunk) =>
+      this.session.receive(chunk, this.world.now),
+    );
     this.world.settle();
   }
 

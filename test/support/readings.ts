@@ -149,24 +149,36 @@ function takeInterest(op: Op, frame: Frame): Interest {
   };
 }
 
+const IN_PLACE = (): boolean => false;
+
 /** Parses one chunk until the parser needs more data or reports a fault. Overwrites the chunk afterwards, to
- *  find references to it. */
-export function readChunk(reader: LineReader, take: Take, chunk: Uint8Array): Reading[] {
+ *  find references to it. `stages` decides before each frame whether the input moves to the arena. */
+export function readChunk(reader: LineReader, take: Take, chunk: Uint8Array, stages = IN_PLACE): Reading[] {
   const out: Reading[] = [];
+  const next = (): Op => {
+    if (stages()) reader.stage();
+    return reader.next();
+  };
   reader.feed(chunk);
-  for (let op = reader.next(); op !== Op.Starved; op = reader.next()) {
+  for (let op = next(); op !== Op.Starved; op = next()) {
     out.push(take(op, reader));
-    if (op === Op.Broken) break;
+    // A fault is described while its chunk is still valid.
+    if (op === Op.Broken) return out;
   }
   chunk.fill(0x21);
   return out;
 }
 
 /** The results of all these chunks, up to the first fault. */
-export function readAll(reader: LineReader, take: Take, chunks: readonly Uint8Array[]): Reading[] {
+export function readAll(
+  reader: LineReader,
+  take: Take,
+  chunks: readonly Uint8Array[],
+  stages = IN_PLACE,
+): Reading[] {
   const out: Reading[] = [];
   for (const chunk of chunks) {
-    out.push(...readChunk(reader, take, chunk.slice()));
+    out.push(...readChunk(reader, take, chunk.slice(), stages));
     if (out.at(-1)?.op === "Broken") break;
   }
   return out;

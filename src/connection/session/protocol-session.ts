@@ -60,6 +60,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
       this.lastActivity = now;
       this.reader.feed(plain);
       this.readLines(now);
+      // A closing session stops in the middle of the chunk, which the caller is about to reuse.
+      if (this.closing !== null) this.reader.drop();
     } else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
   }
 
@@ -125,8 +127,10 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
 
   /** @hot Tries to forward the next messages by the fast path. */
   #tryFastPath(now: Millis): void {
-    if (!this.#fastPathBackoff.shouldTry(this.reader.near) || this.closing !== null || this.isTraced) return;
-    if (this.reader.messageFault !== null || this.isUnauthenticated) return;
+    const { reader } = this;
+    if (this.closing !== null || this.isTraced || reader.messageFault !== null || this.isUnauthenticated)
+      return;
+    if (!this.#fastPathBackoff.shouldTry(reader.stage())) return;
     const messages = this.fastPath(now);
     this.#fastPathBackoff.record(messages);
     this.linesLeft -= messages >> FAST_SHIFT;

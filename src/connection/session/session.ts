@@ -326,6 +326,7 @@ export abstract class Session {
    *  failed assertion is thrown again. */
   onException(error: unknown): void {
     this.log.unexpected(this.name, error, { ...this.fields, reason: "Internal Error" });
+    this.reader?.drop();
     this.close("Internal Error", null, true);
   }
 

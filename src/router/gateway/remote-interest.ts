@@ -101,7 +101,9 @@ export class RemoteInterest {
     const { store, arena } = this.core;
     const { batchReader } = store;
     let state = this.#recent;
-    if (state === null || !mayBeInterest(arena.bytes, reader.from, reader.near)) return;
+    if (state === null) return;
+    const stagedBytes = reader.stage();
+    if (!mayBeInterest(arena.bytes, reader.from, stagedBytes)) return;
     batchReader.expect(this.shapes);
     // Forget the account's id: it may have been reused for another account since the last call.
     batchReader.account = 0;
@@ -120,7 +122,7 @@ export class RemoteInterest {
         if (this.session.hasUnfinishedLine) return reader.passed(reader.from + batchReader.consumed);
       }
       reader.passed(reader.from + batchReader.consumed);
-    } while (batchReader.consumed > 0 && reader.near > 0);
+    } while (batchReader.consumed > 0 && reader.from < reader.to);
   }
 
   /** @hot Handles the start of an account's snapshot. Returns null if this batch held the whole snapshot, so
