@@ -5,7 +5,8 @@
 import { Kind, Source } from "../../../connection/session/kind.ts";
 import type { Session } from "../../../connection/session/session.ts";
 import type { Generations } from "../../../interest/generation.ts";
-import { bytesOf } from "../../../lib/bytes.ts";
+import { SP } from "../../../lib/ascii.ts";
+import { bytesOf, copyBytes } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { Count } from "../../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../../lib/hash.ts";
@@ -59,6 +60,8 @@ const FLUSH_BYTES = 8 * 1024;
 const UNTIMED_COST_MAX = 1_024;
 /** The room left after the line prefix, because it is compared in whole 16-byte blocks. */
 const PREFIX_SLACK_BYTES = 16;
+const LMSG = bytesOf("LMSG");
+const RMSG = bytesOf("RMSG");
 
 export class FastPath {
   readonly #outputs: OutputBuffers;
@@ -107,7 +110,7 @@ export class FastPath {
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
-    this.#writeServer(account);
+    this.#writePrefix(account);
     const start = window.from;
     // Under an allow list, larger messages take the slow path, which checks the size of their headers.
     const payloadMax = state.in.hasAllowList ? UNTRUSTED_HEADER_BYTES_MAX : window.payloadMax;
@@ -124,7 +127,7 @@ export class FastPath {
     if (!this.host.hasAccount(account)) return 0;
     const { originKey, share } = from;
     if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
-    this.#writeServer(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
+    this.#writePrefix(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
     const headers = originKey === "" ? SOME_HEADERS : ALL_SIZES;
     return this.#run(from, account, window, now, this.#prefixBytes, 0, headers);
   }
@@ -140,7 +143,7 @@ export class FastPath {
 
   /** @hot Like fromClient(), but for a leaf node. */
   fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
-    if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
+    this.#writePrefix(LEAFS);
     return this.#run(from, from.account, window, now, this.#prefixBytes);
   }
 
@@ -325,23 +328,29 @@ export class FastPath {
     return scope;
   }
 
-  /** Writes the line prefix for a gateway or route. `origin` is the sending leaf node's cluster, or "". */
-  #writeServer(whose: number, origin = ""): void {
+  /** Writes the prefix with which each line must begin. `origin` is the sending leaf node's cluster, or "". A
+   *  sidecar alternates between two prefixes with nearly every read, so only an origin allocates. */
+  #writePrefix(whose: number, origin = ""): void {
     if (this.#prefixOf === whose && this.#prefixOrigin === origin) return;
-    const account = whose === DEDICATED_ROUTES ? "" : `${this.host.accounts.text(whose)} `;
-    this.#writePrefix(whose, origin, origin === "" ? `RMSG ${account}` : `LMSG ${origin} ${account}`);
-  }
-
-  /** Writes the prefix with which each line must begin. If the text is too long, the prefix is left as zero
-   *  bytes, which match no line, so the messages take the slow path. */
-  #writePrefix(whose: number, origin: string, text: string): void {
     const { bytes, layout } = this.memory;
-    const prefix = bytesOf(text);
     this.#prefixOf = whose;
     this.#prefixOrigin = origin;
-    this.#prefixBytes = prefix.length;
+    this.#prefixBytes = 0;
     bytes.fill(0, layout.PREFIX, layout.PREFIX + layout.PREFIX_BYTES);
-    if (prefix.length <= layout.PREFIX_BYTES - PREFIX_SLACK_BYTES) bytes.set(prefix, layout.PREFIX);
+    this.#appendToPrefix(whose === LEAFS || origin !== "" ? LMSG : RMSG);
+    if (origin !== "") this.#appendToPrefix(bytesOf(origin));
+    if (whose !== LEAFS && whose !== DEDICATED_ROUTES) this.#appendToPrefix(this.host.accounts.bytes(whose));
+  }
+
+  /** @hot Appends a word and a space. If the prefix becomes too long, it is replaced by zero bytes, which
+   *  match no line, so the messages take the slow path. */
+  #appendToPrefix(word: Uint8Array): void {
+    const { bytes, layout } = this.memory;
+    const at = layout.PREFIX + this.#prefixBytes;
+    this.#prefixBytes += word.length + 1;
+    if (this.#prefixBytes > layout.PREFIX_BYTES - PREFIX_SLACK_BYTES)
+      bytes.fill(0, layout.PREFIX, layout.PREFIX + layout.PREFIX_BYTES);
+    else bytes[copyBytes(word, 0, word.length, bytes, at)] = SP;
   }
 }
 
