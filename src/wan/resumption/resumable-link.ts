@@ -2,6 +2,7 @@
 // that it can resume over a new connection when the current one breaks. It uses neither sockets nor a clock.
 // Specification: docs/develop/protocol/resumable-link.md.
 
+import { copyBytes } from "../../lib/bytes.ts";
 import {
   acknowledgeFrame,
   CHUNK_BYTES_MAX,
@@ -203,7 +204,7 @@ export class ResumableLink {
   #isEndOfFrame(position: number): boolean {
     if (position > this.#sent) return false;
     let end = this.#unacknowledged.from;
-    for (const head = new Uint8Array(CHUNK_HEAD_BYTES); end < position; end += frameBytes(head, head.length))
+    for (const head = this.#chunkHead; end < position; end += frameBytes(head, 0, head.length))
       this.#unacknowledged.copy(end, head, 0, CHUNK_HEAD_BYTES);
     return end === position;
   }
@@ -303,37 +304,37 @@ export class ResumableLink {
         break;
       }
       const isWhole = this.#partialBytes === 0;
-      const head = isWhole ? input.subarray(at) : this.#partial;
-      const bytes = frameBytes(head, isWhole ? head.length : this.#partialBytes);
+      const buf = isWhole ? input : this.#partial;
+      const from = isWhole ? at : 0;
+      const bytes = frameBytes(buf, from, isWhole ? input.length : this.#partialBytes);
       if (bytes < 0) return "frame";
       const missing = bytes - this.#partialBytes;
       if (!isWhole || missing > input.length - at) {
-        const part = input.subarray(at, at + missing);
-        this.#partial.set(part, this.#partialBytes);
-        this.#partialBytes += part.length;
-        at += part.length;
-        if (this.#partialBytes < bytes || frameBytes(this.#partial, this.#partialBytes) > bytes) continue;
+        const to = Math.min(input.length, at + missing);
+        this.#partialBytes = copyBytes(input, at, to, this.#partial, this.#partialBytes);
+        at = to;
+        if (this.#partialBytes < frameBytes(this.#partial, 0, this.#partialBytes)) continue;
         this.#partialBytes = 0;
       } else at += bytes;
-      const ending = this.#frame(head.subarray(0, bytes), deliver);
+      const ending = this.#frame(buf, from, from + bytes, deliver);
       if (ending !== null) return ending;
     }
     if (this.#received - this.#reported >= ACKNOWLEDGED_BYTES) this.acknowledge();
     return null;
   }
 
-  #frame(frame: Uint8Array, deliver: Deliver): Ending | null {
-    const kind = frame[0]!;
-    if (kind === FrameType.End) return ENDING_OF_CODE[frame[1]!] ?? "refused";
-    if (kind === FrameType.Acknowledge) return this.#acknowledged(readCount(frame, 1));
+  #frame(buf: Uint8Array, from: number, to: number, deliver: Deliver): Ending | null {
+    const kind = buf[from]!;
+    if (kind === FrameType.End) return ENDING_OF_CODE[buf[from + 1]!] ?? "refused";
+    if (kind === FrameType.Acknowledge) return this.#acknowledged(readCount(buf, from + 1));
     // No chunk is valid before the acceptor has answered the request to resume; nor is a second Open.
     if (kind === FrameType.Open || !this.isOpen) return "frame";
     if (this.#repeated > 0) {
-      this.#repeated -= frame.length;
+      this.#repeated -= to - from;
       return this.#repeated < 0 ? "frame" : null;
     }
-    this.#received += frame.length;
-    return deliver(kind, frame.subarray(CHUNK_HEAD_BYTES));
+    this.#received += to - from;
+    return deliver(kind, buf.subarray(from + CHUNK_HEAD_BYTES, to));
   }
 
   #acknowledged(count: number): Ending | null {
@@ -349,11 +350,11 @@ export class ResumableLink {
   }
 }
 
-/** The length of the frame that begins with these bytes. While the frame's head is incomplete, returns the
+/** The length of the frame that begins with buf[from, to). While the frame's head is incomplete, returns the
  *  length of the head; -1 for an unknown frame type. */
-function frameBytes(head: Uint8Array, known: number): number {
-  const headBytes = HEAD_BYTES[head[0]!];
+function frameBytes(buf: Uint8Array, from: number, to: number): number {
+  const headBytes = HEAD_BYTES[buf[from]!];
   if (headBytes === undefined) return -1;
-  if (headBytes !== CHUNK_HEAD_BYTES || known < CHUNK_HEAD_BYTES) return headBytes;
-  return CHUNK_HEAD_BYTES + head[1]! * 256 + head[2]!;
+  if (headBytes !== CHUNK_HEAD_BYTES || to - from < CHUNK_HEAD_BYTES) return headBytes;
+  return CHUNK_HEAD_BYTES + buf[from + 1]! * 256 + buf[from + 2]!;
 }

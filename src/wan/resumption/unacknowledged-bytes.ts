@@ -1,6 +1,6 @@
 // Buffers the bytes that a resumable link has sent and may have to send again.
 
-import { freeBytes } from "../../lib/bytes.ts";
+import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 
 /** Memory is allocated and released in blocks of this size. */
 const BLOCK_BYTES = 65_536;
@@ -28,10 +28,10 @@ export class UnacknowledgedBytes {
       const at = (this.to - this.#base) % BLOCK_BYTES;
       const index = Math.floor((this.to - this.#base) / BLOCK_BYTES);
       if (index === this.#blocks.length) this.#blocks.push(this.#spare.pop() ?? new Uint8Array(BLOCK_BYTES));
-      const part = bytes.subarray(done, done + BLOCK_BYTES - at);
-      this.#blocks[index]!.set(part, at);
-      done += part.length;
-      this.to += part.length;
+      const length = Math.min(bytes.length - done, BLOCK_BYTES - at);
+      copyBytes(bytes, done, done + length, this.#blocks[index]!, at);
+      done += length;
+      this.to += length;
     }
   }
 
@@ -41,9 +41,9 @@ export class UnacknowledgedBytes {
     for (let next = position; next < end; ) {
       const offset = (next - this.#base) % BLOCK_BYTES;
       const block = this.#blocks[Math.floor((next - this.#base) / BLOCK_BYTES)]!;
-      const part = block.subarray(offset, offset + end - next);
-      target.set(part, at + next - position);
-      next += part.length;
+      const count = Math.min(end - next, BLOCK_BYTES - offset);
+      copyBytes(block, offset, offset + count, target, at + next - position);
+      next += count;
     }
     return end - position;
   }
