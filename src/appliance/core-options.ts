@@ -6,6 +6,7 @@ import { hostname } from "node:os";
 import type { Configuration } from "../config/blocks/config.ts";
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
+import { GLOBAL_ACCOUNT } from "../config/blocks/users.ts";
 import { urlKey } from "../connection/gateway/options.ts";
 import { hash6 } from "../lib/digest.ts";
 import { loginCluster } from "../lib/region-name.ts";
@@ -39,8 +40,7 @@ export function coreOptions(
   credentials: CredentialsSet = runAtOnce(readCredentials(configuration)),
 ): CoreOptions {
   requireRatesPossible(configuration, process.platform);
-  const { accounts } = configuration;
-  const linked = credentials.remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
+  const { accounts, pairs } = configuration;
   const { hasListener: _, listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
   const cluster = configuration.clusterName ?? serverName;
@@ -56,10 +56,8 @@ export function coreOptions(
   const gateway = gatewayOptions(configuration, self);
   const tunnel = gateway && tunnelOptions(configuration.gateway!, gateway);
   return {
-    accounts: {
-      ...accounts,
-      names: [...new Set([...accounts.names, ...linked])],
-    },
+    accounts: { ...accounts, names: accountNames(configuration, credentials) },
+    ...(pairs === null ? {} : { pairs: { ...pairs, otherAccounts: credentials.otherAccounts } }),
     credentialsFiles: credentials.statuses,
     traffic: configuration.traffic,
     client: {
@@ -80,6 +78,15 @@ export function coreOptions(
     fastPath: configuration.fastPath,
     countsTraffic: configuration.countsTraffic,
   };
+}
+
+/** Leaves out the accounts of other pairs, so that no region takes this server to have them. */
+function accountNames({ accounts }: Configuration, { remotes, otherAccounts }: CredentialsSet): string[] {
+  const linked = remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
+  const names = new Set([...accounts.names, ...linked]);
+  for (const { account } of otherAccounts.values())
+    if (account !== GLOBAL_ACCOUNT && account !== accounts.systemAccount) names.delete(account);
+  return [...names];
 }
 
 function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreOptions["gateway"] {

@@ -112,7 +112,8 @@ function tlsWarnings(configuration: Configuration): string[] {
 }
 
 function credentialsWarnings(configuration: Configuration): string[] {
-  const { statuses, remotes } = runAtOnce(readCredentials(configuration));
+  // Check the files of all pairs.
+  const { statuses, remotes } = runAtOnce(readCredentials({ ...configuration, pairs: null }));
   // Credentials for the wrong account get only a warning, because with auth callout the cluster may assign
   // another account than the one in the credentials file.
   const mismatches = remotes.flatMap(

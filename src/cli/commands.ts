@@ -8,6 +8,7 @@ import type { Command, Flag, Invocation } from "./command.ts";
 import { DEMO } from "./demo.ts";
 import { diagnose } from "./diag.ts";
 import { explainMessage } from "./explain.ts";
+import { PAIR } from "./flags.ts";
 import { healthcheck } from "./healthcheck.ts";
 import { importFile } from "./import.ts";
 import type { Out } from "./output.ts";
@@ -37,6 +38,7 @@ const CONFIG: Flag = {
 const SOCKET_FLAGS: readonly Flag[] = [
   JSON_OUTPUT,
   { names: ["--admin"], takes: "file", help: "Path of the server's admin socket" },
+  PAIR,
 ];
 
 /** The flags of commands that work with either the admin socket or the monitoring port. */
@@ -106,6 +108,13 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         takes: "host,host",
         pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
         help: "With --sidecar: this cluster's nats-servers (default: the hosts in nats.conf)",
+      },
+      {
+        names: ["--pairs"],
+        takes: "count|b=account,...",
+        pattern: /^(?:\d+|\w+=[^\s,]+(?:,[^\s,]+)*)$/,
+        isRepeatable: true,
+        help: "With --sidecar: the number of pairs, or one pair's accounts (repeatable)",
       },
       {
         names: ["-o", "--output"],
@@ -255,5 +264,9 @@ function oneOf(values: readonly string[]): { takes: string; pattern: RegExp } {
 function withClient(
   run: (server: ServerClient, invocation: Invocation, out: Out) => Promise<number>,
 ): Command["run"] {
-  return async (invocation, out) => run(await ServerClient.find(invocation.flags), invocation, out);
+  return async (invocation, out) => {
+    const server = await ServerClient.find(invocation.flags);
+    await server.mentionOtherPairs(out);
+    return run(server, invocation, out);
+  };
 }

@@ -2,10 +2,19 @@
 // and `-1` can be a value.
 
 import { nearest } from "../config/schema/nearest.ts";
+import { PAIR_NAMES } from "../lib/pair-name.ts";
 import { type Arguments, type Command, type Flag, keyOf } from "./command.ts";
 
 /** Every command has this flag. */
 export const HELP: Flag = { names: ["-h", "--help"], help: "Show this message" };
+
+/** Selects one of the pairs of sidecars on this host. */
+export const PAIR: Flag = {
+  names: ["--pair"],
+  takes: "letter",
+  pattern: new RegExp(`^[${PAIR_NAMES.join("")}]$`),
+  help: "Pair of sidecars, if this host runs several (default: a)",
+};
 
 /** nats-server flags that are not supported. */
 const UNSUPPORTED = new Set([

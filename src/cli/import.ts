@@ -2,12 +2,17 @@
 // convert. With --sidecar, it writes the files that put sidecars beside that server's cluster.
 
 import { existsSync } from "node:fs";
-import { importConfiguration, loadClusterFile, writeNewFile } from "../config/load.ts";
+import { importConfiguration, loadClusterFile, readText, writeNewFile } from "../config/load.ts";
+import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
+import type { RegionPlan } from "../config/nats-conf/region-plan.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
+import { addPairs, type WantedPairs } from "../config/nats-conf/sidecar-pairs.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
 import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
+import { PAIR_NAMES } from "../lib/pair-name.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
+import { DEFAULT_FILE } from "./check.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 
@@ -31,6 +36,7 @@ export function importFile(invocation: Invocation, out: Out): number {
   if (flags["sidecar"] === "true") return importRegion(invocation, out);
   if (words.length > 1 || "region" in flags || "servers" in flags)
     throw new Error("--region, --servers and region arguments require --sidecar; see --help");
+  if ("pairs" in flags) throw new Error("--pairs requires --sidecar; see --help");
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -47,20 +53,57 @@ export function importFile(invocation: Invocation, out: Out): number {
 function importRegion(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const cluster = loadClusterFile(words[0]!, environment);
-  const plan = planSidecar(cluster, requestOf(invocation));
+  const folder = flags["output"] ?? ".";
+  const plan = planOf(cluster, requestOf(invocation), pairsOf(flags["pairs"]), `${folder}/${DEFAULT_FILE}`);
   const files = [
-    ...[...plan.files].map(([name, text]) => [`${flags["output"] ?? "."}/${name}`, text] as const),
+    ...[...plan.files].map(([name, text]) => [`${folder}/${name}`, text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
   ];
   // Write nothing if any of the files exists. Each run chooses its own passwords and ports, so files from two
   // runs would not work together.
   const taken = files.map(([path]) => path).filter((path) => existsSync(path));
-  if (taken.length > 0) throw new Error(`${taken.join(", ")}: already exists`);
+  if (taken.length > 0)
+    throw new Error(
+      `${taken.join(", ")}: already exists; move it away or, to add pairs to existing sidecars, use --pairs and name their folder in -o`,
+    );
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
   out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/tutorials/sidecar.md):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
+}
+
+/** If `file` exists, the pairs are added to a copy of it, which keeps the sidecars' logins and rules. The
+ *  cluster then needs no change. */
+function planOf(cluster: ClusterFile, request: SidecarRequest, pairs: WantedPairs, file: string): RegionPlan {
+  if (pairs === 1) return planSidecar(cluster, request);
+  if (existsSync(file)) {
+    const { yaml, steps } = addPairs(cluster, readText(file), pairs, request);
+    const replace = `Replace ${file} with the new file, and copy it to the sidecar hosts.`;
+    const reload = "When the new pairs run in all regions, reload the existing ones, each standby first.";
+    const changed = new Map([[file, yaml]]);
+    return { files: new Map(), changed, warnings: cluster.diagnostics, steps: [replace, ...steps, reload] };
+  }
+  const plan = planSidecar(cluster, request);
+  const { yaml, steps } = addPairs(cluster, plan.files.get(DEFAULT_FILE)!, pairs, request);
+  const files = new Map(plan.files).set(DEFAULT_FILE, yaml);
+  return { ...plan, files, warnings: cluster.diagnostics, steps: [...plan.steps, ...steps] };
+}
+
+/** Parses the values of --pairs, which are separated by spaces. */
+function pairsOf(written = "1"): WantedPairs {
+  const count = Number(written);
+  if (count >= 1 && count <= PAIR_NAMES.length) return count;
+  const division = new Map<string, string[]>();
+  for (const word of written.split(" ")) {
+    const [, pair, accounts] = /^(\w+)=(.+)$/.exec(word) ?? [];
+    if (pair === undefined)
+      throw new Error(
+        `--pairs takes either one number from 1 to ${PAIR_NAMES.length}, or lists such as b=SHOP,BILLING`,
+      );
+    division.set(pair, [...(division.get(pair) ?? []), ...accounts!.split(",")]);
+  }
+  return Object.fromEntries(division);
 }
 
 function requestOf({ words, flags }: Invocation): SidecarRequest {

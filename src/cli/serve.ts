@@ -13,6 +13,7 @@ import { type Key, readScalar } from "../config/schema/schema.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import { check } from "./check.ts";
 import { type Arguments, type Flag, type Invocation, keyOf } from "./command.ts";
+import { PAIR } from "./flags.ts";
 import type { Out } from "./output.ts";
 import { SIGNALS, sendSignal } from "./signal.ts";
 
@@ -78,6 +79,11 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
     help: "Path of the admin socket",
     sets: ["adminSocket"],
     key: keys.admin,
+  },
+  {
+    ...PAIR,
+    help: "Run as this pair of sidecars from the configuration's pairs (default: a)",
+    sets: ["pair"],
   },
   {
     names: ["-sl", "--signal"],
@@ -164,7 +170,8 @@ export async function startServer(
 export function overridesOf(flags: Arguments["flags"]): Overrides {
   const entries = Object.entries(flags).flatMap(([name, written]) => {
     const { sets = [], key, takes } = SERVER_FLAGS.find((flag) => keyOf(flag) === name) ?? {};
-    if (key === undefined) return sets.map((setting) => [setting, written === "true"]);
+    if (key === undefined)
+      return sets.map((setting) => [setting, takes === undefined ? written === "true" : written]);
     const read = readScalar(key.kind, takes === PORT.takes ? Number(written) : written);
     if ("problem" in read) throw new Error(`--${name}: ${read.problem}`);
     return sets.map((setting) => [setting, read.value]);

@@ -1,11 +1,14 @@
 // An HTTP client for a running server's admin socket or monitoring port.
 
+import { existsSync } from "node:fs";
 import { type HttpRequest, parseJson, readText, sendRequest } from "../connection/net/http-client.ts";
 import { isListening, SERVICE_SOCKET, tunnelSocket, usualSockets } from "../connection/net/unix-socket.ts";
+import { fileInPair, PAIR_NAMES } from "../lib/pair-name.ts";
 import { causeOf } from "../lib/system-error.ts";
 import { SERVER_HEADER } from "../lib/version.ts";
 import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
 import { CommandError } from "./command.ts";
+import type { Out } from "./output.ts";
 
 /** The default monitoring address. */
 export const DEFAULT_URL = "http://127.0.0.1:8222";
@@ -32,6 +35,8 @@ export interface ServerResponse {
 interface ServerAddress {
   readonly admin?: string | undefined;
   readonly url?: string | undefined;
+  /** The pair of sidecars, whose letter is part of its socket's name. */
+  readonly pair?: string | undefined;
 }
 
 export class ServerClient {
@@ -40,6 +45,7 @@ export class ServerClient {
   readonly #unix: string | undefined;
   /** True if the user gave no address. The default address may belong to a nats-server on this host. */
   readonly #isGuessed: boolean;
+  readonly #isPairChosen: boolean;
   /** The default sockets that were tried before the default address. */
   readonly #triedSockets: readonly string[];
 
@@ -49,8 +55,10 @@ export class ServerClient {
    * fall back to the default monitoring port. Throws AbsentTunnelError if the tunnel at the given socket, or
    * any tunnel of this host, is in bypass or not running.
    */
-  static async find({ admin, url }: ServerAddress, sockets = usualSockets()): Promise<ServerClient> {
+  static async find({ admin, url, pair }: ServerAddress, sockets = usualSockets()): Promise<ServerClient> {
     if (admin !== undefined && url !== undefined) throw new Error("--admin and --url cannot be combined");
+    if (pair !== undefined && url !== undefined) throw new Error("--pair and --url cannot be combined");
+    if (pair !== undefined) return ServerClient.#findPair(pair, admin === undefined ? sockets : [admin]);
     if (admin !== undefined) await requireNoAbsentTunnel([admin]);
     if ((admin ?? url) !== undefined) return new ServerClient({ admin, url });
     for (const socket of sockets) if (await isListening(socket)) return new ServerClient({ admin: socket });
@@ -62,12 +70,32 @@ export class ServerClient {
     return new ServerClient({ admin: tunnels[0] }, DEFAULT_URL, [...sockets, tunnelSocket("*")]);
   }
 
-  constructor({ admin, url }: ServerAddress, defaultUrl = DEFAULT_URL, triedSockets = usualSockets()) {
+  /** Never falls back to another server, because a command such as `yield` must not reach the wrong pair. */
+  static async #findPair(pair: string, sockets: readonly string[]): Promise<ServerClient> {
+    const paths = sockets.map((socket) => fileInPair(socket, pair));
+    for (const admin of paths) if (await isListening(admin)) return new ServerClient({ admin, pair });
+    return new ServerClient({ admin: paths[0], pair });
+  }
+
+  constructor({ admin, url, pair }: ServerAddress, defaultUrl = DEFAULT_URL, triedSockets = usualSockets()) {
     this.address = admin ?? url ?? defaultUrl;
     this.#isGuessed = (admin ?? url) === undefined;
     this.#triedSockets = triedSockets;
     this.#base = admin === undefined ? this.address.replace(/\/+$/, "") : "http://admin";
     this.#unix = admin;
+    this.#isPairChosen = pair !== undefined;
+  }
+
+  /** Tells a user who has not chosen a pair that the command does not cover this host's other pairs. */
+  async mentionOtherPairs(out: Out): Promise<void> {
+    if (this.#unix === undefined || this.#isPairChosen) return;
+    const flags: string[] = [];
+    for (const pair of PAIR_NAMES.slice(1)) {
+      const socket = fileInPair(this.#unix, pair);
+      if (existsSync(socket) && (await isListening(socket))) flags.push(`--pair ${pair}`);
+    }
+    if (flags.length > 0)
+      out.write("stderr", `isthmus: this covers only pair a; repeat the command with ${flags.join(", ")}\n`);
   }
 
   get isAdmin(): boolean {

@@ -28,6 +28,7 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
     out.line(json === "true" ? JSON.stringify({ problems: server.problems }, null, 2) : server.message);
     return EXIT_REFUSED;
   }
+  await server.mentionOtherPairs(out);
   const found = await server
     .getForSuperCluster(`/superclusterz?price=${price ?? ""}`, "/statusz")
     .catch((error: Error) => {

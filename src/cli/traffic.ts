@@ -59,7 +59,7 @@ async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
   const query = new URLSearchParams({ limit: `${ALL_ROWS}` });
   for (const name of ["period", ...FILTERS]) if (flags[name] !== undefined) query.set(name, flags[name]);
   const ask = async (url: string | undefined): Promise<[id: string, Trafficz]> => {
-    const server = await ServerClient.find({ admin: flags["admin"], url });
+    const server = await ServerClient.find({ admin: flags["admin"], pair: flags["pair"], url });
     const found = (await server.getForSuperCluster(
       `/superclusterz/traffic?${query}`,
       `/trafficz?${query}`,

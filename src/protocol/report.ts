@@ -37,6 +37,8 @@ export interface Report {
   readonly rules?: readonly ReportedRule[] | null;
   /** Digest of the sender's rules for all regions. Sent only to other servers of the same region. */
   readonly rulesDigest?: string;
+  /** Digest of the division of accounts among the pairs of the sender's region, if it has several. */
+  readonly pairsDigest?: string;
   /** The incidents in the sender's region during the last hour, newest first. It is absent if there are
    *  none. */
   readonly incidents?: readonly Incident[];
@@ -70,7 +72,7 @@ export function reportLine(report: Report): string {
  *  sender's name, and `before` is its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
   const { active, standbys, accounts, accountsUp, removed, problems, rules, rulesDigest } = Object(value);
-  const { listsAccounts, incidents, certificateChanges } = Object(value);
+  const { listsAccounts, incidents, certificateChanges, pairsDigest } = Object(value);
   const activeName = textOf(active, NAME_LENGTH_MAX);
   const known = rules === undefined ? before?.rules : readRules(rules);
   return {
@@ -84,6 +86,7 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
     problems: listOf(problems).slice(0, REPORT_PROBLEMS_MAX).map(readGroup).filter(hasKind),
     ...(known === undefined ? {} : { rules: known }),
     ...(rulesDigest === undefined ? {} : { rulesDigest: textOf(rulesDigest, NAME_LENGTH_MAX) }),
+    ...(pairsDigest === undefined ? {} : { pairsDigest: textOf(pairsDigest, NAME_LENGTH_MAX) }),
     ...(incidents === undefined ? {} : { incidents: readIncidents(incidents, REPORT_INCIDENTS_MAX) }),
   };
 }

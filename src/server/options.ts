@@ -29,6 +29,8 @@ export interface CoreOptions {
   /** The status of the credentials files, for the list of problems. It is absent if no remote has
    *  credentials. */
   readonly credentialsFiles?: readonly CredentialsStatus[];
+  /** It is absent unless several pairs of sidecars divide the accounts. */
+  readonly pairs?: PairsOptions;
   /** It is absent or null if this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
   /** Limits the work that one account's subscriptions can cause for matching one message; see
@@ -71,4 +73,13 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   busyMillis?(): number;
   /** It is absent if the process cannot be controlled by messages. */
   readonly control?: ServerCommands;
+}
+
+/** What a sidecar knows about the other pairs of its region. Only the list of problems uses it. */
+export interface PairsOptions {
+  /** A digest of the division, which all regions must share except those in `undividedRegions`. */
+  readonly digest: string;
+  readonly undividedRegions: readonly string[];
+  /** The accounts that other pairs forward, by their names in the cluster. */
+  readonly otherAccounts: ReadonlyMap<string, { readonly account: string; readonly pair: string }>;
 }

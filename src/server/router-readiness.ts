@@ -65,7 +65,10 @@ export class Readiness {
   /** Returns the first requirement for readiness that is not met now, or null if all are met. Unlike
    *  whyNot(), it keeps checking after the server has become ready. */
   missing(): string | null {
-    const { pair } = this.core;
+    const { pair, failover } = this.core;
+    // A new pair gets its accounts only when a rolling update has reached the old pair's active server.
+    const waiting = failover.conflicts.withOtherPairs().length;
+    if (waiting > 0 && waiting === this.#hubs.length) return null;
     return this.#whyNoCluster() ?? (pair === null ? this.#behindCluster() : this.#behindPeer(pair));
   }
 

@@ -39,6 +39,7 @@ test("an empty file opens only a client listener on loopback", () => {
     leaf: null,
     webSocket: null,
     monitor: null,
+    pairs: null,
     connectionRates: { client: null, gateway: null, leaf: null, route: null, websocket: null },
     traffic: [],
     accounts: {

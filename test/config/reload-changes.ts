@@ -132,6 +132,11 @@ const serving: Block = {
   },
 };
 
+const SIDECAR: Block = {
+  gateway: { name: "A/1", listen: "127.0.0.1:-1", gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"] }] },
+  leafnodes: { remotes: ["ONE", "TWO"].map((account) => ({ urls: ["nats://127.0.0.1:9"], account })) },
+};
+
 const TUNNEL: Block = {
   gateway: {
     name: "A",
@@ -211,6 +216,8 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
     "gateway.gateways.*.other_operator",
     within("leafnodes", { remotes: [{ urls: ["nats://127.0.0.1:9"], credentials: "./" }] }),
   ],
+  ["pairs", SIDECAR],
+  ["gateway.gateways.*.undivided", { ...SIDECAR, pairs: { b: ["TWO"] } }],
   ["leafnodes.remotes.*.url", remote({})],
   ["leafnodes.remotes.*.inspect", within("leafnodes", { remotes: [{ urls: ["nats://127.0.0.1:9"] }] })],
   ["leafnodes.remotes.*.user", remote({ user: "leaf", password: "l" })],
@@ -232,6 +239,7 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
 
 /** The new values, by the key or the end of its path; flags are inverted. */
 const ENDS: readonly (readonly [string, Value])[] = [
+  ["pairs", { b: ["TWO"] }],
   ["server_name", "other"],
   ["server_tags", ["c"]],
   ["server_metadata", { team: "c" }],

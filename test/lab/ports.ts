@@ -58,3 +58,13 @@ function isFree(port: number): boolean {
     return false;
   }
 }
+
+/** A free port for pair a of a sidecar. The port of pair b, which is 10 higher, is reserved too. */
+export function freePortForTwoPairs(): number {
+  const reserved = new Set<number>();
+  for (;;) {
+    const port = freePort();
+    if (reserved.has(port - 10)) return port - 10;
+    reserved.add(port);
+  }
+}

@@ -2,6 +2,7 @@
 // disconnects it when the file is removed, and logs in again when the credentials are renewed. It never reads
 // the configuration file.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "../../config/blocks/config.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
@@ -118,8 +119,9 @@ export class CredentialsWatch {
       if (this.#newest === next && isStillDue) await this.yieldRole(pair);
     }
     if (this.#newest !== next) return;
-    if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
-      this.#use(next);
+    const affectsProblems =
+      faultsOf(before) !== faultsOf(next) || !isDeepStrictEqual(before.otherAccounts, next.otherAccounts);
+    if (this.#logChanges(before, next) || due.length > 0 || affectsProblems) this.#use(next);
     this.watch(next);
   }
 

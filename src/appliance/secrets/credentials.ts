@@ -1,23 +1,27 @@
 // Reads the credentials of a configuration's leaf node remotes. An entry that names a folder becomes one
-// remote for each file in it. An unusable file affects only its own account.
+// remote for each file in it. An unusable file affects only its own account. If several pairs of
+// sidecars divide the accounts, only the remotes of our own pair are returned.
 
 import { readdirSync } from "node:fs";
 import type { Configuration } from "../../config/blocks/config.ts";
 import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import { nameProblem } from "../../config/schema/kinds.ts";
+import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import type { Sliced } from "../../monitoring/query/slices.ts";
 import type { CredentialsStatus } from "../../router/auth/credentials-problems.ts";
 import type { LeafCredentials, LeafRemoteOptions } from "../../router/leaf/options.ts";
+import type { PairsOptions } from "../../server/options.ts";
 import { type FileContent, readCredentialsFile } from "./credentials-file.ts";
 
 const ENDING = ".creds";
 
 /** The result of one scan of all credentials files. */
 export interface CredentialsSet {
-  readonly configuration: Pick<Configuration, "leaf">;
+  readonly configuration: Pick<Configuration, "leaf" | "pairs">;
   /** The remotes in the order of the configuration. Those from one folder are sorted by account name. */
   readonly remotes: readonly LeafRemoteOptions[];
   readonly statuses: readonly CredentialsStatus[];
+  readonly otherAccounts: PairsOptions["otherAccounts"];
   /**
    * Keyed by file. `contents`: what the file contains now. `logins`: the credentials for the next login,
    * which are older if the current contents are unusable.
@@ -85,11 +89,30 @@ export function* readCredentials(
       }
     }
   }
-  const broken = candidates.find((each) => isRequired(each) && each.fault && !each.previous);
+  const { ours, otherAccounts } = divide(candidates, configuration);
+  const broken = ours.find((each) => isRequired(each) && each.fault && !each.previous);
   if (broken !== undefined) throw new Error(broken.fault!);
   refuseDuplicates(candidates);
   yield;
-  return { configuration, contents, listings, ...resultOf(candidates, statuses) };
+  return { configuration, contents, listings, otherAccounts, ...resultOf(ours, statuses) };
+}
+
+/** Separates our pair's remotes from the others, whose credentials only tell us their accounts' public keys.
+ *  Every pair uses the `inspect` remote. */
+function divide(candidates: readonly Candidate[], { pairs }: CredentialsSet["configuration"]) {
+  const ours: Candidate[] = [];
+  const otherAccounts = new Map<string, { account: string; pair: string }>();
+  for (const candidate of candidates) {
+    const { account, remoteAccount, inspect, disabled } = candidate.remote;
+    const pair = pairs?.byAccount.get(account) ?? FIRST_PAIR;
+    if (pairs === null || pair === pairs.own || inspect) ours.push(candidate);
+    else if (!disabled)
+      otherAccounts.set(remoteAccount ?? (candidate.credentials?.clusterAccount || account), {
+        account,
+        pair,
+      });
+  }
+  return { ours, otherAccounts };
 }
 
 /** Whether an unusable file is an error. It is not for a file in a credentials folder, or for the `inspect`

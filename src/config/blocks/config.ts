@@ -1,5 +1,6 @@
 // Assembles the schema from all blocks, runs their checks, and builds the Configuration that the server uses.
 
+import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { name, text } from "../schema/kinds.ts";
@@ -16,6 +17,7 @@ import { checkCollisions } from "./listeners.ts";
 import { buildLog, LOGGING } from "./logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./monitoring.ts";
 import { OPERATOR_KEYS, type OperatorConfiguration } from "./operator.ts";
+import { buildPairs, PAIRS } from "./pairs.ts";
 import { buildProcess, checkProcess, PROCESS } from "./process.ts";
 import { buildTraffic, MAPPINGS } from "./traffic.ts";
 import { checkTraffic } from "./traffic-checks.ts";
@@ -66,6 +68,13 @@ const PEERS = {
   leafnodes: key(LEAFNODES, "Leaf node connections: incoming, and outgoing to hubs (default: none).", {
     aliases: ["leaf"],
   }),
+  pairs: key(
+    PAIRS,
+    "Accounts of the further pairs of sidecars, b to p. Pair a has all others (default: one pair).",
+    {
+      touches: "connects or disconnects the accounts that move",
+    },
+  ),
   websocket: key(WEBSOCKET, "WebSocket listener for clients and leaf nodes (default: none).", {
     aliases: ["ws"],
   }),
@@ -137,6 +146,7 @@ export function build(
   settings: Settings,
   operator: OperatorConfiguration | null,
   environment: EnvironmentVariables,
+  pair = FIRST_PAIR,
 ) {
   const { cluster, gateway, leafnodes, websocket } = settings;
   const accounts = buildAccounts(settings, operator);
@@ -153,6 +163,7 @@ export function build(
     client: buildClient(settings),
     gateway: gateway === undefined ? null : buildGateway(settings, gateway),
     leaf: leafnodes === undefined ? null : buildLeaf(settings, leafnodes),
+    pairs: buildPairs(settings, pair),
     webSocket: websocket === undefined ? null : buildWebSocket(websocket),
     monitor: buildMonitor(settings),
     /** The maximum number of new connections per second for each listener, or null for no limit. */

@@ -64,6 +64,11 @@ export const REMOTE = block({
     "Declares that the region has a different operator, so accounts are matched by name, not by public key.",
     { touches: "reconnects the region" },
   ),
+  undivided: key(
+    flag(),
+    "Declares that the region has no pairs block, so all of our pairs connect to it at the same name and URLs.",
+    { touches: "reconnects the region" },
+  ),
   ...RULES,
 });
 

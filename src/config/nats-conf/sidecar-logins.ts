@@ -141,7 +141,7 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
     const list = isInAccounts ? usersOf(root, account) : leafUsers;
     if (list.items.some((other) => other.get("user", "username").secret === user))
       list.refuse(
-        `has the user ${user} already; use the file as it was before the sidecars' users were added`,
+        `has the user ${user} already; use the file as it was before the sidecars' users were added or, to add pairs to existing sidecars, use --pairs and name their folder in -o`,
       );
     if (isInAccounts) addToAccount(root, account, login, account === system);
     else entries.push(`{ ${login}, account: ${JSON.stringify(account)} }`);

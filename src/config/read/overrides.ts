@@ -5,6 +5,8 @@ import type { Locations } from "../schema/diagnostic.ts";
 
 /** The validated values of the flags that were given. Port 0 means any free port. */
 export interface Overrides {
+  /** The pair of sidecars to which this server belongs. No key sets it, because all pairs share a file. */
+  readonly pair?: string;
   readonly serverName?: string;
   readonly host?: string;
   readonly port?: number;

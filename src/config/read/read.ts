@@ -1,8 +1,10 @@
 // Turns a configuration's text into a Configuration or into diagnostics. It does not access any files itself.
 
 import { createHash } from "node:crypto";
+import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
 import { checkOperator } from "../blocks/operator.ts";
+import { checkPairs } from "../blocks/pairs.ts";
 import { lint } from "../lint/lint.ts";
 import { ConfigurationError, type Diagnostic, Locations, type Path } from "../schema/diagnostic.ts";
 import { SettingsReader } from "../schema/reader.ts";
@@ -10,6 +12,7 @@ import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/wri
 import { writtenYaml } from "../schema/yaml.ts";
 import { effectiveOf } from "./effective.ts";
 import { type Overrides, override } from "./overrides.ts";
+import { withOwnPair } from "./own-pair.ts";
 import { withOwnServer } from "./own-server.ts";
 
 /** A valid configuration. */
@@ -78,7 +81,9 @@ export function readWritten(
   const reader = new SettingsReader(locations, environment, readFile);
   const ofFile = reader.read(SETTINGS, written);
   const settings = withOwnServer(override(ofFile, overrides, locations), locations, readFile);
+  const { pair = FIRST_PAIR } = overrides;
   checkRules(settings, locations);
+  checkPairs(settings, pair, locations);
   checkMore?.(settings, locations);
   const operator = checkOperator(settings, locations, readFile);
   for (const { path, file } of namedFiles(settings)) {
@@ -90,7 +95,7 @@ export function readWritten(
   if (locations.hasErrors) throw new ConfigurationError(diagnostics);
   return {
     settings,
-    configuration: build(settings, operator, environment),
+    configuration: build(withOwnPair(settings, pair), operator, environment, pair),
     warnings: diagnostics,
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),

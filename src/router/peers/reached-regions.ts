@@ -5,6 +5,7 @@
 import { rulesOf } from "../../access/border/rules.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
 import { hash6 } from "../../lib/digest.ts";
+import { wholeRegionOf } from "../../lib/pair-name.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
@@ -63,7 +64,8 @@ export class ReachedRegions {
       return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
     });
     if (open.length === 0 && !namesServer(own)) return [];
-    return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, HASHES_MAX).map(hash6);
+    // All pairs of a region use the same hashes, so that two of them conflict if both have the account.
+    return [...new Set([own, ...open.sort()].map(wholeRegionOf))].slice(0, HASHES_MAX).map(hash6);
   }
 
   /** Call it at each tick. When a server of another region becomes active, the reason may be that the

@@ -1,4 +1,4 @@
-// The recipe in docs/how-to/sidecars.md: two pairs beside one cluster, each with accounts of its own.
+// Two pairs beside one cluster, each with accounts and a configuration of its own.
 //
 //           ┌─ ORDERS ── east-a/1, east-a/2 ══ west-a/1 ─┐
 //   EAST ───┤                                            ├─── WEST

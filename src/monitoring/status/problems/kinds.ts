@@ -6,6 +6,11 @@ export const REMEDIES = {
   "name conflict":
     "name the sidecars of a cluster region/1 and region/2; if they serve two clusters, remove the leaf " +
     "nodes that join the clusters",
+  "account in two pairs":
+    "give all sidecars the same pairs block, and reload the pair that the account is leaving, its standby first",
+  "import between pairs": "put both accounts in the same pair, in the pairs block of every region",
+  "pairs differ":
+    "give all sidecars the same pairs block and reload every pair; if that region has no pairs, set undivided: true in its entry",
   "third server": "stop it: a region can have only two sidecars",
   "no active server": "check that a server of this region reaches the cluster",
   "no standby": "start the other server of this region, or check its status",

@@ -15,6 +15,7 @@ import { type Found, remedyOf } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
 import { MISMATCH_CHECKS } from "./mismatches.ts";
+import { PAIR_CHECKS } from "./pairs.ts";
 import { processProblems, type SelfCheckResults, selfCheckProblems } from "./process.ts";
 import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { slowRoundTrips } from "./round-trips.ts";
@@ -42,6 +43,7 @@ const OF_ROUTER: readonly Check<Core>[] = [
   ...LINK_CHECKS,
   ...HUB_CHECKS,
   ...MISMATCH_CHECKS,
+  ...PAIR_CHECKS,
   ...THROUGHPUT_CHECKS,
   slowRoundTrips,
   ...SHARED,

@@ -4,7 +4,7 @@
 import type { RemoteRuleOptions } from "../../../access/border/rules.ts";
 import type { Session } from "../../../connection/session/session.ts";
 import { dateOf, type Millis, NEVER } from "../../../lib/clock.ts";
-import { arePeers } from "../../../lib/region-name.ts";
+import { arePeers, regionOf } from "../../../lib/region-name.ts";
 import {
   REPORT_NAMES_MAX,
   REPORT_PROBLEMS_MAX,
@@ -84,7 +84,8 @@ export class ReportSender {
         const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
         const losses = core.isTunnel ? {} : lossFields(core, this.incidents, gateway);
-        this.#sendTo(session, rulesOfReader(options, gateway), { ...report, ...forPeer, removed, ...losses });
+        const whole = { ...report, ...forPeer, removed, ...losses, ...pairsField(core, gateway) };
+        this.#sendTo(session, rulesOfReader(options, gateway), whole);
       }
     }
   }
@@ -150,6 +151,13 @@ function readsReports({ session, tunneled }: RegionConnection): boolean {
 function lossFields(core: AnyCore, log: IncidentLog, reader: string): Pick<Report, "incidents"> {
   const incidents = incidentsFor(core, log, reader);
   return incidents.length === 0 ? {} : { incidents };
+}
+
+/** An undivided region gets no digest, against which it could test guessed account names. */
+function pairsField(core: AnyCore, reader: string): Pick<Report, "pairsDigest"> {
+  const pairs = core.isTunnel ? undefined : core.options.pairs;
+  if (pairs === undefined || pairs.undividedRegions.includes(regionOf(reader))) return {};
+  return { pairsDigest: pairs.digest };
 }
 
 function isDetail(key: string): boolean {

@@ -1,11 +1,13 @@
 // Keeps a new connection to the cluster from forwarding while a *conflicting server* forwards its account: a
-// sidecar that shares a region with this server, but is not its peer. That is a mistake in the gateway names.
+// sidecar that shares a region with this server, but is not its peer. That is a mistake in the gateway names,
+// unless the sidecar belongs to another pair of our region, from which the account is moving to ours.
 //
 // Such servers do not know each other's MAC key, so they detect each other only by replies to probes. This
 // file elects nothing. If the conflicting server falls silent, or if both already forward, fence.ts removes
 // one of them like any rival.
 
 import type { Millis } from "../../../lib/clock.ts";
+import { areInOtherPairs } from "../../../lib/pair-name.ts";
 import { arePeers, namesServer, regionOf } from "../../../lib/region-name.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import type { Election } from "./election.ts";
@@ -74,6 +76,16 @@ export class Conflicts {
       if (conflict?.problem != null) yield { account: session.options.account, reason: conflict.problem };
   }
 
+  /** The accounts that wait until another pair of our region stops forwarding them. */
+  withOtherPairs(): { readonly account: string; readonly reason: string }[] {
+    const { name } = this.host;
+    return [...this.hubs.values()].flatMap(({ session, conflict }) => {
+      if (conflict === null || !areInOtherPairs(name, conflict.gateway)) return [];
+      const reason = `"${conflict.gateway}" still forwards this account, so "${name}" does not`;
+      return [{ account: session.options.account, reason }];
+    });
+  }
+
   /** Returns the gateway name of the conflicting server that forwards this account; "" for none. */
   serverIn(account: string): string {
     return (
@@ -112,7 +124,8 @@ export class Conflicts {
     const advice = arePeers(own, gateway)
       ? "stop one of the three sidecars of this region"
       : `set gateway.name to "${region}/1" on one and "${region}/2" on the other`;
-    const problem = isIntended ? null : `${fact}, so this server forwards none: ${advice}`;
+    const problem =
+      isIntended || areInOtherPairs(own, gateway) ? null : `${fact}, so this server forwards none: ${advice}`;
     const isNew =
       problem !== null && this.hubs.values().every(({ conflict }) => conflict?.problem !== problem);
     if (isNew) this.host.log.error(problem, { kind: "leaf", account: session.options.account });

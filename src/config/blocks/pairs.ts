@@ -1,0 +1,121 @@
+// Declares `pairs`, which divides a cluster's accounts among several pairs of sidecars. All pairs read the
+// same file; see docs/develop/decisions/0069-several-pairs-share-one-file.md.
+
+import { digest } from "../../lib/digest.ts";
+import { FIRST_PAIR, PAIR_NAMES } from "../../lib/pair-name.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
+import { portToBind } from "../schema/address.ts";
+import type { Locations } from "../schema/diagnostic.ts";
+import { name } from "../schema/kinds.ts";
+import { list, table, type ValueOf } from "../schema/schema.ts";
+import { urlsOf } from "./gateway-remotes.ts";
+import { listenersOf } from "./listeners.ts";
+import type { Optional } from "./other-blocks.ts";
+import { GLOBAL_ACCOUNT, isCredentialsFolder } from "./users.ts";
+
+export const PAIRS = table(list(name("an account name", "ORDERS"), "a list of account names", "[ORDERS]"), {
+  wants: "a list of accounts for each pair",
+  example: "{b: [ORDERS]}",
+});
+
+/** The accounts of each pair except the first, which has all others. */
+export type Division = ValueOf<typeof PAIRS>;
+
+type Settings = Parameters<typeof listenersOf>[0] & Optional<{ pairs: Division; admin: string }>;
+
+/** The distance between the ports of two pairs. With 1, pair b would take nats-server's monitoring port. */
+const PORT_STEP = 10;
+
+/** Returns the port that a pair uses in place of `port`. Port 0, which selects a free port, stays 0. */
+export function portInPair(port: number, pair: string): number {
+  return port === 0 ? 0 : port + PORT_STEP * PAIR_NAMES.indexOf(pair);
+}
+
+/** Maps each listed account to its pair. */
+export function pairsByAccount(division: Division): Map<string, string> {
+  return new Map(Object.entries(division).flatMap(([pair, all]) => all.map((account) => [account, pair])));
+}
+
+/** Yields the errors in a division itself, each with the pair to which it belongs. */
+export function* divisionErrors(division: Division): Iterable<readonly [pair: string, message: string]> {
+  const pairs = pairsByAccount(division);
+  for (const [pair, accounts] of Object.entries(division)) {
+    if (!PAIR_NAMES.slice(1).includes(pair)) {
+      const letters = `use a letter from b to ${PAIR_NAMES.at(-1)}`;
+      yield [pair, `cannot list a pair named ${pair}; ${letters}, because pair a has all unlisted accounts`];
+    }
+    for (const account of accounts.filter((each) => pairs.get(each) !== pair))
+      yield [
+        pair,
+        `account ${account} is in two pairs, ${pair} and ${pairs.get(account)}; list it only once`,
+      ];
+  }
+}
+
+/** Checks the settings for all pairs. `own` is the pair to which this server belongs. */
+export function checkPairs(settings: Settings, own: string, locations: Locations): void {
+  const { pairs = {}, gateway } = settings;
+  if (own !== FIRST_PAIR && !Object.hasOwn(pairs, own))
+    locations.onKey(["pairs"], `there is no pair ${own}; list its accounts here, or stop its servers`);
+  if (own !== FIRST_PAIR && settings.admin === "auto")
+    locations.onValue(["admin"], `auto would give pair ${own} the socket of pair a; write a path instead`);
+  if (Object.keys(pairs).length === 0) return;
+  const errors = [...divisionErrors(pairs)];
+  for (const [pair, message] of errors) locations.onKey(["pairs", pair], message);
+  if (errors.length > 0) return;
+  if (!namesServer(gateway?.name ?? ""))
+    return locations.onKey(["pairs"], "applies only to sidecars with a gateway.name such as east/1");
+  checkAccounts(settings, locations);
+  checkAddresses(settings, Object.keys(pairs).sort().at(-1)!, locations);
+}
+
+function checkAccounts({ pairs = {}, leafnodes }: Settings, locations: Locations): void {
+  const remotes = (leafnodes?.remotes ?? []).filter(({ inspect }) => !inspect);
+  // The accounts of a credentials folder are not known until it is read.
+  if (remotes.some(({ credentials }) => isCredentialsFolder(credentials))) return;
+  const known = new Set(remotes.map(({ account = GLOBAL_ACCOUNT }) => account));
+  const listed = pairsByAccount(pairs);
+  for (const [account, pair] of listed) {
+    const message = `account ${account} is not in leafnodes.remotes; correct its name, unless only other regions have it`;
+    if (!known.has(account)) locations.onKey(["pairs", pair], message, "warning");
+  }
+  const used = new Set([...known].map((account) => listed.get(account) ?? FIRST_PAIR));
+  for (const pair of [FIRST_PAIR, ...Object.keys(pairs)].filter((each) => !used.has(each)))
+    locations.onKey(["pairs"], `pair ${pair} has no account in this region; give it one, or use fewer pairs`);
+}
+
+function checkAddresses(settings: Settings, last: string, locations: Locations): void {
+  const { name = "", gateways = [] } = settings.gateway!;
+  const listeners = listenersOf(settings);
+  const advice = "connect clients and leaf nodes to the cluster instead";
+  for (const { is, port } of listeners) {
+    if (is === "clients" || is === "leafs" || is === "webSocket")
+      locations.onKey(port, `cannot be combined with pairs, because no pair has all accounts; ${advice}`);
+  }
+  for (const [at, entry] of gateways.entries()) {
+    if (entry.undivided && ["*", regionOf(name)].includes(regionOf(entry.name ?? "")))
+      locations.onKey(["gateway", "gateways", at, "undivided"], "belongs in the entry of a remote region");
+  }
+  const urls = gateways.filter(({ undivided }) => !undivided).flatMap(urlsOf);
+  const highest = Math.max(...listeners.map(({ address }) => address.port), ...urls.map(({ port }) => port));
+  const needed = portInPair(highest, last);
+  if (highest > 0 && portToBind(needed) === null)
+    locations.onKey(["pairs", last], `would need port ${needed}; use a lower port than ${highest}`);
+}
+
+/** Returns null if the accounts are not divided. */
+export function buildPairs({ pairs = {}, gateway }: Settings, own: string) {
+  if (Object.keys(pairs).length === 0) return null;
+  const byAccount = pairsByAccount(pairs);
+  const undivided = (gateway?.gateways ?? []).filter((entry) => entry.undivided);
+  return {
+    own,
+    byAccount,
+    digest: digest(
+      Array.from(byAccount, (entry) => entry.join(" "))
+        .sort()
+        .join("\n"),
+    ),
+    undividedRegions: undivided.map(({ name = "" }) => regionOf(name)),
+  };
+}

@@ -1,0 +1,140 @@
+// Two pairs that share one file, beside a cluster in operator mode. The other region, south, has
+// nats-server's gateways. The tests build on each other.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { cpSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect, credsAuthenticator } from "@nats-io/transport-node";
+import { commandFor, type JsonObject, type Member } from "../../lab/member.ts";
+import { Operator } from "../../lab/operator.ts";
+import { freePort, freePortForTwoPairs, loopback } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { until } from "../../lab/wait.ts";
+import { commandLine } from "../../support/command-line.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const WITHIN_MILLIS = 30_000;
+const [EAST, SOUTH, LEAF, SOUTH_GATEWAY] = [loopback(), loopback(), loopback(), loopback()];
+const [FIRST, SECOND] = [freePortForTwoPairs(), freePort()];
+const urlOf = (port: number) => `nats://${loopback(port)}`;
+
+let world: World;
+let a: Member;
+let b: Member;
+/** The public key of the account that crosses to south, whose gateways know accounts by their keys. */
+let app: string;
+
+async function startClusters(): Promise<void> {
+  const operator = await Operator.create(world.dir);
+  const [shop, billing, other] = [
+    await operator.account("SHOP"),
+    await operator.account("BILLING"),
+    await operator.account("APP"),
+  ];
+  app = other.id;
+  await operator.renew(shop, { exports: [{ type: "stream", subject: "orders" }] });
+  await operator.renew(billing, { imports: [{ type: "stream", subject: "orders", account: shop.id }] });
+  const files = {
+    "creds/SHOP": shop,
+    "creds/BILLING": billing,
+    [`creds/${app}`]: other,
+    inspect: operator.system,
+  };
+  for (const [name, account] of Object.entries(files))
+    cpSync(await operator.credentialsFile(account, "user"), join(world.dir, `${name}.creds`));
+  const gateways = [
+    { name: "east/1", url: urlOf(FIRST) },
+    { name: "east@b/1", url: urlOf(FIRST + 10) },
+  ];
+  const run = (name: string, more: object) =>
+    world.run(name, "2.15", JSON.stringify({ ...operator.config(), ...more }, null, 2));
+  await run("east", { listen: EAST, leafnodes: { listen: LEAF } });
+  await run("south", { listen: SOUTH, gateway: { name: "south", listen: SOUTH_GATEWAY, gateways } });
+}
+
+function configOf(name: string, port: number, pairs: JsonObject, ...more: JsonObject[]): JsonObject {
+  const gateways = [
+    { name: "east", urls: [urlOf(FIRST), urlOf(SECOND)] },
+    { name: "south", url: `nats://${SOUTH_GATEWAY}`, undivided: true, accounts: { [app]: {} } },
+  ];
+  const remotes = [
+    { credentials: `${world.dir}/creds/` },
+    { credentials: `${world.dir}/inspect.creds`, inspect: true },
+    ...more,
+  ];
+  return {
+    admin: join(world.dir, `${port}.sock`),
+    accounts: { SHOP: { limits: { max_payload: 1000 } }, BILLING: { limits: { max_payload: 1000 } } },
+    gateway: { name, listen: loopback(port), reject_unknown: true, gateways },
+    leafnodes: { remotes: remotes.map((remote) => ({ url: `nats-leaf://${LEAF}`, ...remote })) },
+    pairs,
+  };
+}
+
+const command = (...words: string[]) => commandLine([...words, "--admin", join(world.dir, `${FIRST}.sock`)]);
+const statusOf = async (pair: string) => (await command("status", "--json", "--pair", pair)).stdout;
+const reports = (pair: string, text: string, isReported = true) =>
+  until(
+    `pair ${pair} reports ${text}: ${isReported}`,
+    async () => (await statusOf(pair)).includes(text) === isReported,
+    WITHIN_MILLIS,
+  );
+
+describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], () => {
+  beforeAll(async () => {
+    world = new World();
+    await startClusters();
+    const config = JSON.stringify(configOf("east/1", FIRST, { b: ["BILLING", app] }));
+    [a, b] = [world.add("a", "isthmus", config), world.add("b", "isthmus", config)];
+    b.command = [...commandFor("isthmus"), "--pair", "b"];
+    await world.startAll([a, b]);
+  });
+  afterAll(() => world?.close());
+
+  test("a command reaches only the pair that it names", async () => {
+    expect((await command("reload")).stderr).toContain("repeat the command with --pair b");
+    expect(await command("reload", "--pair", "b")).toMatchObject({ exitCode: 0, stderr: "" });
+    await b.process.logged(/POST \/-\/reload/, WITHIN_MILLIS, 0);
+    expect((await command("yield", "--pair", "c")).stderr).toContain("@c.sock cannot be reached");
+  });
+
+  test("a stream import between pairs is reported by name, until deny_imports blocks the copy", async () => {
+    await reports("b", "from account SHOP in pair a");
+    const denying = {
+      account: "BILLING",
+      credentials: `${world.dir}/creds/BILLING.creds`,
+      deny_imports: ["orders"],
+    };
+    const from = b.log.length;
+    await b.reload(() => configOf("east/1", FIRST, { b: ["BILLING", app] }, denying));
+    await b.process.logged(/connection created for account "BILLING"/, WITHIN_MILLIS, from);
+    await reports("b", "import between pairs", false);
+  });
+
+  test("an account reaches south through pair b, and without duplicates while that pair is removed", async () => {
+    const authenticator = credsAuthenticator(readFileSync(join(world.dir, `creds/${app}.creds`)));
+    const client = (servers: string) => connect({ servers, authenticator, reconnect: false });
+    const [east, south] = [await client(EAST), await client(SOUTH)];
+    const flows = [Flow.steady(east, south), Flow.steady(south, east)];
+    const allFlow = () => Promise.all(flows.map((flow) => flow.flows(10, WITHIN_MILLIS)));
+    await allFlow();
+    await a.reload(() => configOf("east/1", FIRST, {}));
+    await reports("a", "account in two pairs");
+    await allFlow();
+    await b.stop();
+    await allFlow();
+    for (const flow of flows) expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
+  });
+
+  test("a sidecar with another division is reported until both agree", async () => {
+    await world.run("second", "isthmus", JSON.stringify(configOf("east/2", SECOND, { b: [app] })));
+    await reports("a", "east/1 divides the accounts differently");
+    await a.reload(() => configOf("east/1", FIRST, { b: [app] }));
+    await reports("a", "pairs differ", false);
+  });
+});
