@@ -142,6 +142,49 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
       expect(requestAt(containers[0][probe]!.httpGet.path.split("?")[0]!)?.isProbe).toBe(true);
   });
 
+  test("each pair has a container, whose ports are published, admitted and scraped", () => {
+    const values = parse(BLOCKS[1]!);
+    // In YAML 1.1, which Helm reads, an unquoted n means false.
+    values.config.pairs.n = ["ORDERS"];
+    const text = rendered(values);
+    const specsOf = (wanted: string): unknown[] =>
+      manifestsOf(text).flatMap(({ kind, spec }) => (kind === wanted ? [spec] : []));
+    const pairs = [
+      { pair: "a", suffix: "", gateway: 7222, monitor: 8443 },
+      { pair: "b", suffix: "-b", gateway: 7232, monitor: 8453 },
+      { pair: "n", suffix: "-n", gateway: 7352, monitor: 8573 },
+    ];
+    const containers = pairs.map(({ pair, suffix, gateway, monitor }) => ({
+      name: `isthmus${suffix}`,
+      args: ["-c", "/etc/isthmus/$(POD_NAME).yaml", ...(pair === "a" ? [] : ["--pair", pair])],
+      ports: [
+        { name: `gateway${suffix}`, containerPort: gateway },
+        { name: `monitor${suffix}`, containerPort: monitor },
+      ],
+      readinessProbe: { httpGet: { port: `monitor${suffix}` } },
+    }));
+    expect(specsOf("StatefulSet")).toMatchObject([{ template: { spec: { containers } } }]);
+    const service = (kind: "gateway" | "monitor") => ({
+      ports: pairs.map((each) => ({ port: each[kind], targetPort: kind + each.suffix })),
+    });
+    expect(specsOf("Service")).toMatchObject([service("monitor"), service("gateway"), service("gateway")]);
+    const ingress = containers.flatMap(({ ports }) => ports.map(({ name }) => ({ ports: [{ port: name }] })));
+    expect(specsOf("NetworkPolicy")).toMatchObject([{ ingress }]);
+    const endpoints = pairs.map(({ suffix }) => ({ port: `monitor${suffix}` }));
+    expect(specsOf("ServiceMonitor")).toMatchObject([{ endpoints }]);
+    for (const { pair, gateway, monitor } of pairs) {
+      const source = { file: "isthmus-0.yaml", environment: {}, overrides: { pair } };
+      expect(readConfiguration(configurationsOf(text)[source.file]!, source).configuration).toMatchObject({
+        gateway: { listen: { port: gateway }, advertise: { port: gateway } },
+        monitor: { secureListen: { port: monitor } },
+      });
+    }
+    const twice = ["--set-json", 'config.pairs={"b":["APP"],"c":["APP"]}'];
+    expect(runHelm("template", "x", CHART, "-f", EXAMPLE, ...twice).err).toContain(
+      "account APP is in two pairs, b and c",
+    );
+  });
+
   test("everything can be changed by a merge", () => {
     const text = rendered({
       config: { merge: { gateway: { write_deadline: "25s" } } },
@@ -214,7 +257,7 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
   });
 
   test("the values in the documents give configurations without a warning", () => {
-    expect(BLOCKS.length).toBe(2);
+    expect(BLOCKS.length).toBe(3);
     for (const block of BLOCKS) {
       const configurations = Object.entries(configurationsOf(rendered(parse(block) as object)));
       for (const [file, configuration] of configurations) {

@@ -45,6 +45,9 @@ config:
     #   inspect: true
     #   credentials: /run/secrets/nats-inspect/inspect.creds
     #   tls: { ca_file: /run/secrets/nats-app/ca.crt }
+  # Accounts of further pairs of sidecars, such as { b: [BILLING] }; the same in every region. Each pair adds a container to
+  # both pods, with ports that are 10 higher than those of the previous letter.
+  pairs: {}
   monitor:
     port: 8443
   # Any other keys of the configuration.

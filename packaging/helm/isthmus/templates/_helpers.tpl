@@ -60,6 +60,32 @@ labels:
 {{- dict "list" $servers | toJson }}
 {{- end }}
 
+{{/* The pairs of sidecars, each with its ports and the suffix for the names of its container and ports. */}}
+{{- define "isthmus.pairs" -}}
+{{- $config := .Values.config }}
+{{- if $config.merge.pairs }}{{ fail "config.merge.pairs: write config.pairs instead, so that the chart runs these pairs" }}{{ end }}
+{{- $pairs := list }}
+{{- $owners := dict }}
+{{- range $at, $name := splitList "" "abcdefghijklmnop" }}
+{{- $accounts := get ($config.pairs | default dict) $name | default list }}
+{{- range uniq $accounts }}
+{{- if hasKey $owners . }}
+{{- fail (printf "config.pairs: account %s is in two pairs, %s and %s; list it only once" . (get $owners .) $name) }}
+{{- end }}
+{{- $_ := set $owners . $name }}
+{{- end }}
+{{- if or (eq $at 0) $accounts }}
+{{- $pairs = append $pairs (dict
+  "name" $name
+  "suffix" (eq $at 0 | ternary "" (print "-" $name))
+  "gatewayPort" (add $config.gateway.port (mul 10 $at))
+  "monitorPort" (add $config.monitor.port (mul 10 $at)))
+}}
+{{- end }}
+{{- end }}
+{{- dict "list" $pairs | toJson }}
+{{- end }}
+
 {{/* The configuration of one server. */}}
 {{- define "isthmus.config" -}}
 {{- $config := .Values.config }}
@@ -82,6 +108,7 @@ labels:
 }}
 {{- if $accounts }}{{ $_ := set $written "accounts" (uniq $accounts) }}{{ end }}
 {{- if $config.leafnodes.remotes }}{{ $_ := set $written "leafnodes" (dict "remotes" $config.leafnodes.remotes) }}{{ end }}
+{{- if $config.pairs }}{{ $_ := set $written "pairs" $config.pairs }}{{ end }}
 {{- mergeOverwrite $written (deepCopy $config.merge) | toYaml }}
 {{- end }}
 

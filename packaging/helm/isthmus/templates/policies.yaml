@@ -21,9 +21,11 @@ spec:
       {{- include "isthmus.selectorLabels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: gateway }]
-    - ports: [{ port: monitor }]
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - ports: [{ port: gateway{{ .suffix }} }]
+    - ports: [{ port: monitor{{ .suffix }} }]
       from: [{ namespaceSelector: {} }]
+    {{- end }}
 {{- end }}
 
 {{- if .Values.podDisruptionBudget.enabled }}

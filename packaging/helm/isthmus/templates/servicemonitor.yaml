@@ -8,12 +8,14 @@ spec:
     matchLabels:
       {{- include "isthmus.selectorLabels" . | nindent 6 }}
   endpoints:
-    - port: monitor
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - port: monitor{{ .suffix }}
       scheme: https
       params: { only: [isthmus] }
       tlsConfig:
-        ca: { secret: { name: {{ include "isthmus.tlsSecret" . }}, key: ca.crt } }
-        serverName: {{ include "isthmus.fullname" . }}.{{ .Release.Namespace }}.svc
+        ca: { secret: { name: {{ include "isthmus.tlsSecret" $ }}, key: ca.crt } }
+        serverName: {{ include "isthmus.fullname" $ }}.{{ $.Release.Namespace }}.svc
+    {{- end }}
 {{- end }}
 
 {{- if .Values.serviceMonitor.enabled }}

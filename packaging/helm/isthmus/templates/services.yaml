@@ -15,7 +15,9 @@ spec:
   selector:
     statefulset.kubernetes.io/pod-name: {{ include "isthmus.fullname" . }}-{{ .at }}
   ports:
-    - { name: gateway, port: {{ .Values.config.gateway.port }}, targetPort: gateway }
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - { name: gateway{{ .suffix }}, port: {{ .gatewayPort }}, targetPort: gateway{{ .suffix }} }
+    {{- end }}
 {{- end }}
 
 # For Prometheus, and for the names of the pods.
@@ -29,7 +31,9 @@ spec:
   selector:
     {{- include "isthmus.selectorLabels" . | nindent 4 }}
   ports:
-    - { name: monitor, port: {{ .Values.config.monitor.port }}, targetPort: monitor }
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - { name: monitor{{ .suffix }}, port: {{ .monitorPort }}, targetPort: monitor{{ .suffix }} }
+    {{- end }}
 {{- range $at, $server := (include "isthmus.servers" . | fromJson).list }}
 ---
 # For other regions. The load balancer must forward TCP: no HTTP and no TLS termination.

@@ -3,10 +3,10 @@
 {{- if not (or $image.registry (contains "/" $image.repository)) }}
 {{- fail "global.image.registry: write the registry to which you have pushed the image, such as registry.example.com" }}
 {{- end }}
-name: isthmus
+name: isthmus{{ .pair.suffix }}
 image: {{ with $image.registry }}{{ . }}/{{ end }}{{ $image.repository }}:{{ $image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ $image.pullPolicy | default "IfNotPresent" }}
-args: [-c, /etc/isthmus/$(POD_NAME).yaml]
+args: [-c, /etc/isthmus/$(POD_NAME).yaml{{ if .pair.suffix }}, --pair, {{ quote .pair.name }}{{ end }}]
 env:
   - name: POD_NAME
     valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -14,21 +14,21 @@ env:
   - {{ merge (dict "name" $name) (kindIs "map" $value | ternary $value (dict "value" $value)) | toJson }}
   {{- end }}
 ports:
-  - { name: gateway, containerPort: {{ .Values.config.gateway.port }} }
-  - { name: monitor, containerPort: {{ .Values.config.monitor.port }} }
+  - { name: gateway{{ .pair.suffix }}, containerPort: {{ .pair.gatewayPort }} }
+  - { name: monitor{{ .pair.suffix }}, containerPort: {{ .pair.monitorPort }} }
 # An update goes on to the other server when this one has all that its peer has. Later outages fail no probe.
 startupProbe:
-  httpGet: { path: /livez, port: monitor, scheme: HTTPS }
+  httpGet: { path: /livez, port: monitor{{ .pair.suffix }}, scheme: HTTPS }
   periodSeconds: 2
   failureThreshold: 30
 livenessProbe:
-  httpGet: { path: /livez, port: monitor, scheme: HTTPS }
+  httpGet: { path: /livez, port: monitor{{ .pair.suffix }}, scheme: HTTPS }
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 6
 readinessProbe:
   # An upgrade gives the standby its new rules first.
-  httpGet: { path: "/readyz?any_rules=1", port: monitor, scheme: HTTPS }
+  httpGet: { path: "/readyz?any_rules=1", port: monitor{{ .pair.suffix }}, scheme: HTTPS }
   periodSeconds: 2
   timeoutSeconds: 5
 resources:
@@ -46,7 +46,7 @@ volumeMounts:
   {{- end }}
   - { name: run, mountPath: /run/isthmus }
   - { name: state, mountPath: /var/lib/isthmus }
-  - { name: tmp, mountPath: /tmp }
+  - { name: tmp{{ .pair.suffix }}, mountPath: /tmp }
 {{- end }}
 
 {{- define "isthmus.podTemplate" -}}
@@ -94,7 +94,9 @@ spec:
     {{- end }}
   {{- end }}
   containers:
-    - {{ include "isthmus.merged" (list "isthmus.container" . .Values.container.merge) | nindent 6 | trim }}
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - {{ include "isthmus.merged" (list "isthmus.container" (merge (dict "pair" .) $) $.Values.container.merge) | nindent 6 | trim }}
+    {{- end }}
   volumes:
     - name: config
       configMap: { name: {{ include "isthmus.fullname" . }} }
@@ -110,8 +112,10 @@ spec:
     - name: state
       emptyDir: { sizeLimit: 16Mi }
     # The executable loads its S2 compressor from here.
-    - name: tmp
+    {{- range (include "isthmus.pairs" . | fromJson).list }}
+    - name: tmp{{ .suffix }}
       emptyDir: { medium: Memory, sizeLimit: 8Mi }
+    {{- end }}
 {{- end }}
 
 {{- define "isthmus.statefulSet" -}}
