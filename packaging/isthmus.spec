@@ -32,6 +32,9 @@ systemctl daemon-reload || true
 if systemctl --quiet is-active isthmus; then
   echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on one server at a time, a standby first."
 fi
+if systemctl --quiet is-active 'isthmus@*'; then
+  echo "The further pairs still run the old version. Run \"systemctl restart 'isthmus@*'\", on one host at a time."
+fi
 if systemctl --quiet is-active 'isthmus-tunnel@*'; then
   echo "The tunnel still runs the old version. Run \"systemctl restart 'isthmus-tunnel@*'\", on one host at a time."
 fi
@@ -42,6 +45,8 @@ fi
 [ -z "$(find /etc/systemd/system /run/systemd/system -name 'zz-isthmus-tunnel*' 2>/dev/null)" ] || isthmus tunnel disable --yes || exit
 if [ -d /run/systemd/system ]; then
   systemctl disable --now isthmus || true
+  systemctl stop 'isthmus@*' || true
+  systemctl disable isthmus@.service || true
 fi
 
 %postun

@@ -22,7 +22,7 @@ const DOCUMENTS = ["README.md", "explanation", "how-to", "images", "reference", 
   (name) => `docs/${name}`,
 );
 const SHARED = ["certificates.sh", "compose/alerts.yaml", "grafana"];
-const UNITS = ["isthmus", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
+const UNITS = ["isthmus", "isthmus@", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
 
 const COMMON: Files = {
   "etc/isthmus/appliance.yaml": "appliance.yaml",

@@ -103,6 +103,14 @@ test("the unit of systemd leaves the JIT alive, has a valid command line, and re
   });
 });
 
+test("the template for further pairs differs from that unit only in naming the pair", () => {
+  const linesOf = (name: string) => read(`packaging/${name}.service`).match(/^[^#\n].*/gm)!;
+  const expected = linesOf("isthmus").map((line) =>
+    line.replace(/^Exec.*/, "$& --pair %i").replace(/^Description.*/, "$& (pair %i)"),
+  );
+  expect([...linesOf("isthmus@")]).toEqual(expected);
+});
+
 const analyze = Bun.which("systemd-analyze");
 testUnless(whyNo("systemd-analyze", analyze), "systemd-analyze finds no error in the unit", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-unit-"));
