@@ -24,7 +24,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
 import { ISTHMUS_COMMAND } from "./member.ts";
-import { freePort } from "./ports.ts";
+import { freePort, freePortForTwoPairs } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
 import { findTool } from "./tools/find.ts";
 import { findNatsCli, whyNoNatsCli } from "./tools/nats-cli.ts";
@@ -84,6 +84,7 @@ const ASKING =
 
 /** What systemd starts. */
 const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.service"))![1]!;
+const PAIR_SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus@.service"))![1]!;
 
 /** What systemd starts for each service. `systemctl` leaves a file with its name on the machine. */
 const SERVICES = { isthmus: SERVICE, "nats-server": "nats-server -c nats.conf" };
@@ -210,6 +211,7 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     return text
       .replace(ASKING, "$& --admin /run/isthmus/admin.sock")
       .replace(/^systemctl .*\bisthmus$/, SERVICE)
+      .replace(/^systemctl .*\bisthmus@(\w)$/, PAIR_SERVICE.replace("%i", "$$1"))
       .replaceAll(SCRIPTS, SCRIPTS_HERE)
       .replace(/^\S+\/certificates\.sh .*/, (line) =>
         line.replace(
@@ -226,7 +228,8 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
         const isName = !/^\d/.test(host);
         const machine = isName ? host.replace(".example.com", "") : at;
         const address = `${machine}:${port}`;
-        if (!this.#ports.has(address)) this.#ports.set(address, freePort());
+        if (!this.#ports.has(address))
+          this.#ports.set(address, SIDECAR.test(machine) ? freePortForTwoPairs() : freePort());
         if (SIDECAR.test(machine) && host !== "127.0.0.1")
           return `${this.#addressOf(machine)}:${this.#ports.get(address)}`;
         // The certificates have both.

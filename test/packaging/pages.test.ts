@@ -3,11 +3,13 @@
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "@nats-io/transport-node";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { readPage, Stage, sectionOf, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
+import { Flow } from "../lab/traffic/flow.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -202,6 +204,54 @@ describeUnless(why, "every command does what the page says:", () => {
     // "One side is enough."
     await stage.follow(steps + exchanged(steps).replace(/^ *other_operator.*\n/m, ""));
     await stage.follow(check + exchanged(check));
+  });
+
+  test("from one pair of sidecars to two, under traffic", async () => {
+    const [once, steps, , rules] = partsOf(readPage("docs/tutorials/sidecar.md"));
+    for (const text of [once!, steps!, exchanged(steps!), rules!, exchanged(rules!)])
+      await stage.follow(text);
+    const guide = readPage("docs/how-to/several-pairs.md");
+    const follow = (title: string) => stage.follow(sectionOf(guide, title));
+    const client = (region: string, user: string) =>
+      connect({
+        servers: stage.address(`nats-1.${region}.example.com:4222`),
+        user,
+        pass: `${user}-for-the-test`,
+        reconnect: false,
+      });
+    const [shop, billing] = [
+      Flow.steady(await client("east", "shop"), await client("west", "shop"), { everyMillis: 20 }),
+      Flow.steady(await client("east", "billing"), await client("west", "billing"), { everyMillis: 20 }),
+    ];
+    const bothFlow = () => Promise.all([shop, billing].map((flow) => flow.flows(10, 60_000)));
+    await bothFlow();
+    await follow("1. Divide the accounts");
+    await follow("2. Start the new pair");
+    const waiting = block("sh run at=gw-1.east", "isthmus status --pair b --all; test $? = 1");
+    await stage.follow(`${waiting}\nIt prints \`account in two pairs\` and \`BILLING\`.\n`);
+    // A rolling update waits for this before it reaches the active sidecar of pair a.
+    await stage.follow(block("sh run at=gw-2.west", "isthmus healthcheck --ready --pair b"));
+    await bothFlow();
+    await follow("3. Hand the account over");
+    await bothFlow();
+    await follow("4. Check both pairs");
+    const leafs = await Promise.all(
+      ["nats-1", "nats-2"].map(async (host) => {
+        const response = await fetch(`http://${stage.address(`${host}.east.example.com:8222`)}/leafz`);
+        return ((await response.json()) as { leafs: { account: string; name: string }[] }).leafs;
+      }),
+    );
+    const serversIn = (wanted: string) =>
+      leafs
+        .flat()
+        .flatMap(({ account, name }) => (account === wanted ? [name] : []))
+        .sort();
+    expect([serversIn("SHOP"), serversIn("BILLING")]).toEqual([
+      ["east/1", "east/2"],
+      ["east@b/1", "east@b/2"],
+    ]);
+    expect(await shop.stop(20_000)).toMatchObject({ lost: 0, duplicated: 0, reordered: 0 });
+    expect(await billing.stop(20_000)).toMatchObject({ duplicated: 0, reordered: 0 });
   });
 
   test("troubleshooting, and the commands for a running server", async () => {
