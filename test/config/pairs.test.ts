@@ -13,6 +13,7 @@ const FILE = {
   gateway: {
     name: "east/1",
     listen: "127.0.0.1:7222",
+    reject_unknown: true,
     gateways: [
       { name: "west", url: "nats://west:7000", deny: ["secret"] },
       { name: "north/1", urls: ["nats://north:7222"] },
@@ -59,6 +60,9 @@ test("pair a has the unlisted accounts, and every pair reads the imports", () =>
   ]);
 });
 
+const withGateway = (more: object) => ({ gateway: { ...FILE.gateway, ...more } });
+const likePair = { name: "west@c", url: "nats://other", undivided: true };
+
 test.each([
   ["account C is in two pairs, b and c", "a", { pairs: { b: ["B", "C"], c: ["C"] } }],
   ["there is no pair b", "b", {}],
@@ -67,6 +71,8 @@ test.each([
   ["applies only to sidecars", "c", { gateway: undefined }],
   ["would need port 65550", "a", { http: "127.0.0.1:65530" }],
   ["the socket of pair a", "c", { admin: "auto" }],
+  ["needs gateway.reject_unknown", "a", withGateway({ reject_unknown: undefined })],
+  ["pair c uses this name for west", "a", withGateway({ gateways: [...FILE.gateway.gateways, likePair] })],
 ])("an invalid division is refused: %s", (message, pair, more) => {
   expect(() => read(pair, more)).toThrow(message);
 });

@@ -133,7 +133,12 @@ const serving: Block = {
 };
 
 const SIDECAR: Block = {
-  gateway: { name: "A/1", listen: "127.0.0.1:-1", gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"] }] },
+  gateway: {
+    name: "A/1",
+    listen: "127.0.0.1:-1",
+    reject_unknown: true,
+    gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"] }],
+  },
   leafnodes: { remotes: ["ONE", "TWO"].map((account) => ({ urls: ["nats://127.0.0.1:9"], account })) },
 };
 

@@ -2,7 +2,7 @@
 // same file; see docs/develop/decisions/0069-several-pairs-share-one-file.md.
 
 import { digest } from "../../lib/digest.ts";
-import { FIRST_PAIR, PAIR_NAMES } from "../../lib/pair-name.ts";
+import { FIRST_PAIR, nameInPair, PAIR_NAMES } from "../../lib/pair-name.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import { portToBind } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
@@ -65,8 +65,27 @@ export function checkPairs(settings: Settings, own: string, locations: Locations
   if (errors.length > 0) return;
   if (!namesServer(gateway?.name ?? ""))
     return locations.onKey(["pairs"], "applies only to sidecars with a gateway.name such as east/1");
+  checkNames(settings, locations);
   checkAccounts(settings, locations);
   checkAddresses(settings, Object.keys(pairs).sort().at(-1)!, locations);
+}
+
+/** In pair b, the rules and the login of the entry `west` apply only to the name `west@b`. So that pair must
+ *  not accept `west` as an unlisted region, and no other entry may take the name `west@b`. */
+function checkNames({ pairs = {}, gateway }: Settings, locations: Locations): void {
+  const { reject_unknown, gateways = [] } = gateway!;
+  if (!reject_unknown) {
+    const risk = "a region could connect to the wrong pair, where its rules and login do not apply";
+    locations.onKey(["pairs"], `needs gateway.reject_unknown: true, because otherwise ${risk}`);
+  }
+  const regions = gateways.map(({ name = "" }) => regionOf(name));
+  for (const region of new Set(regions.filter((_, at) => !gateways[at]!.undivided))) {
+    for (const pair of Object.keys(pairs)) {
+      const at = regions.indexOf(nameInPair(region, pair));
+      const message = `pair ${pair} uses this name for ${region}; remove this entry, or use another letter`;
+      if (at >= 0) locations.onValue(["gateway", "gateways", at, "name"], message);
+    }
+  }
 }
 
 function checkAccounts({ pairs = {}, leafnodes }: Settings, locations: Locations): void {
