@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
+import { TestServer, url } from "../support/test-server.ts";
 
 const remotes = [{ account: "A" }, { account: "B" }, { account: "C" }, { inspect: true }];
 const FILE = {
@@ -75,4 +76,16 @@ test.each([
   ["pair c uses this name for west", "a", withGateway({ gateways: [...FILE.gateway.gateways, likePair] })],
 ])("an invalid division is refused: %s", (message, pair, more) => {
   expect(() => read(pair, more)).toThrow(message);
+});
+
+test.each([
+  ["west@b/1", ["west"], false],
+  ["west@b/1", ["west/1"], false],
+  ["west@b/1", ["west", "west@b"], true],
+  ["north@b/1", ["west"], true],
+  ["west@b", ["west"], true],
+])("without reject_unknown, %s connects to a region that lists %j: %p", (gateway, names, isAccepted) => {
+  const remotes = names.map((name, at) => ({ name, urls: [url("west", 7222 + at)] }));
+  const server = new TestServer({ gateway: { remotes, rejectUnknown: false } });
+  expect(server.inbound(gateway).ended === null).toBe(isAccepted);
 });

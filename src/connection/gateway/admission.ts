@@ -1,7 +1,8 @@
 // Decides whether a remote gateway may connect, and under which cluster name. The name selects the rules for
 // the connection, so it must belong to the login. Source: gateway.md §6.
 
-import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
+import { areInOtherPairs } from "../../lib/pair-name.ts";
+import { configuredFor, isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import { type CertificateNames, userNamesOf } from "../session/transport.ts";
 import { entryOf, type GatewayOptions } from "./options.ts";
@@ -48,6 +49,9 @@ function nameFault(options: GatewayOptions, gateway: string): string | null {
   const isListed = entryOf(options, gateway) !== undefined;
   if (!isListed && gateway !== own && regionOf(gateway) === own)
     return `is in this region, but the name "${own}" implies a region with one gateway; rename one of them`;
+  // As an unlisted region, a further pair would escape the rules and the login of its region.
+  if (!isListed && namesServer(gateway) && options.remotes.some(({ name }) => areInOtherPairs(name, gateway)))
+    return `is another pair of a listed region; use the same pairs block here, or list ${regionOf(gateway)} with that region's rules`;
   if (!isOwnRegion(own, gateway))
     return isListed || !options.rejectUnknown ? null : "is not in gateways (reject_unknown)";
   if (gateway === own) return "has the name of this server; give each server its own gateway.name";
