@@ -62,6 +62,12 @@ test("pair a has the unlisted accounts, and every pair reads the imports", () =>
 });
 
 const withGateway = (more: object) => ({ gateway: { ...FILE.gateway, ...more } });
+const importing = {
+  A: { exports: [{ service: "s" }] },
+  B: {},
+  C: { imports: [{ service: { account: "A", subject: "s" } }] },
+};
+const mappings = { s: [{ destination: "t", weight: 100, cluster: "east/1" }] };
 const likePair = { name: "west@c", url: "nats://other", undivided: true };
 
 test.each([
@@ -74,6 +80,10 @@ test.each([
   ["the socket of pair a", "c", { admin: "auto" }],
   ["needs gateway.reject_unknown", "a", withGateway({ reject_unknown: undefined })],
   ["pair c uses this name for west", "a", withGateway({ gateways: [...FILE.gateway.gateways, likePair] })],
+  ["pairs a and c would both listen on port 7242", "a", { http: "127.0.0.1:7242" }],
+  ["pairs b and c would both listen on port 7242", "a", { http: 7232, pairs: { b: ["B"], c: ["C"] } }],
+  ["account C in pair c cannot import from A in pair a", "a", { accounts: importing }],
+  ["write east@c/1", "a", { accounts: { A: {}, B: {}, C: { mappings } } }],
 ])("an invalid division is refused: %s", (message, pair, more) => {
   expect(() => read(pair, more)).toThrow(message);
 });

@@ -119,7 +119,7 @@ export function checkCollisions(settings: Settings, locations: Locations): void 
 }
 
 /** Port 0 selects a free port and never collides. */
-function collide(a: BoundAddress, b: BoundAddress): boolean {
+export function collide(a: BoundAddress, b: BoundAddress): boolean {
   if (a.port === 0 || a.port !== b.port) return false;
   const [left, right] = [canonicalHost(a.host), canonicalHost(b.host)];
   return left === right || isWildcard(left) || isWildcard(right);

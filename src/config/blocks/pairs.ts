@@ -9,8 +9,9 @@ import type { Locations } from "../schema/diagnostic.ts";
 import { name } from "../schema/kinds.ts";
 import { list, table, type ValueOf } from "../schema/schema.ts";
 import { urlsOf } from "./gateway-remotes.ts";
-import { listenersOf } from "./listeners.ts";
+import { collide, listenersOf } from "./listeners.ts";
 import type { Optional } from "./other-blocks.ts";
+import { destinationsOf, type TrafficSettings, writtenTraffic } from "./traffic.ts";
 import { GLOBAL_ACCOUNT, isCredentialsFolder } from "./users.ts";
 
 export const PAIRS = table(list(name("an account name", "ORDERS"), "a list of account names", "[ORDERS]"), {
@@ -21,7 +22,9 @@ export const PAIRS = table(list(name("an account name", "ORDERS"), "a list of ac
 /** The accounts of each pair except the first, which has all others. */
 export type Division = ValueOf<typeof PAIRS>;
 
-type Settings = Parameters<typeof listenersOf>[0] & Optional<{ pairs: Division; admin: string }>;
+type Settings = Parameters<typeof listenersOf>[0] &
+  TrafficSettings &
+  Optional<{ pairs: Division; admin: string }>;
 
 /** The distance between the ports of two pairs. With 1, pair b would take nats-server's monitoring port. */
 const PORT_STEP = 10;
@@ -67,6 +70,8 @@ export function checkPairs(settings: Settings, own: string, locations: Locations
     return locations.onKey(["pairs"], "applies only to sidecars with a gateway.name such as east/1");
   checkNames(settings, locations);
   checkAccounts(settings, locations);
+  checkOwnTraffic(settings, locations);
+  checkPorts(settings, locations);
   checkAddresses(settings, Object.keys(pairs).sort().at(-1)!, locations);
 }
 
@@ -101,6 +106,44 @@ function checkAccounts({ pairs = {}, leafnodes }: Settings, locations: Locations
   const used = new Set([...known].map((account) => listed.get(account) ?? FIRST_PAIR));
   for (const pair of [FIRST_PAIR, ...Object.keys(pairs)].filter((each) => !used.has(each)))
     locations.onKey(["pairs"], `pair ${pair} has no account in this region; give it one, or use fewer pairs`);
+}
+
+/** Checks the imports and mappings that the sidecars apply themselves, as opposed to those of the cluster. */
+function checkOwnTraffic(settings: Settings, locations: Locations): void {
+  const listed = pairsByAccount(settings.pairs!);
+  const pairOf = (account: string): string => listed.get(account) ?? FIRST_PAIR;
+  for (const { account, path, imports, mappings } of writtenTraffic(settings)) {
+    const pair = pairOf(account);
+    for (const [at, { stream, service }] of imports.entries()) {
+      const exporter = (stream ?? service)?.account ?? account;
+      if (pairOf(exporter) === pair) continue;
+      const fact = `account ${account} in pair ${pair} cannot import from ${exporter} in pair ${pairOf(exporter)}`;
+      locations.onValue([...path, "imports", at], `${fact}; put both accounts in one pair`);
+    }
+    const own = settings.gateway!.name!;
+    for (const [source, to] of Object.entries(mappings)) {
+      if (pair === FIRST_PAIR || destinationsOf(to).every(({ cluster }) => cluster !== own)) continue;
+      const message = `cluster ${own} never matches in pair ${pair}; write ${nameInPair(own, pair)}`;
+      locations.onValue([...path, "mappings", source], message);
+    }
+  }
+}
+
+function checkPorts(settings: Settings, locations: Locations): void {
+  const all = [FIRST_PAIR, ...Object.keys(settings.pairs!)].flatMap((pair) =>
+    listenersOf(settings).map(({ address: { host, port }, port: path }) => {
+      return { pair, path, host, port: portInPair(port, pair) };
+    }),
+  );
+  for (const one of all) {
+    const other = all.find((each) => each.pair > one.pair && collide(each, one));
+    if (other === undefined) continue;
+    const fact = `pairs ${one.pair} and ${other.pair} would both listen on port ${one.port}`;
+    locations.onValue(
+      one.path,
+      `${fact}, because each letter adds ${PORT_STEP} to every port; use another port`,
+    );
+  }
 }
 
 function checkAddresses(settings: Settings, last: string, locations: Locations): void {
