@@ -88,6 +88,17 @@ test("a region of nats-servers is marked as undivided", async () => {
   ]);
 });
 
+test("a second import does not take a forgotten region for one of nats-servers", async () => {
+  const { dir, run, read } = region(confOf("AB"));
+  await run("north=gw-4");
+  expect(await run("--pairs 2")).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("north=HOST"),
+  });
+  writeFileSync(join(dir, "appliance.yaml"), read().replace("- name: north", "$&\n      undivided: true"));
+  expect((await run("--pairs 2")).exitCode).toBe(0);
+});
+
 test("a service import between pairs is only a warning, and operator mode takes any names", async () => {
   const { stderr } = await divided(confOf("AB", { B: from("A", "service") }), "--pairs b=B");
   expect(stderr).toContain("account B in pair b imports a service from A in pair a");

@@ -3,6 +3,7 @@
 
 import { isMap, parseDocument, Scalar, visit } from "yaml";
 import { FIRST_PAIR, PAIR_NAMES } from "../../lib/pair-name.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
 import { type Division, divisionErrors, pairsByAccount, portInPair } from "../blocks/pairs.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
@@ -63,8 +64,18 @@ export function addPairs(
   });
   document.set("pairs", block);
   const undivided = entries.filter(({ name }) => name !== "*" && !regions.has(String(name).split("/")[0]!));
-  for (const entry of undivided)
+  const ofCluster = cluster.root.get("gateway").get("gateways").items;
+  for (const entry of undivided) {
+    const name = String(entry.name);
+    // A name with a slash belongs to a sidecar, even in the cluster's own list.
+    const isNatsServers = !namesServer(name) && ofCluster.some((each) => each.get("name").text === name);
+    if (!entry.undivided && !isNatsServers)
+      throw new Error(
+        `cannot tell whether ${name} has pairs too; if so, add ${regionOf(name)}=HOST,HOST to the command, ` +
+          "and otherwise set undivided: true in its entry in appliance.yaml",
+      );
     document.setIn(["gateway", "gateways", entries.indexOf(entry), "undivided"], true);
+  }
   const port = regions.get(region)![0]!.port ?? GATEWAY_PORT;
   return {
     yaml: document.toString({ lineWidth: 0, flowCollectionPadding: false }),
