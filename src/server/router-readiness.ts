@@ -68,7 +68,7 @@ export class Readiness {
     const { pair, failover } = this.core;
     // A new pair gets its accounts only when a rolling update has reached the old pair's active server.
     const waiting = failover.conflicts.withOtherPairs().length;
-    if (waiting > 0 && waiting === this.#hubs.length) return null;
+    if (waiting > 0 && waiting === this.#hubs.length) return this.#whyNoCluster();
     return this.#whyNoCluster() ?? (pair === null ? this.#behindCluster() : this.#behindPeer(pair));
   }
 

@@ -65,7 +65,8 @@ export class ReachedRegions {
     });
     if (open.length === 0 && !namesServer(own)) return [];
     // All pairs of a region use the same hashes, so that two of them conflict if both have the account.
-    return [...new Set([own, ...open.sort()].map(wholeRegionOf))].slice(0, HASHES_MAX).map(hash6);
+    const nameOf = namesServer(own) ? wholeRegionOf : regionOf;
+    return [...new Set([own, ...open.sort()].map(nameOf))].slice(0, HASHES_MAX).map(hash6);
   }
 
   /** Call it at each tick. When a server of another region becomes active, the reason may be that the

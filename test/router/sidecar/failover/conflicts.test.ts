@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { problemsOf } from "../../../../src/monitoring/status/problems/problems.ts";
 import { hasValidMac, readPresence } from "../../../../src/router/sidecar/failover/presence.ts";
-import { PRESENCE, presenceOf, Scene } from "./scene.ts";
+import { PRESENCE, presenceOf, presencesIn, Scene } from "./scene.ts";
 
 test.each([
   ["east-gw-2", "east-gw-1", "east"],
@@ -93,4 +93,20 @@ test("a presence subscription keeps any name, and its MAC covers all of it", () 
     { name: "n".repeat(3_000) },
   ];
   for (const more of wrong) expect(readPresence(presenceOf(more))).toBeNull();
+});
+
+test("regions of one gateway stay distinct if their names look like those of pairs", () => {
+  const [presence] = presencesIn(new Scene("B@c").hub.received());
+  expect(presence!.regions).toHaveLength(3);
+});
+
+test("a pair that waits for its accounts is ready, unless a credentials file is unusable", () => {
+  const cluster = "A/1(y)";
+  const scene = new Scene("A@b/1", [presenceOf({ cluster })]);
+  scene.replies = (repliesTo) => presenceOf({ cluster, repliesTo });
+  const { core } = scene.pass(1_000).server;
+  expect([scene.hub.session.ready, core.readiness.missing()]).toEqual([false, null]);
+  const unusable = { file: "inspect.creds", account: null, fault: "it is empty", expiresAt: Infinity };
+  core.reconfigure({ ...core.options, credentialsFiles: [unusable] });
+  expect(core.readiness.missing()).toBe("it is empty");
 });
