@@ -86,13 +86,15 @@ export class ServerClient {
     this.#isPairChosen = pair !== undefined;
   }
 
-  /** Tells a user who has not chosen a pair that the command does not cover this host's other pairs. */
-  async mentionOtherPairs(out: Out): Promise<void> {
+  /** Tells a user who has not chosen a pair that the command does not cover this host's other pairs.
+   *  Those in `configured` are mentioned even if they are not running. */
+  async mentionOtherPairs(out: Out, configured: readonly string[] = []): Promise<void> {
     if (this.#unix === undefined || this.#isPairChosen) return;
     const flags: string[] = [];
     for (const pair of PAIR_NAMES.slice(1)) {
       const socket = fileInPair(this.#unix, pair);
-      if (existsSync(socket) && (await isListening(socket))) flags.push(`--pair ${pair}`);
+      if (configured.includes(pair) || (existsSync(socket) && (await isListening(socket))))
+        flags.push(`--pair ${pair}`);
     }
     if (flags.length > 0)
       out.write("stderr", `isthmus: this covers only pair a; repeat the command with ${flags.join(", ")}\n`);

@@ -28,7 +28,6 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
     out.line(json === "true" ? JSON.stringify({ problems: server.problems }, null, 2) : server.message);
     return EXIT_REFUSED;
   }
-  await server.mentionOtherPairs(out);
   const found = await server
     .getForSuperCluster(`/superclusterz?price=${price ?? ""}`, "/statusz")
     .catch((error: Error) => {
@@ -36,6 +35,7 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
       throw new Error(`${error.message}\nremedy: ${remedy}`);
     });
   const shown = found as Statusz | Superclusterz;
+  await server.mentionOtherPairs(out, (found as Statusz).other_pairs);
   if ((name ?? price) !== undefined && !("links" in shown))
     throw new Error("--server and --price need a tunnel");
   if (json === "true") out.line(JSON.stringify(shown, null, 2));

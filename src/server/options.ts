@@ -75,8 +75,11 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   readonly control?: ServerCommands;
 }
 
-/** What a sidecar knows about the other pairs of its region. Only the list of problems uses it. */
+/** What a sidecar knows about the other pairs of its region. Only monitoring uses it. */
 export interface PairsOptions {
+  /** The letter of our own pair, and that of each listed account's pair. */
+  readonly own: string;
+  readonly byAccount: ReadonlyMap<string, string>;
   /** A digest of the division, which all regions must share except those in `undividedRegions`. */
   readonly digest: string;
   readonly undividedRegions: readonly string[];

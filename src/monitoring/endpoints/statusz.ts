@@ -2,6 +2,7 @@
 
 import { dateOf, NEVER } from "../../lib/clock.ts";
 import { dateText, rttText } from "../../lib/go-time.ts";
+import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
@@ -30,7 +31,12 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
   core.regions.updateCounts();
   const losses = lossesOfRegions(core, source.incidents.recent);
   const status = { ...statusOf(source, problemsOfServer(source)), ...omitEmpty({ losses }) };
-  if (!core.isTunnel) return status;
+  if (!core.isTunnel) {
+    const { pairs } = core.options;
+    return pairs?.own === FIRST_PAIR
+      ? { ...status, other_pairs: [...new Set(pairs.byAccount.values())] }
+      : status;
+  }
   const deliveries = Map.groupBy(deliveriesOf(core), ({ to }) => to);
   return {
     ...status,

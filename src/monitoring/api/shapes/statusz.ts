@@ -20,6 +20,8 @@ export interface Statusz {
   readonly losses?: readonly RegionLoss[];
   /** Only for a tunnel: the messages that its rules have denied since the start; absent if there are none. */
   readonly denied?: readonly DeniedMessages[];
+  /** Only in pair a: the letters of the region's other pairs, which this status does not cover. */
+  readonly other_pairs?: readonly string[];
 }
 
 /** The messages to or from one region that a rule has denied. */
