@@ -248,6 +248,10 @@ describe("the verdict", () => {
     expect(worse(timedOut, held(10, 14), requests)).toEqual([]);
     expect(worse(timedOut, held(20, 24), requests)).toEqual(["p99 delay"]);
     expect(worse(between(10, 14, LOST), held(10, 14), requests)).toEqual(["p99 delay"]);
+    const writes = { application: { kind: "stream publisher" } } as const;
+    const storedLate = between(10, 14, { failure: "timeout", arrivedAt: 40_000 });
+    expect(worse(timedOut, storedLate, writes)).toContain("p99 delay");
+    expect(worse(timedOut, held(10, 14), writes)).toEqual([]);
     const mirror = { application: { kind: "mirror" } } as const;
     expect(worse(between(10, 60, LOST), held(10, 30), mirror)).toEqual([]);
     expect(worse(between(40, 60, LOST), held(10, 30), mirror)).toContain("p99 delay");

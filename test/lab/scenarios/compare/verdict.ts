@@ -127,8 +127,11 @@ function toleranceOf(
 /** One comparison for each measure of each application. */
 export function compareAll(plan: ComparisonPlan, observed: Observations): Comparison[] {
   return plan.applications.flatMap((application, index) => {
-    // If the control's application has waited for a message in vain, a late arrival is an improvement.
-    const isTimed = (at: number): boolean => !wasAwaitedInVain(observed.control[index]![at]!, application);
+    // If the control's application has waited for a message in vain, a late arrival is an improvement. That
+    // does not hold for a write that is stored only after its publisher has given up.
+    const isTimed = (at: number): boolean =>
+      observed.isthmus[index]![at]!.failure === "timeout" ||
+      !wasAwaitedInVain(observed.control[index]![at]!, application);
     const control = figuresOf(observed.control[index]!, observed, isTimed);
     const isthmus = figuresOf(observed.isthmus[index]!, observed, isTimed);
     // A heavy flood makes the control lose most messages on its link. The few that arrive are those from
