@@ -25,7 +25,7 @@ const NEAR_BYTES = 40;
  *  line, the search for its end resumes where it stopped. */
 const REREAD_BYTES_MAX = 1024;
 /** Copying a larger message to the arena costs more time than WebAssembly saves. */
-const STAGED_BYTES_MAX = 32 * 1024;
+export const STAGED_BYTES_MAX = 32 * 1024;
 
 export abstract class Scanner {
   /** The window, in which buf[at, end) has not been parsed yet. */

@@ -65,6 +65,10 @@ export abstract class BaseCore {
   /** Called when an account's id has become free, and may be given to another account. */
   protected accountForgotten(_account: number): void {}
 
+  flushLarge(leastBytes: number): void {
+    this.world.flushLarge?.(leastBytes);
+  }
+
   now(): Millis {
     return this.world.clock.now();
   }

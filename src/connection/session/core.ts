@@ -36,6 +36,8 @@ export interface SessionBase {
   readonly seed: number;
   readonly accounts: NameTable;
   now(): Millis;
+  /** Flushes the connections that have at least this many bytes of output. */
+  flushLarge(leastBytes: number): void;
   isSystem(account: number): boolean;
 }
 

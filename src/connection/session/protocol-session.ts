@@ -16,6 +16,7 @@ import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
+import { STAGED_BYTES_MAX } from "../../protocol/scanner.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionBase, SessionCore } from "./core.ts";
 import { type ResumableRequest, ResumableState } from "./resumable-state.ts";
@@ -25,11 +26,14 @@ import { type Connection, HeldInput, type PingOptions, Session } from "./session
  *  ratio, one socket read of the smallest messages is handled in one turn, while a decompressed block of
  *  several megabytes is spread over several turns. */
 const FAST_SHIFT = 8;
+/** The output is flushed whenever the large messages of one chunk have produced more than this. */
+const UNFLUSHED_BYTES_MAX = 1024 * 1024;
 
 export abstract class ProtocolSession<Core extends SessionBase = SessionCore> extends Session {
   override reader: LineReader;
   readonly #fastPathBackoff = new FastPathBackoff();
   #hasLoggedInvalid = false;
+  #unflushedBytes = 0;
 
   /** `verbs` is the protocol's table of verbs. Messages are a protocol error until the handshake allows
    *  them. */
@@ -68,6 +72,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
   /** Parses and handles the input that the reader holds. */
   protected readLines(now: Millis): void {
     const { reader } = this;
+    this.#unflushedBytes = 0;
     this.#tryFastPath(now);
     while (this.readsNext()) {
       const op = reader.next();
@@ -84,11 +89,22 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
    *  forward. */
   #forward(now: Millis): void {
     const { backpressure } = this.core;
+    const { size } = this.core.frame;
     backpressure.begin(this.source, now);
     this.onMessage(now);
-    backpressure.end();
+    const copies = backpressure.end();
+    if (size > STAGED_BYTES_MAX) this.#flushIfDue(size * copies);
     if (this.source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
     else this.#tryFastPath(now);
+  }
+
+  /** @hot Sends the fan-out of large messages while their chunk is read, as the fast path does for small
+   *  ones. Otherwise it would pile up, and could exceed the `max_pending` of receivers that are not slow. */
+  #flushIfDue(writtenBytes: number): void {
+    this.#unflushedBytes += writtenBytes;
+    if (this.#unflushedBytes <= UNFLUSHED_BYTES_MAX) return;
+    this.#unflushedBytes = 0;
+    this.core.flushLarge(STAGED_BYTES_MAX);
   }
 
   /** Drops the line just read, which has an invalid subject, reply or queue group. The connection stays open,

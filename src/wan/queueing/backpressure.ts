@@ -28,21 +28,25 @@ export class Backpressure {
   /** The connection whose message is being delivered, or null for a message that this server has created. */
   #source: MessageSource | null = null;
   #now: Millis = 0;
+  #copies = 0;
 
   /** @hot Attributes all deliveries to this source, until end() is called. */
   begin(source: MessageSource, now: Millis): void {
     this.#source = source;
     this.#now = now;
+    this.#copies = 0;
   }
 
-  /** @hot */
-  end(): void {
+  /** @hot Returns the number of messages that were written since begin(). */
+  end(): number {
     this.#source = null;
+    return this.#copies;
   }
 
   /** @hot Must be called after each message that the slow path writes. The fast path never writes to a full
    *  output. */
   written(receiver: LinkReceiver): void {
+    this.#copies++;
     this.#source?.deliveredTo(receiver, this.#now);
     const { egress } = receiver;
     if (!egress.full || egress.queue === null) return;

@@ -250,6 +250,21 @@ test("large fan-out is sent while its chunk is read, and a slow consumer affects
   expect(server.dropped).toBe(0);
 });
 
+test("the fan-out of large messages is also sent while their chunk is read", () => {
+  const server = new TestServer({ fastPath: true, client: { pendingMax: 1_000_000 } });
+  const readers = Array.from({ length: 10 }, () => server.client());
+  for (const reader of readers) reader.send("SUB foo 1");
+  const source = server.inbound("B");
+  // One decompressed block can hold this many messages.
+  const texts = Array.from({ length: 60 }, (_, i) => `message ${i} ${"x".repeat(40_000)}`);
+  const [first, ...others] = texts.map((text) => `RMSG $G foo ${text.length}\r\n${text}`);
+  // After one large message, the input is no longer copied for the fast path.
+  source.send(first!);
+  source.send(...others);
+  const wanted = texts.map((text) => `MSG foo 1 ${text.length}\r\n${text}\r\n`).join("");
+  for (const reader of readers) expect(reader.receivedRaw() === wanted).toBe(true);
+});
+
 test("requests to a queue group take the fast path, and each member gets its share", () => {
   const server = new TestServer({ fastPath: true });
   const members = Array.from({ length: 4 }, () => server.client());
