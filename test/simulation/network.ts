@@ -3,7 +3,6 @@
 
 import { type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
-import { lend } from "../support/bytes.ts";
 import type { VirtualClock } from "./clock.ts";
 import { type Line, LineReader } from "./frames.ts";
 import { Stream } from "./stream.ts";
@@ -190,7 +189,7 @@ export class Connection {
         if (receiver.isGone) return;
         if (receiver.isClosed) return this.over();
         this.received(to, chunk);
-        lend(chunk, (lent) => receiver.events?.data(lent));
+        receiver.events?.data(chunk);
       },
       drained: () => this[from].events?.drain(),
     });

@@ -6,6 +6,7 @@ import type { Link } from "../../src/connection/link/link.ts";
 import type { Sockets } from "../../src/connection/link/sockets.ts";
 import { type Clock, type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
+import { lend } from "../support/bytes.ts";
 import type { End } from "./network.ts";
 import type { World } from "./world.ts";
 
@@ -131,6 +132,7 @@ export class SimulatedProcess implements Clock, Sockets {
     const socket = new SimulatedSocket(end, fd, remoteAddress, remotePort);
     this.sockets[fd] = socket;
     const real = socket as unknown as Socket<Link>;
+    const data = (chunk: Uint8Array): void => void handlers.data?.(real, chunk as Buffer);
     const drain = (): void => {
       socket.isWritable = true;
       void handlers.drain?.(real);
@@ -140,7 +142,7 @@ export class SimulatedProcess implements Clock, Sockets {
       void handlers.close?.(real);
     };
     end.events = {
-      data: (chunk) => this.#run(socket, () => socket.isOpen && handlers.data?.(real, chunk as Buffer)),
+      data: (chunk) => this.#run(socket, () => socket.isOpen && lend(chunk, data)),
       drain: () => this.#run(socket, drain),
       gone: () => this.#run(socket, gone),
     };

@@ -53,5 +53,6 @@ export function anyCuts(length: number): fc.Arbitrary<number[]> {
 export function lend(bytes: Uint8Array, read: (chunk: Uint8Array) => void): void {
   const chunk = new Uint8Array(bytes);
   read(chunk);
-  chunk.fill(0x21);
+  // The socket handlers free a large chunk, which leaves it empty.
+  if (chunk.length > 0) chunk.fill(0x21);
 }
