@@ -238,7 +238,9 @@ export class NameTable {
     const old = this.#slots;
     const slots = new Int32Array(slotCount);
     const mask = slotCount - 1;
-    for (const id of old) {
+    // An iterator would take several times as long here, because this code runs too rarely to be optimized.
+    for (let i = 0; i < old.length; i++) {
+      const id = old[i]!;
       if (id === 0) continue;
       let slot = this.#words[id * WORDS + HASH]! & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
@@ -248,7 +250,11 @@ export class NameTable {
   }
 
   #makeRoom(length: number): void {
-    if (this.#namesEnd + length > this.#names.length) this.#compact(length);
+    const end = this.#namesEnd + length;
+    if (end <= this.#names.length) return;
+    const hasGaps = this.#namesEnd > this.#namesBytes;
+    if (hasGaps) this.#compact(length);
+    else this.#names = grown(this.#names, end);
   }
 
   /** Removes the gaps between names and makes room for `more` bytes, in a buffer of twice the size needed. */

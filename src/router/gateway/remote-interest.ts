@@ -43,8 +43,8 @@ export class RemoteInterest {
       this.core.accounts.hold(account);
       // The region is not charged for accounts that exist on this server: our configuration limits them.
       if (this.core.hasAccount(account)) return;
-      const name = this.core.accounts.bytes(account);
-      this.#chargeOf(name, 0, name.length).add(this.#costOf(name.length));
+      const cost = this.#costOf(this.core.accounts.length(account));
+      this.#chargeOf(this.rules.out(account).isClosed).add(cost);
     },
   );
   readonly modes = new ModeHistory();
@@ -243,7 +243,7 @@ export class RemoteInterest {
   readonly accountOf = (buf: Uint8Array, from: number, to: number, isCounted = true): number => {
     const { accounts } = this.core;
     const { memory } = this.session;
-    const charge = this.#chargeOf(buf, from, to);
+    const charge = this.#chargeOf(this.rules.closes(buf, from, to));
     if (this.#costOf(to - from) <= charge.allowance.room) {
       const account = accounts.internBytes(buf, from, to, memory.budget.id);
       if (account === 0) this.session.warnOfLimit("accounts");
@@ -262,9 +262,9 @@ export class RemoteInterest {
 
   /** Returns the memory budget to charge for an account that this server does not have: `withheld` if the
    *  rules deny the account, and `tables` otherwise. */
-  #chargeOf(buf: Uint8Array, from: number, to: number): Charge {
+  #chargeOf(isDenied: boolean): Charge {
     const { withheld, tables } = this.session.memory;
-    return this.rules.closes(buf, from, to) ? withheld : tables;
+    return isDenied ? withheld : tables;
   }
 
   #costOf(nameBytes: number): number {

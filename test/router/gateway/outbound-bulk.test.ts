@@ -1,6 +1,6 @@
 // Interest lines that WebAssembly processes in batches, compared with the same lines on the slow path.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { changesOf } from "../../../src/connection/gateway/mode-history.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
@@ -77,3 +77,15 @@ test("interest lines give the same result in a batch as one at a time", () => {
     { numRuns: 100 },
   );
 }, 0);
+
+test("the snapshots of a thousand unknown accounts leave no copy of an account's name on the heap", () => {
+  const server = new TestServer();
+  const remote = server.outbound("B");
+  remote.send(start("B", "FIRST"), complete("B", "FIRST"));
+  const copies = [spyOn(server.core.accounts, "bytes"), spyOn(server.core.accounts, "text")];
+  const names = Array.from({ length: 1_000 }, (_, i) => `NEW${i}`);
+  remote.send(...names.flatMap((each) => [start("B", each), `RS+ ${each} a`, complete("B", each)]));
+  expect(remote.session.interestCount).toBe(1_000);
+  const copied = copies.flatMap(({ mock }) => mock.calls.flat());
+  expect(copied.filter((account) => account !== server.account("FIRST"))).toEqual([]);
+});
