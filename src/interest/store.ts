@@ -21,8 +21,6 @@ import {
   CURSOR_AT,
   CURSORS,
   FOUND,
-  GROUP_KEY,
-  GROUP_NEXT,
   HEAD,
   IS_FIRST,
   KEY_COUNT,
@@ -320,13 +318,7 @@ export class Cursor {
   /** Returns the next node with a subscriber whose class (kind of connection) is in `classMask`. Returns 0 if
    *  there is none among the next `countMax` nodes. */
   nextOf(classMask: number, countMax: number): number {
-    const { words, code } = this.#memory;
-    for (let i = 0; i < countMax && !this.isDone; i++) {
-      const node = this.next();
-      for (let group = code.firstGroup(node); group !== 0; group = words[group + GROUP_NEXT]!)
-        if ((classMask & (1 << (words[group + GROUP_KEY]! & CLASS_MASK))) !== 0) return node;
-    }
-    return 0;
+    return this.#memory.code.nextOf(this.address, classMask, countMax);
   }
 
   /** The node that next() would return. */

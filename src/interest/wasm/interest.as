@@ -7,9 +7,18 @@ import { addCost, removeCost } from "./interest-cost";
 import { addEntry, findEntry, removeEntry } from "./interest-entries";
 import { findGroup, firstGroup, firstRow, groupOf, nodeOf, rowCount } from "./interest-groups";
 import { hash, readPattern } from "./interest-hash";
-import { CLASS_BITS, CLASS_MASK, NODE_LENGTH, TEXT } from "./interest-layout";
+import {
+  CLASS_BITS,
+  CLASS_MASK,
+  CURSOR_AT,
+  GROUP_KEY,
+  GROUP_NEXT,
+  NODE_LENGTH,
+  NODE_NEXT,
+  TEXT,
+} from "./interest-layout";
 import { findNode, matchNodes, readNode } from "./interest-nodes";
-import { COUNTERS, free, get, GROUPS, LITERALS, slotWords, take, WILDS } from "./interest-pages";
+import { COUNTERS, free, get, GROUPS, LITERALS, set, slotWords, take, WILDS } from "./interest-pages";
 
 export { closeCursor, findAccount, findGroup, firstGroup, firstRow, groupOf, nodeOf, openCursor, rowCount };
 export { command, complete } from "./interest-commands";
@@ -80,6 +89,20 @@ export function count(account: u32, length: u32, queue: u32, classes: u32): u32 
     if (group != 0) rows += rowCount(group);
   }
   return rows;
+}
+
+/** Advances the cursor past its next node with a group of one of the `classes`, and returns that node.
+ *  Returns 0 if there is none among the next `countMax` nodes. */
+export function nextOf(cursor: u32, classes: u32, countMax: u32): u32 {
+  for (let node = get(cursor + CURSOR_AT); node != 0 && countMax > 0; countMax--) {
+    const next = get(node + NODE_NEXT);
+    set(cursor + CURSOR_AT, next);
+    for (let group = firstGroup(node); group != 0; group = get(group + GROUP_NEXT)) {
+      if ((classes & (1 << (get(group + GROUP_KEY) & CLASS_MASK))) != 0) return node;
+    }
+    node = next;
+  }
+  return 0;
 }
 
 /** Finds the groups whose pattern matches the literal subject at TEXT. Returns how many are at FOUND. */

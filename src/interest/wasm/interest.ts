@@ -39,6 +39,7 @@ interface Code {
   match(account: number, length: number): number;
   findAccount(account: number): number;
   openCursor(account: number): number;
+  nextOf(cursor: number, classes: number, countMax: number): number;
   closeCursor(cursor: number): void;
   findGroup(node: number, key: number): number;
   firstGroup(node: number): number;
