@@ -2,7 +2,6 @@
 // or route. The responses need these prefixes to go back the way the request came. Source: gateway.md §4.4.
 
 import { AgedMap } from "../../lib/aged-map.ts";
-import { rangeEquals } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
@@ -82,12 +81,14 @@ export class RoutedReplies {
     this.deadline = (Math.floor(until / STEP_MILLIS) + 1) * STEP_MILLIS;
   }
 
-  /** Returns where a response to buf[from, to) goes; null if it is not a known reply. */
+  /** @hot Returns where a response to buf[from, to) goes; null if it is not a known reply. */
   find(hash: number, buf: Uint8Array, from: number, to: number, now: Millis): RoutedReply | null {
     const mapping = this.#mappings.get(hash);
     if (mapping === undefined || mapping.until < now) return null;
-    const original = mapping.prefixed.subarray(mapping.prefixBytes);
-    return rangeEquals(buf, from, to, original) ? mapping : null;
+    const { prefixed, prefixBytes } = mapping;
+    if (prefixed.length - prefixBytes !== to - from) return null;
+    for (let i = from, at = prefixBytes; i < to; i++, at++) if (buf[i] !== prefixed[at]) return null;
+    return mapping;
   }
 
   /** Reports whether a message from `gateway` is an echo: a response that this server sent to that region,

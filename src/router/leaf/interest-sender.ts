@@ -125,6 +125,6 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   }
 
   protected override written(at: number): void {
-    this.session.refusedInterest?.written(this.egress.buf.subarray(at, this.egress.to));
+    this.session.refusedInterest?.written(this.egress.buf, at, this.egress.to);
   }
 }

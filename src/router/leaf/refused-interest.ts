@@ -6,7 +6,7 @@
 // errors, and the batch has no LS- between its LS+ lines, the hub has refused the last n lines of the batch.
 
 import { LF } from "../../lib/ascii.ts";
-import { latin1TextOf } from "../../lib/bytes.ts";
+import { copyBytes, latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { grown } from "../../lib/grown.ts";
 import { REFUSED_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
@@ -60,13 +60,12 @@ export class RefusedInterest {
     return this.count > 0 && this.#retry === null ? this.#retryAt : NEVER;
   }
 
-  /** Call it for each LS+ and LS-, right after it was written. */
-  written(line: Uint8Array): void {
+  /** Call it for each LS+ and LS-, right after it was written to buf[from, to). */
+  written(buf: Uint8Array, from: number, to: number): void {
     this.#sealAfterPing();
-    const end = this.#openBytes + line.length;
+    const end = this.#openBytes + (to - from);
     if (end > this.#open.length) this.#open = grown(this.#open, end);
-    this.#open.set(line, this.#openBytes);
-    this.#openBytes = end;
+    this.#openBytes = copyBytes(buf, from, to, this.#open, this.#openBytes);
     this.#openPing = this.session.keepalive.pings + 1;
     if (end >= BATCH_BYTES) this.#confirm();
   }

@@ -2,7 +2,7 @@
 // inboxes that come and go, replies of JetStream and of imports, rules, permissions and mappings. Each peer
 // must receive the same bytes, and each counter have the same value.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import type { Permission } from "../../../src/access/permissions/permission.ts";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
@@ -221,6 +221,31 @@ describe("under a deny rule, while inboxes come and go and prefixed requests are
     expect(round("_INBOX.c")).toBeGreaterThan(2 * COUNT - 8);
     expect(server.core.generations.ofAccount(server.account("$G"))).toBe(version);
   });
+});
+
+test("requests with an inbox each leave the cached receivers of other subjects valid", () => {
+  const { server, hub, toB, fromB } = sidecar(true, LISTS["deny rules"]);
+  const matchesOfEvents = (): number => {
+    using match = spyOn(server.core.store, "match");
+    const events = Array.from({ length: 20 }, (_, i) => `orders.e${i} 1\r\nx`);
+    hub.send(...events.map((each) => `LMSG ${each}`));
+    fromB.send(...events.map((each) => `RMSG $G ${each}`));
+    return match.mock.calls.length;
+  };
+  expect(matchesOfEvents()).toBeGreaterThanOrEqual(40);
+  matchesOfEvents();
+  for (let i = 0; i < 100; i++) {
+    toB.send(`RS+ $G _INBOX.far${i}`);
+    fromB.send(`RMSG $G orders.1 _GR_.${hash6("B")}.dddddd._INBOX.far${i} 1\r\nx`);
+    hub.send(`LMSG _INBOX.far${i} 1\r\nx`, `LS+ _INBOX.own${i}`, `LMSG orders.1 _INBOX.own${i} 1\r\nx`);
+    fromB.send(`RMSG $G ${MAPPED}dddddd._INBOX.own${i} 1\r\nx`);
+    hub.send(`LS- _INBOX.own${i}`);
+    toB.send(`RS- $G _INBOX.far${i}`);
+  }
+  // After slow messages, the next few are not tried on the fast path.
+  hub.send(...Array(8).fill("LMSG orders.1 1\r\nx"));
+  fromB.send(...Array(8).fill("RMSG $G orders.1 1\r\nx"));
+  expect(matchesOfEvents()).toBe(0);
 });
 
 test("a hub's message reaches the queue group of a region that only its mapped subject has", () => {
