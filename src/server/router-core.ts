@@ -202,7 +202,8 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
     const duplicates = this.leafs?.duplicates;
-    return [failover, inspector, clashWatch, pair, operator, system, gateways, duplicates, routes, lame];
+    const ofSidecar = [failover, inspector, clashWatch, pair, pair?.leafLogins];
+    return [...ofSidecar, operator, system, gateways, duplicates, routes, lame];
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */

@@ -8,7 +8,7 @@ import {
   Handshake,
   type HandshakeTable,
 } from "../../connection/session/handshake.ts";
-import type { Millis } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafInfoLine } from "../../protocol/leaf-writer.ts";
@@ -78,7 +78,14 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     const { session } = this;
     const fields = session.readDocument(readConnect);
     if (fields === null) return;
-    this.#authorize(leafConnect(fields), now);
+    const asked = leafConnect(fields);
+    if (!session.host.delaysLogin(session)) return this.#authorize(asked, now);
+    // The delay is ours, so it does not count towards the leaf node's timeout.
+    this.deadline = NEVER;
+    session.postpone((later) => {
+      this.deadline = later + session.options.authTimeoutMillis;
+      this.#authorize(asked, later);
+    });
   }
 
   #authorize(asked: LeafConnect, now: Millis): void {

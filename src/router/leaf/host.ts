@@ -38,6 +38,8 @@ export interface LeafHost {
   /** Returns our `$LDS.` subject for the account. If a peer advertises this subject to us, there is a
    *  loop. */
   loopSubject(account: number): Uint8Array;
+  /** Returns true if the login must wait because of a recent failover. The session is then resumed later. */
+  delaysLogin(session: LeafAccepted): boolean;
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult;
   /** Closes any older connection from the same leaf node. */
   replaceDuplicate(session: LeafAccepted): void;

@@ -100,6 +100,11 @@ export abstract class HubSession extends LeafSession {
     return this.#loopSubjects > 1;
   }
 
+  /** The number of the hub's subscriptions that are in the store, or that forwarding will move there. */
+  get interestCount(): number {
+    return this.rows.count + this.#kept.count;
+  }
+
   /** Whether the output has messages, and not only control lines. */
   get hasPendingMessages(): boolean {
     return this.counters[Count.OutMessages]! > this.#flushedMessages;
@@ -302,6 +307,10 @@ class KeptInterest {
   /** The weight of each line, keyed by `subject queue`. */
   readonly #weights = new Map<string, number>();
   #bytes = 0;
+
+  get count(): number {
+    return this.#weights.size;
+  }
 
   get isEmpty(): boolean {
     return this.#weights.size === 0;

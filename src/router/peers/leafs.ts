@@ -45,7 +45,7 @@ interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
   readonly gateways: Pick<Gateways, "regions" | "identities" | "outbounds" | "leafJoined"> | null;
   readonly failover: Failover;
   readonly inspector: Inspector;
-  readonly pair: Pick<Pair, "admit"> | null;
+  readonly pair: Pick<Pair, "admit" | "leafLogins"> | null;
   regionsChanged(): void;
 }
 
@@ -218,6 +218,10 @@ export class Leafs implements LeafHost {
       this.#loopSubjects.set(account, subject);
     }
     return subject;
+  }
+
+  delaysLogin(session: LeafAccepted): boolean {
+    return this.core.pair?.leafLogins.delays(session) ?? false;
   }
 
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult {

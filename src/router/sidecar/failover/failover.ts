@@ -34,6 +34,7 @@
 //  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
 //  14. A change of role needs no login: a server that stands down keeps the connections that it can.
 //  15. A hub whose connections stay open may be silent for 10 s, as long as the peer hears our heartbeats.
+//  16. After a failover, leaf nodes log in when the cluster has removed the old server's interest.
 
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { base62 } from "../../../lib/random.ts";

@@ -16,6 +16,7 @@ import type { Fencing } from "./fence.ts";
 import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
+import { LeafLogins } from "./leaf-logins.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind, withAccountsUp } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
@@ -44,6 +45,7 @@ const SILENT_CLOSED_MILLIS: Millis = 60_000;
 
 export class Pair {
   readonly cluster: Cluster;
+  readonly leafLogins = new LeafLogins();
   /** When to call tick() next; NEVER before the start and after the stop. */
   deadline: Millis = NEVER;
   readonly #links = new PeerLinks();
@@ -194,6 +196,7 @@ export class Pair {
     const { role } = this.election;
     if (this.#drain !== null) this.#endDrain();
     if (before === "active") this.#standDown(now);
+    if (role === "active") this.leafLogins.tookOver(this.cluster.hubs, now);
     // Until the connections are marked, monitoring would report their accounts as down.
     if (role === "standby") this.cluster.standBy(now);
     // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.

@@ -88,3 +88,7 @@ export const ROUND_TRIP_MILLIS_MAX: Millis = 1_000;
 
 /** The time that a cluster needs to remove the interest of a closed connection. */
 export const FORGET_MILLIS: Millis = 1_000;
+
+/** After a failover, the logins of leaf nodes wait at most this long for the cluster to remove the old
+ *  server's interest. It is half the time that an Isthmus leaf node waits for the answer to its login. */
+export const LEAF_LOGIN_DELAY_MILLIS_MAX: Millis = 5_000;

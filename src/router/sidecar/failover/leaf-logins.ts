@@ -1,0 +1,77 @@
+// Delays the logins of leaf nodes after a failover, while the cluster removes the old server's interest.
+//
+// That interest includes the subscriptions of all the old server's leaf nodes, and looks like the cluster's
+// own. A leaf node that logged in now would be sent each of these subscriptions, and then its removal, even
+// if it is isolated. With thousands of leaf nodes, that work delays the removals, so that ever more leaf
+// nodes are affected. The cluster does not say when it is done, so we watch its interest shrink.
+
+import type { Session } from "../../../connection/session/session.ts";
+import { type Millis, NEVER } from "../../../lib/clock.ts";
+import type { HubSession } from "../../leaf/hub-session.ts";
+import type { Hub } from "./hub.ts";
+import { FORGET_MILLIS, LEAF_LOGIN_DELAY_MILLIS_MAX } from "./times.ts";
+
+/** Fewer subscriptions than this are not worth waiting for, and fewer removals do not count as progress. */
+const MANY_SUBSCRIPTIONS = 100;
+/** At most this many delayed logins continue in one tick. Thousands at once would stall the server for so
+ *  long that it stands down. */
+const RESUMED_MAX = 100;
+const TICK_MILLIS: Millis = 50;
+
+export class LeafLogins {
+  deadline: Millis = NEVER;
+  /** The connections to the cluster that may still have much of the old server's interest. */
+  #hubs: readonly HubSession[] = [];
+  readonly #waiting: Session[] = [];
+  #tookOverAt: Millis = 0;
+  /** When the interest of `#hubs` last shrank, and the number of subscriptions that were left. */
+  #shrankAt: Millis = 0;
+  #count = 0;
+
+  /** Call it when this server has become active. */
+  tookOver(hubs: readonly Hub[], now: Millis): void {
+    this.#hubs = hubs.filter((hub) => hub.wasClaimed && hasMany(hub.session)).map(({ session }) => session);
+    this.#count = Number.POSITIVE_INFINITY;
+    this.#tookOverAt = now;
+    if (this.#hubs.length > 0) this.deadline = now;
+  }
+
+  /** Returns true if the leaf node's login must wait. A later tick() then resumes the session. */
+  delays(session: Session): boolean {
+    if (this.#hubs.length === 0) return false;
+    this.#waiting.push(session);
+    return true;
+  }
+
+  /** Do not call it while a session reads its input, because resumed sessions use the same buffers. */
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.deadline = now + TICK_MILLIS;
+    if (now - this.#tookOverAt < LEAF_LOGIN_DELAY_MILLIS_MAX && this.#expectsRemovals(now)) return;
+    this.#hubs = [];
+    for (const session of this.#waiting.splice(0, RESUMED_MAX)) {
+      try {
+        session.resume(now);
+      } catch (error) {
+        session.onException(error);
+      }
+    }
+    if (this.#waiting.length === 0) this.deadline = NEVER;
+  }
+
+  #expectsRemovals(now: Millis): boolean {
+    const hubs = this.#hubs.filter(hasMany);
+    const count = hubs.reduce((sum, { interestCount }) => sum + interestCount, 0);
+    // A connection that does not forward yet may be waiting for its fence, with which the removals begin.
+    if (count <= this.#count - MANY_SUBSCRIPTIONS || hubs.some(({ ready }) => !ready)) {
+      this.#count = count;
+      this.#shrankAt = now;
+    }
+    const hasUnreadInput = hubs.some(({ deferredAt }) => deferredAt === NEVER);
+    return hasUnreadInput || (count > 0 && now - this.#shrankAt < FORGET_MILLIS);
+  }
+}
+
+function hasMany({ interestCount }: HubSession): boolean {
+  return interestCount >= MANY_SUBSCRIPTIONS;
+}
