@@ -78,6 +78,25 @@ test("the recorded gap includes the time for which the drain has waited", () => 
   expect(log.all.find(({ causes }) => causes.includes("failover"))?.gapMillis).toBeGreaterThan(1_900);
 });
 
+test("a yield stops waiting for a frozen sidecar once that sidecar's standby has replaced it", () => {
+  const world = new RegionDeployment(1, { ...PAIR, west: 2 }, 50);
+  world.start();
+  world.pass(1_500);
+  const { active, standby } = world;
+  const frozen = world.west.find(({ core }) => core.pair!.status.role === "active")!;
+  frozen.process.freeze(6_000);
+  world.pass(1_200);
+  active.command(() => active.core.pair!.yield("yield", active.core.now()));
+  world.pass(400);
+  expect(standby.core.pair!.status.role).toBe("standby");
+  // West fails over about 2 s after the freeze. The drain's own limit would be reached after 3.45 s.
+  world.pass(1_200);
+  expect(standby.core.pair!.status.role).toBe("active");
+  world.pass(4_000);
+  world.settle();
+  expect([world.violations, world.probes.worst]).toMatchObject([[], { twiceMillis: 0, lateMillis: 0 }]);
+});
+
 test.each([0, 30, 300])("two regions yield %d ms apart, and duplicate and reorder nothing", (apart) => {
   const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
   world.start();

@@ -14,8 +14,9 @@ export interface DrainedLink {
   readonly session: Session;
   /** How long the queued messages may take to leave. The rest is dropped. */
   readonly sendMillis: Millis;
-  /** How much longer to wait for the confirmation, because the receiver may be busy. */
-  readonly graceMillis: Millis;
+  /** How much longer to wait for the confirmation, because the receiver may be busy. The result can change
+   *  during the drain. */
+  graceMillis(): Millis;
 }
 
 /** - `sending`: messages are still queued.
@@ -41,7 +42,7 @@ export class Drain {
     for (const [link, state] of this.#links) {
       const { session, sendMillis, graceMillis } = link;
       const isConfirmed = state !== "sending" && session.isSynced;
-      const isGivenUp = mustEnd || millis >= sendMillis + graceMillis || session.disconnectedAt !== NEVER;
+      const isGivenUp = mustEnd || millis >= sendMillis + graceMillis() || session.disconnectedAt !== NEVER;
       if (session.closing !== null || isConfirmed || isGivenUp) {
         if (!isConfirmed || state === "truncated") drop(session);
         this.#links.delete(link);

@@ -47,18 +47,17 @@ export function linksToCheck(
 }
 
 /** No server forwards during a drain, for any region or account. So only the active server of a trusted
- *  region may prolong it by being busy, and only if it has not been silent for long already. Our own cluster
- *  gets as long as at any other time (rule 15). */
+ *  region may prolong it by being busy, and only if it has not been silent for long already. That ends when
+ *  its standby replaces it. Our own cluster gets as long as at any other time (rule 15). */
 export function linksToDrain(host: FailoverHost, hubs: readonly HubSession[]): DrainedLink[] {
-  const mayBeBusy = (session: GatewayOutbound): boolean =>
-    !session.isUntrusted && !session.isOverdue && !leadsToStandby(host, session);
+  const ofRegion = (session: GatewayOutbound): DrainedLink => {
+    const mayBeBusy = !session.isUntrusted && !session.isOverdue;
+    const graceMillis = () => (mayBeBusy && !leadsToStandby(host, session) ? FAILOVER_TIMEOUT_MILLIS : 0);
+    return { session, sendMillis: promptMillisOf(session), graceMillis };
+  };
   return [
-    ...regionsOf(host).map((session) => ({
-      session,
-      sendMillis: promptMillisOf(session),
-      graceMillis: mayBeBusy(session) ? FAILOVER_TIMEOUT_MILLIS : 0,
-    })),
-    ...hubs.map((session) => ({ session, sendMillis: HUB_PAUSE_MILLIS, graceMillis: 0 })),
+    ...regionsOf(host).map(ofRegion),
+    ...hubs.map((session) => ({ session, sendMillis: HUB_PAUSE_MILLIS, graceMillis: () => 0 })),
   ];
 }
 
