@@ -34,7 +34,7 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "isYield"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
@@ -167,6 +167,7 @@ const CUTS: readonly Fault[] = [
   }),
   ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, gatewaysCut("sever", "SOUTH"), {
     seconds: LONG,
+    isYield: true,
   }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", gatewaysCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", gatewaysCut("sever"), { seconds: SHORT }),
@@ -311,7 +312,7 @@ const crowded: Act = async (server, { topology }) => {
 };
 
 const OPERATIONS: readonly Fault[] = [
-  ...at(ACTIVE, "yield", GONE_MILLIS, yielded),
+  ...at(ACTIVE, "yield", GONE_MILLIS, yielded, { isYield: true }),
   ...at([...GATEWAY_ROLES, "edge"], "reload: a key that keeps connections", "nothing", limitRaised),
   ...PAIRS.map((region) =>
     inPair(region, "reload: a new rule in a pair", (one) => reload(one, withOtherRule)),

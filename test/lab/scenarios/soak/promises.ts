@@ -17,6 +17,8 @@ import type { Part } from "./topology.ts";
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. */
 export const SILENT_MILLIS = 3_000;
+/** A yield waits this much longer for a region that has just paused. Source: docs/how-to/sidecars.md. */
+const PAUSED_RECEIVER_MILLIS = 2_000;
 /** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
@@ -44,6 +46,8 @@ export interface Event {
   readonly effect: Effect;
   /** Servers and taps that no other fault may change in the same round. */
   readonly holds: readonly string[];
+  /** The active server hands over its role, instead of being replaced. */
+  readonly isYield?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -139,6 +143,16 @@ function noticeableAt(event: Event, path: Path, events: readonly Event[]): numbe
   return isMissed ? Math.max(event.from, freeze.to) : event.from;
 }
 
+/** The gap of a failover. That of a yield is longer if a region without a standby is frozen meanwhile. */
+function gapMillisOf({ isYield, from }: Event, usualMillis: number, events: readonly Event[]): number {
+  const isPausedReceiver = (other: Event): boolean =>
+    other.effect === "wait" &&
+    ["north", "SOUTH"].includes(other.parts.join()) &&
+    other.from <= from + usualMillis &&
+    other.to > from;
+  return usualMillis + (isYield && events.some(isPausedReceiver) ? PAUSED_RECEIVER_MILLIS : 0);
+}
+
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
@@ -150,7 +164,10 @@ function exceptionsOf(
     const { parts, effect, from, to } = event;
     if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number")
-      losses.push([from, noticeableAt(event, path, events) + effect + machineMillis]);
+      losses.push([
+        from,
+        noticeableAt(event, path, events) + gapMillisOf(event, effect, events) + machineMillis,
+      ]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;

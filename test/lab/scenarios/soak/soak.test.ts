@@ -83,6 +83,14 @@ test("a frozen sender misses a failover until it runs again, and a frozen receiv
   expect(broken(7, LOST, { events })).toBe("were lost after the promised time");
 });
 
+test("only a yield may wait two more seconds for a frozen region", () => {
+  const [yielded, frozen] = [{ ...fault(500), isYield: true } as const, fault("wait", "north")];
+  expect(broken(4, LOST, { events: [yielded, frozen] })).toBe("");
+  expect(broken(5, LOST, { events: [yielded, frozen] })).not.toBe("");
+  expect(broken(4, LOST, { events: [fault(500), frozen] })).not.toBe("");
+  expect(broken(4, LOST, { events: [yielded, fault("wait", "edge")] })).not.toBe("");
+});
+
 test("a slow link may delay a message by a second, and a cut one until it is back", () => {
   expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
