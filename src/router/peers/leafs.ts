@@ -342,6 +342,7 @@ export class Leafs implements LeafHost {
 
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
+    this.core.pair?.leafLogins.remove(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.logins.members.remove(session);
     if (session instanceof LeafSolicited) this.remotes.logins?.end(session.request);

@@ -22,7 +22,7 @@ export class LeafLogins {
   deadline: Millis = NEVER;
   /** The connections to the cluster that may still have much of the old server's interest. */
   #hubs: readonly HubSession[] = [];
-  readonly #waiting: Session[] = [];
+  readonly #waiting = new Set<Session>();
   #tookOverAt: Millis = 0;
   /** When the interest of `#hubs` last shrank, and the number of subscriptions that were left. */
   #shrankAt: Millis = 0;
@@ -39,8 +39,13 @@ export class LeafLogins {
   /** Returns true if the leaf node's login must wait. A later tick() then resumes the session. */
   delays(session: Session): boolean {
     if (this.#hubs.length === 0) return false;
-    this.#waiting.push(session);
+    this.#waiting.add(session);
     return true;
+  }
+
+  /** Call it when a session has ended. A nats-server gives up its login after 2 s, and connects again. */
+  remove(session: Session): void {
+    this.#waiting.delete(session);
   }
 
   /** Do not call it while a session reads its input, because resumed sessions use the same buffers. */
@@ -49,14 +54,15 @@ export class LeafLogins {
     this.deadline = now + TICK_MILLIS;
     if (now - this.#tookOverAt < LEAF_LOGIN_DELAY_MILLIS_MAX && this.#expectsRemovals(now)) return;
     this.#hubs = [];
-    for (const session of this.#waiting.splice(0, RESUMED_MAX)) {
+    for (const session of this.#waiting.values().take(RESUMED_MAX)) {
+      this.#waiting.delete(session);
       try {
         session.resume(now);
       } catch (error) {
         session.onException(error);
       }
     }
-    if (this.#waiting.length === 0) this.deadline = NEVER;
+    if (this.#waiting.size === 0) this.deadline = NEVER;
   }
 
   #expectsRemovals(now: Millis): boolean {

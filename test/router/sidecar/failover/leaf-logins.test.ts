@@ -88,3 +88,12 @@ test("delayed logins continue a hundred at a time, and their credentials are che
   expect([readyAfterTick(), readyAfterTick()]).toEqual([100, 150]);
   expect(intruder.ended).toBe("Authentication Failure");
 });
+
+test("leaf nodes that have given up do not delay those that still wait", () => {
+  const { scene, remove, logIn } = afterFailover(200);
+  for (let i = 0; i < 150; i++) logIn(`gone${i}`).disconnect();
+  const leaf = logIn();
+  remove(200);
+  scene.pass(50);
+  expect(leaf.session.ready).toBe(true);
+});
