@@ -13,6 +13,8 @@ import { FORGET_MILLIS, LEAF_LOGIN_DELAY_MILLIS_MAX } from "./times.ts";
 
 /** Fewer subscriptions than this are not worth waiting for, and fewer removals do not count as progress. */
 const MANY_SUBSCRIPTIONS = 100;
+/** This many logins after a failover do not wait, because a few leaf nodes cause little work. */
+const UNDELAYED_LOGINS = 32;
 /** At most this many delayed logins continue in one tick. Thousands at once would stall the server for so
  *  long that it stands down. */
 const RESUMED_MAX = 100;
@@ -24,6 +26,7 @@ export class LeafLogins {
   #hubs: readonly HubSession[] = [];
   readonly #waiting = new Set<Session>();
   #tookOverAt: Millis = 0;
+  #loginCount = 0;
   /** When the interest of `#hubs` last shrank, and the number of subscriptions that were left. */
   #shrankAt: Millis = 0;
   #count = 0;
@@ -33,12 +36,13 @@ export class LeafLogins {
     this.#hubs = hubs.filter((hub) => hub.wasClaimed && hasMany(hub.session)).map(({ session }) => session);
     this.#count = Number.POSITIVE_INFINITY;
     this.#tookOverAt = now;
+    this.#loginCount = 0;
     if (this.#hubs.length > 0) this.deadline = now;
   }
 
   /** Returns true if the leaf node's login must wait. A later tick() then resumes the session. */
   delays(session: Session): boolean {
-    if (this.#hubs.length === 0) return false;
+    if (this.#hubs.length === 0 || ++this.#loginCount <= UNDELAYED_LOGINS) return false;
     this.#waiting.add(session);
     return true;
   }

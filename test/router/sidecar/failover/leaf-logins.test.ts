@@ -5,8 +5,9 @@ import { NEVER } from "../../../../src/lib/clock.ts";
 import { connectOf } from "../../../support/test-server.ts";
 import { interestIn, presenceOf, Scene } from "./scene.ts";
 
-/** A server that has just taken over, while the cluster still has `count` subjects of the old server. */
-function afterFailover(count: number) {
+/** A server that has just taken over, while the cluster still has `count` subjects of the old server.
+ *  `earlyLogins` leaf nodes have logged in since. */
+function afterFailover(count: number, earlyLogins = 32) {
   const old = Array.from({ length: count }, (_, i) => `old.${i}`);
   const scene = Scene.standby([presenceOf(), ...old]);
   scene.says = null;
@@ -19,8 +20,16 @@ function afterFailover(count: number) {
     leaf.send(connectOf(name, { isolate: true, ...login }), `LS+ ${name}`);
     return leaf;
   };
+  for (let i = 0; i < earlyLogins; i++)
+    scene.server.rawLeaf().send(connectOf(`early${i}`, { isolate: true }));
   return { scene, remove, logIn };
 }
+
+test("the first 32 logins do not wait", () => {
+  const { logIn } = afterFailover(1_000, 0);
+  const leafs = Array.from({ length: 33 }, (_, i) => logIn(`edge${i}`));
+  expect(leafs.findIndex(({ session }) => !session.ready)).toBe(32);
+});
 
 test("a leaf node gets none of the old server's interest, even if its removal outlasts the login timeout", () => {
   const { scene, remove, logIn } = afterFailover(1_000);
