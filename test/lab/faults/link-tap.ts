@@ -21,16 +21,17 @@ class TappedConnection {
   readonly back: LinkDirection;
   readonly openedAt = performance.now();
   closed = false;
+  #foundDialer = "";
 
-  /** With `knownDialer`, it keeps no lines. */
+  /** With `findDialer`, it keeps no lines. */
   constructor(
     shapes: Readonly<Record<Way, Shape>>,
     unplugged: ReadonlySet<string>,
-    private readonly knownDialer: string | undefined,
+    private readonly findDialer: (() => string) | undefined,
   ) {
     const isUnplugged = (): boolean => unplugged.size > 0 && this.isOf(unplugged);
-    this.forth = new LinkDirection(shapes.forth, isUnplugged, knownDialer === undefined);
-    this.back = new LinkDirection(shapes.back, isUnplugged, knownDialer === undefined);
+    this.forth = new LinkDirection(shapes.forth, isUnplugged, findDialer === undefined);
+    this.back = new LinkDirection(shapes.back, isUnplugged, findDialer === undefined);
   }
 
   /** Neither end has its socket any longer. */
@@ -45,7 +46,12 @@ class TappedConnection {
   /** The dialing side as named in its CONNECT: the cluster of a gateway, the server of a leaf node. Undefined
    *  before CONNECT, and always on links with TLS or compression. */
   get dialer(): string | undefined {
-    if (this.knownDialer !== undefined) return this.knownDialer;
+    if (this.findDialer !== undefined) {
+      // A server dials while it starts, before the lab knows its process, so the search may have to be
+      // repeated.
+      this.#foundDialer ||= this.findDialer();
+      return this.#foundDialer;
+    }
     const connect = this.forth.reader.frames.find((frame) => frame.verb === "CONNECT");
     if (connect === undefined) return undefined;
     const { gateway, name } = documentOf(connect);
@@ -61,8 +67,8 @@ class TappedConnection {
 export class LinkTap {
   readonly port = freePort();
   connections: TappedConnection[] = [];
-  /** Names the dialer of a new connection by its port, also with TLS. If it is set, the tap keeps no lines
-   *  and no closed connections, and can run for hours. */
+  /** Names the dialer of a new connection by its port, also with TLS, or returns "". If it is set, the tap
+   *  keeps no lines and no closed connections, and can run for hours. */
   dialerAt: ((port: number) => string) | undefined;
   readonly #listener: Bun.TCPSocketListener<TappedConnection>;
   readonly #shapes: Readonly<Record<Way, Shape>>;
@@ -82,7 +88,8 @@ export class LinkTap {
       port: this.port,
       socket: {
         open(socket) {
-          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged, tap.dialerAt?.(socket.remotePort));
+          const findDialer = tap.dialerAt?.bind(tap, socket.remotePort);
+          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged, findDialer);
           tap.#opened(socket as unknown as Socket<undefined>, socket.data);
         },
         data: (socket, chunk) => {

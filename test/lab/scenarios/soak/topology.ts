@@ -95,6 +95,11 @@ export class Topology {
     for (const server of this.gateways) this.writePasswords(server, this.password, this.password);
     for (const member of members) await member.reconfigured((config) => this.#completed(member, config));
     await this.whole(START_MILLIS);
+    // A fault would miss a connection whose dialer is unknown.
+    const taps = GATEWAYS.flatMap((name) => this.world.cables(name).gateways);
+    const areKnown = () =>
+      taps.every((tap) => tap.connections.every(({ closed, dialer }) => closed || dialer));
+    await until("the dialer of each gateway connection is known", areKnown);
   }
 
   /** The servers of the pairs by their roles when all was last whole, such as "east active", and all others
