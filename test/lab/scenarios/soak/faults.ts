@@ -32,6 +32,8 @@ export interface Scene {
   server(role: string): Member;
   /** How long the fault lasts. */
   readonly millis: number;
+  /** Whether this is the round's only fault. */
+  readonly isAlone: boolean;
 }
 
 export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "isYield"> {
@@ -299,8 +301,9 @@ const downAndUp: Act = async (server, { millis }) => {
   await restart(server);
 };
 
-/** A leak shows in each wave. Code that is compiled, or compression that begins, shows in one. */
-const crowded: Act = async (server, { topology }) => {
+/** A leak shows in each wave. Code that is compiled, or compression that begins, shows in one. Another fault
+ *  can stall a link, and the interest that waits for that link would look like a leak. */
+const crowded: Act = async (server, { topology, isAlone }) => {
   const heaps = [(await probe(server)).heapBytes];
   for (let wave = 0; wave < WAVES; wave++) {
     for (let i = 0; i < WAVE; i += WAVE_AT_ONCE)
@@ -308,7 +311,8 @@ const crowded: Act = async (server, { topology }) => {
     heaps.push((await probe(server)).heapBytes);
   }
   const kept = Math.round(Math.min(...heaps.slice(1).map((bytes, i) => bytes - heaps[i]!)) / WAVE);
-  if (kept > CLOSED_BYTES_MAX) throw new Error(`${server.name} keeps ${kept} bytes of each connection`);
+  if (isAlone && kept > CLOSED_BYTES_MAX)
+    throw new Error(`${server.name} keeps ${kept} bytes of each connection`);
 };
 
 const OPERATIONS: readonly Fault[] = [
@@ -337,10 +341,7 @@ const OPERATIONS: readonly Fault[] = [
   ...at([...GATEWAY_ROLES, "edge"], "full disk: the log cannot be written", "nothing", diskFull, {
     seconds: LONG,
   }),
-  // A backlog of bulk messages that grows during all waves would look like a leak.
-  ...at(["north"], `crowd: ${WAVES * WAVE} clients come and go`, "nothing", crowded, {
-    holds: ["north", "bulk"],
-  }),
+  ...at(["north"], `crowd: ${WAVES * WAVE} clients come and go`, "nothing", crowded),
 ];
 
 export const FAULTS: readonly Fault[] = [...KILLS, ...FREEZES, ...CUTS, ...SLOW, ...OPERATIONS];

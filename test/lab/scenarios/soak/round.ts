@@ -130,7 +130,9 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
   const act = async ({ fault, afterMillis, millis }: Planned): Promise<Acted> => {
     await Bun.sleep(afterMillis);
     const from = performance.now();
-    const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
+    const result = await fault
+      .act({ topology, server, millis, isAlone: planned.length === 1 })
+      .catch((error: unknown) => error);
     const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
     const to = result instanceof BulkOutcome ? result.overAt : performance.now();
     return { ...fault, name, from, to, result };
