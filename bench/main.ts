@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { REPO_ROOT, whyMissing } from "../test/lab/tools/nats-server.ts";
 import { failuresOf, type WholeReport } from "./lib/report.ts";
 import { NATS_LINE } from "./lib/systems.ts";
+import { WARM_UP_SECONDS } from "./lib/warm-up.ts";
 import { writeFiles } from "./report/out.ts";
 import { footer, heading, summaryText } from "./report/summary.ts";
 import { SIDECAR_HELP } from "./sidecar/selection.ts";
@@ -13,9 +14,10 @@ import { FIRST_SUITES, runSuites, SUITES } from "./suites.ts";
 const HELP = `bun run bench [SUITE ...] [options]
 bun run bench --from URL --to URL [options of isthmus bench]
 
-Compares Isthmus with an unmodified nats-server, which is downloaded if necessary. Without SUITE it takes
-three minutes, prints one screen and writes bench/out/report.html. With SUITE it prints all figures, and
-writes bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/how-to/load-test.md.
+Compares Isthmus with an unmodified nats-server, which is built with Go if necessary. Without a nats-server
+or without root, it measures what it can and lists what it has left out. Without SUITE it takes several
+minutes, prints a summary and writes bench/out/report.html. With SUITE it prints all figures, and writes
+bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/how-to/load-test.md.
 
 suites
 ${Object.entries(SUITES)
@@ -25,12 +27,17 @@ ${Object.entries(SUITES)
 options
   --quick           fewer cases and shorter rounds, as without SUITE
   --only TEXT       only cases whose name contains TEXT; -> stands for →. If none does, it lists them
+  --warm-up N       the most seconds for which each system warms up for a case while the JIT compiler is busy
+                    (default ${WARM_UP_SECONDS.full}, or ${WARM_UP_SECONDS.quick} with --quick)
   --markdown        prints the tables as Markdown
   --json            prints the report as JSON
   --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}, resilience
   --env NAME=VALUE  for its processes there, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
 
 ${SIDECAR_HELP}
+
+options of targets
+  --rounds N, --seconds N, --isthmus PATH  as for sidecar, but with 9 rounds
 
 options of tunnel
   --seconds N       the duration of the loads that have one
@@ -41,7 +48,8 @@ options of throughput
   --system PATTERN  only the contenders whose name matches this regular expression
   --isthmus PATH    further ones run beside the first
 
-Progress goes to stderr. The exit code is 1 if Isthmus lost, duplicated or changed a message, or a case failed.`;
+Progress goes to stderr. The exit code is 1 if Isthmus lost, duplicated or changed a message, if a case
+failed, or if every suite was left out.`;
 
 const FLAG = { type: "boolean", default: false } as const;
 const TEXT = { type: "string" } as const;
@@ -49,6 +57,7 @@ const TEXTS = { type: "string", multiple: true } as const;
 const OPTIONS = {
   quick: FLAG,
   only: TEXT,
+  "warm-up": TEXT,
   markdown: FLAG,
   json: FLAG,
   isthmus: TEXTS,
@@ -84,11 +93,16 @@ async function main(args: string[]): Promise<number> {
   if (values.json) console.log(JSON.stringify(report, null, 2));
   else console.log(isFirstScreen && !values.markdown ? summaryText(report) : fullText(report));
   console.error(`Plots and all figures: ${page}`);
-  return failuresOf(report).length === 0 ? 0 : 1;
+  const hasFigures = report.suites.some(({ figures }) => figures !== null);
+  return hasFigures && failuresOf(report).length === 0 ? 0 : 1;
 }
 
 function fullText(report: WholeReport): string {
-  const parts = [heading(report).join("\n"), ...report.suites.map(({ text }) => text), ...footer(report)];
+  const parts = [
+    heading(report).join("\n"),
+    ...report.suites.map(({ text }) => text),
+    footer(report).join("\n"),
+  ];
   return parts.filter((part) => part !== "").join("\n\n");
 }
 

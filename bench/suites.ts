@@ -5,14 +5,15 @@ import { run as capacity } from "./capacity/capacity.ts";
 import { run as forward } from "./forward/forward.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
 import { endProgress } from "./lib/progress.ts";
-import type { Report, SuiteOptions, WholeReport } from "./lib/report.ts";
-import { isthmus, natsServer } from "./lib/systems.ts";
+import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
+import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as link } from "./link/link.ts";
 import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as resilience } from "./resilience/resilience.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
+import { run as targets } from "./targets/targets.ts";
 import { run as throughput } from "./throughput/throughput.ts";
 import { run as traffic } from "./traffic/traffic.ts";
 import { run as transition } from "./transition/transition.ts";
@@ -23,6 +24,7 @@ type Suite = readonly [run: (options: SuiteOptions) => Promise<Report>, summary:
 export const SUITES: Readonly<Record<string, Suite>> = {
   transition: [transition, "accounts that switch to interest-only, with and without live traffic"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
+  targets: [targets, "the five CPU targets for sidecars and mode transitions"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
@@ -39,26 +41,34 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 /** The suites of the first screen, in its order. */
 export const FIRST_SUITES = ["transition", "sidecar", "tunnel", "forward"];
 
-/** A suite that cannot run is reported as a failure, and the others go on. Throws for an unknown name. */
+/** The suites that can measure Isthmus without a nats-server. */
+const STANDALONE_SUITES = ["transition", "forward", "traffic"];
+
+/** If a suite fails or is left out, the others go on. Throws for an unknown name. */
 export async function runSuites(names: readonly string[], options: SuiteOptions): Promise<WholeReport> {
   const unknown = names.find((name) => !Object.hasOwn(SUITES, name));
   if (unknown !== undefined)
     throw new Error(`there is no suite "${unknown}"; there are ${Object.keys(SUITES).join(", ")}`);
-  const systems = { nats: natsServer().title, isthmus: isthmus(options.isthmus[0]).title };
+  const nats = whyNoNats() === undefined ? natsServer().title : null;
+  const systems = { nats, isthmus: isthmus(options.isthmus[0]).title };
   const [machine, from] = [machineNotes(), performance.now()];
   const busy = [await busyCores()];
   const suites = [];
   for (const suite of names) {
-    const [run] = SUITES[suite]!;
-    const report = await run(options).catch((error: Error) => ({
-      text: "",
-      figures: null,
-      failures: [error.message],
-    }));
-    suites.push({ suite, ...report });
+    suites.push({ suite, ...(await runSuite(suite, options)) });
     busy.push(await busyCores());
   }
   endProgress();
   const seconds = Math.round((performance.now() - from) / 1_000);
   return { machine, systems, busyCores: Math.max(...busy), seconds, suites };
+}
+
+async function runSuite(name: string, options: SuiteOptions): Promise<Report> {
+  const [run] = SUITES[name]!;
+  try {
+    if (!STANDALONE_SUITES.includes(name)) leaveOutIf(whyNoNats());
+    return await run(options);
+  } catch (error) {
+    return { text: "", figures: null, ...endedBy(`the suite ${name}`, error as Error) };
+  }
 }

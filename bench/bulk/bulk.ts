@@ -10,7 +10,7 @@ import * as transfers from "../../test/lab/traffic/transfers.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { progress } from "../lib/progress.ts";
 import { figureText } from "../lib/ratios.ts";
-import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
 
 interface Case {
@@ -57,8 +57,7 @@ interface Measured {
 }
 
 export async function run({ quick, only, markdown }: SuiteOptions): Promise<Report> {
-  const why = whyNoWanWorld() ?? whyNoNatsCli();
-  if (why !== undefined) throw new Error(`cannot run: ${why}`);
+  leaveOutIf(whyNoWanWorld() ?? whyNoNatsCli());
   const figures: { name: string; nats: Measured; isthmus: Measured }[] = [];
   for (const each of selected(quick ? CASES.slice(0, QUICK_CASES) : CASES, only)) {
     progress(`bulk: ${each.name}`);

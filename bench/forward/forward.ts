@@ -4,37 +4,45 @@ import { latencyOf } from "../lib/histogram.ts";
 import { progress } from "../lib/progress.ts";
 import { figureText, spreadText } from "../lib/ratios.ts";
 import { type Report, type Series, type SuiteOptions, type SummaryRow, selected } from "../lib/report.ts";
-import { type Spread, spread } from "../lib/stats.ts";
-import { type Both, both, oneCorePair, TITLES } from "../lib/systems.ts";
+import { pairedRatio, spread } from "../lib/stats.ts";
+import { type Both, both, ONE_CORE_BASELINE, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
+import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { type Case, forwardCases } from "./cases.ts";
 import type { LoadSpec } from "./frames.ts";
 import { type Method, measure, PACED_PER_SECOND, type Sample, type Samples } from "./measure.ts";
 
 interface Result extends Required<Omit<SummaryRow, "note">> {
   readonly spec: LoadSpec;
-  /** Of the CPU times, round by round. */
-  readonly ratios: Spread;
 }
 
 /** CPU time is exact and the ratio is taken per round, so many short rounds are better than few long ones. */
-const FULL: Method = { rounds: 15, roundMillis: 100, warmUpMillis: 1_000, pacedRounds: 5 };
-const QUICK: Method = { rounds: 5, roundMillis: 100, warmUpMillis: 400, pacedRounds: 3 };
+const FULL = { rounds: 15, roundMillis: 100, pacedRounds: 5 };
+const QUICK = { rounds: 5, roundMillis: 100, pacedRounds: 3 };
 /** Below this share of its core, the system was not the limit. */
 const BUSY_SHARE_MIN = 0.9;
 const PACED_NOTE = `p99 is measured at ${grouped(PACED_PER_SECOND)} messages per second`;
 
 export async function run(options: SuiteOptions): Promise<Report> {
   const { nats, isthmus } = oneCorePair(options);
-  const method = options.quick ? QUICK : FULL;
+  const method = { ...(options.quick ? QUICK : FULL), warmUpMillisMax: warmUpMillisOf(options) };
   const results: Result[] = [];
+  const unsettled: string[] = [];
   const failures: string[] = [];
   for (const one of selected(forwardCases(options.quick), options.only)) {
     progress(`forward: ${one.name}`);
     try {
       const pacedRounds = canBePaced(one.spec) ? method.pacedRounds : 0;
-      const [theirs, ours] = await measure([nats, isthmus], one.spec, { ...method, pacedRounds });
-      results.push(resultOf(one, { nats: theirs!, isthmus: ours! }));
+      const measured = await measure(nats ? [isthmus, nats] : [isthmus], one.spec, {
+        ...method,
+        pacedRounds,
+      });
+      const [ours, theirs = { flatOut: [], latencies: [] }] = measured.samples;
+      results.push(resultOf(one, { nats: theirs, isthmus: ours! }));
+      unsettled.push(
+        ...unsettledOf(one.name, measured.warmUp),
+        ...unsettledOf(`${one.name}, for p99`, measured.pacedWarmUp),
+      );
     } catch (error) {
       failures.push(`${one.name}: ${(error as Error).message}`);
     }
@@ -42,8 +50,16 @@ export async function run(options: SuiteOptions): Promise<Report> {
   return {
     text: textOf(results, method, options.markdown),
     figures: results,
-    summary: [{ title: `One hop on one core; p99 at ${grouped(PACED_PER_SECOND)}/s`, rows: results }],
+    summary: [
+      {
+        title: `One hop on one core; p99 at ${grouped(PACED_PER_SECOND)}/s`,
+        baseline: nats && ONE_CORE_BASELINE,
+        rows: results,
+      },
+    ],
     series: throughput(results),
+    unsettled,
+    leftOut: nats ? [] : [{ what: "the baseline for one hop", why: whyNoNats()! }],
     failures,
   };
 }
@@ -54,10 +70,12 @@ function canBePaced({ connections, compression, size }: LoadSpec): boolean {
 }
 
 function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
-  const medians = (figure: keyof Sample): Both<number> =>
-    both((system) => spread(samples[system].flatOut.map((sample) => sample[figure])).median);
-  const { nats, isthmus } = both((system) => samples[system].flatOut);
-  const ratios = spread(nats.map(({ cpuMicros }, round) => cpuMicros / isthmus[round]!.cpuMicros));
+  const rounds = (figure: keyof Sample): Both<number[]> =>
+    both((system) => samples[system].flatOut.map((sample) => sample[figure]));
+  const medians = (figure: keyof Sample): Both<number | null> =>
+    both((system) => (samples[system].flatOut.length === 0 ? null : spread(rounds(figure)[system]).median));
+  const { nats, isthmus } = rounds("cpuMicros");
+  const ratios = nats.length === 0 ? null : pairedRatio(nats, isthmus);
   const latencies = both((system) => samples[system].latencies);
   return {
     name,
@@ -66,9 +84,9 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
     perSecond: medians("perSecond"),
     p99Micros: both((system) => (latencies[system].length === 0 ? null : latencyOf(latencies[system]).p99)),
     cpuMicros: medians("cpuMicros"),
-    ratio: ratios.median,
+    ratio: ratios?.median ?? null,
     ratios,
-    isLimited: both((system) => medians("busyShare")[system] < BUSY_SHARE_MIN),
+    isLimited: both((system) => (medians("busyShare")[system] ?? 1) < BUSY_SHARE_MIN),
   };
 }
 
@@ -79,7 +97,7 @@ function textOf(results: readonly Result[], { rounds, roundMillis }: Method, isM
     name,
     ...(["isthmus", "nats"] as const).map((one) => figureText(perSecond[one]) + (isLimited[one] ? "*" : " ")),
     ...[p99Micros, cpuMicros].flatMap(({ isthmus, nats }) => [figureText(isthmus), figureText(nats)]),
-    spreadText(ratios),
+    ratios === null ? "" : spreadText(ratios),
   ]);
   const sides = head.map((_, at): Side => (at === 0 ? "left" : "right"));
   return [
@@ -100,7 +118,9 @@ function throughput(results: readonly Result[]): Series[] {
         name: `Throughput, ${direction.replace("-to-", " to ")}: ${TITLES[system]}`,
         unit: "messages/s",
         xUnit: "B",
-        points: sizes.map(({ spec, perSecond }) => [spec.size, perSecond[system]!] as const),
+        points: sizes
+          .filter(({ perSecond }) => perSecond[system] !== null)
+          .map(({ spec, perSecond }) => [spec.size, perSecond[system]!] as const),
       })),
     );
 }

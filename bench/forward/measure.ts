@@ -1,7 +1,7 @@
 // Runs one load through Isthmus and through nats-server, in alternating rounds on the same core.
 
 import { Authority } from "../../test/lab/certificates.ts";
-import type { JsonObject } from "../../test/lab/member.ts";
+import type { JsonObject, Member } from "../../test/lab/member.ts";
 import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import { type Keys, World } from "../../test/lab/topology/world.ts";
 import { cpuMicros, quiet } from "../../test/lab/usage.ts";
@@ -9,6 +9,7 @@ import type { Packed } from "../lib/histogram.ts";
 import { pinning } from "../lib/machine.ts";
 import { type System, startGateway } from "../lib/systems.ts";
 import type { Tls } from "../lib/tls.ts";
+import { jitShareOf, type WarmUp, warmUp } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
 import { copiesOf, type LoadSpec } from "./frames.ts";
 import type { Question, Round } from "./generator.ts";
@@ -16,7 +17,7 @@ import type { Question, Round } from "./generator.ts";
 export interface Method {
   readonly rounds: number;
   readonly roundMillis: number;
-  readonly warmUpMillis: number;
+  readonly warmUpMillisMax: number;
   /** Rounds at a fixed rate, for the latency. */
   readonly pacedRounds: number;
 }
@@ -35,12 +36,18 @@ export interface Samples {
   readonly latencies: Packed[];
 }
 
+export interface Measured {
+  /** In the order of the systems. */
+  readonly samples: readonly Samples[];
+  readonly warmUp: WarmUp;
+  readonly pacedWarmUp: WarmUp | null;
+}
+
 export const PACED_PER_SECOND = 20_000;
 const PACED_MILLIS = 300;
 /** Not measured before each round, so that the system recovers from its pause during the other's turn. */
 const LEAD_MILLIS = 40;
-/** The JIT needs seconds for the code that runs once for each read. */
-const JIT_TURNS = 3;
+const WARM_UP_ROUND_MILLIS = 500;
 const GENERATOR = new URL("generator.ts", import.meta.url).pathname;
 
 /** Returns the samples of each system. Fails if one does not start, or if a message is lost, duplicated or
@@ -50,22 +57,24 @@ export async function measure(
   spec: LoadSpec,
   method: Method,
   keys: Keys = {},
-): Promise<Samples[]> {
+): Promise<Measured> {
   await using stack = new AsyncDisposableStack();
   // Every case gets new processes, so that earlier cases have no effect.
   const runs = systems.map((system) => stack.use(new Run(system, spec)));
   for (const run of runs) await run.start(keys);
-  // nats-server comes first and dials one second after its start, so Isthmus is warmed up before it.
-  for (const run of runs.toReversed()) await run.warmUp(method.warmUpMillis);
+  for (const run of runs) await run.connect();
+  const millis = Math.min(WARM_UP_ROUND_MILLIS, method.warmUpMillisMax);
+  const warmUpWith = (question: Question): Promise<WarmUp> =>
+    warmUp(runs, method.warmUpMillisMax, (run) => run.warmUp(question));
+  const first = await warmUpWith({ ask: "run", millis, decode: true });
   for (let round = 0; round < method.rounds; round++)
     for (const run of runs) await run.flatOut(method.roundMillis);
-  if (method.pacedRounds > 0) {
-    // Single messages run other code than a flood, which the JIT has yet to compile.
-    for (const run of runs) await run.paced(run.system.isNats ? PACED_MILLIS : 4 * PACED_MILLIS);
-    for (let round = 0; round < method.pacedRounds; round++)
-      for (const run of runs) run.samples.latencies.push(await run.paced(PACED_MILLIS));
-  }
-  return runs.map(({ samples }) => samples);
+  // Single messages run other code than a flood, which the JIT has yet to compile.
+  const pacedWarmUp =
+    method.pacedRounds === 0 ? null : await warmUpWith({ ask: "pace", rate: PACED_PER_SECOND, millis });
+  for (let round = 0; round < method.pacedRounds; round++)
+    for (const run of runs) run.samples.latencies.push(await run.paced(PACED_MILLIS));
+  return { samples: runs.map(({ samples }) => samples), warmUp: first, pacedWarmUp };
 }
 
 /** One system with a load of its own. */
@@ -74,7 +83,7 @@ class Run {
   readonly #world = new World();
   readonly #load = new Worker<Question, unknown>(GENERATOR, pinning()?.load);
   readonly #ports = freePorts();
-  #pid = 0;
+  #server!: Member;
 
   constructor(
     readonly system: System,
@@ -86,25 +95,28 @@ class Run {
     const tls = spec.tls === undefined ? null : new Authority(this.#world.dir, "bench").tls("both");
     const loadPort = (await this.#ask({ ask: "listen", spec, tls: tls as Tls | null })) as number;
     const config = { ...keysOf(spec, tls, this.#ports), ...keys, ...this.system.keys };
-    this.#pid = (await startGateway(this.#world, this.system, loadPort, config, this.#ports)).process.pid;
+    this.#server = await startGateway(this.#world, this.system, loadPort, config, this.#ports);
   }
 
-  /** First compares a pass of messages byte by byte. Each S2 block is decoded and its checksum verified. */
-  async warmUp(millis: number): Promise<void> {
+  /** Also compares a pass of messages byte by byte. Each S2 block is decoded and its checksum verified. */
+  async connect(): Promise<void> {
     await this.#ask({ ask: "connect", ports: this.#ports });
     await this.#ask({ ask: "verify" });
-    for (let turn = 0; turn < (this.system.isNats ? 1 : JIT_TURNS); turn++) {
-      await this.#round({ ask: "run", millis, decode: true });
-      // Compilation that this turn has caused must not run into the rounds.
-      await quiet(this.#pid);
-    }
+  }
+
+  warmUp(question: Question): Promise<number> {
+    return jitShareOf([this.#server], async () => {
+      await this.#round(question);
+      // Compilation that this round has caused must not run into the next system's round.
+      await quiet(this.#server.process.pid);
+    });
   }
 
   async flatOut(millis: number): Promise<void> {
     await this.#round({ ask: "run", millis: LEAD_MILLIS, decode: false });
-    const before = cpuMicros(this.#pid);
+    const before = cpuMicros(this.#server.process.pid);
     const { arrived, nanos } = await this.#round({ ask: "run", millis, decode: false });
-    const micros = cpuMicros(this.#pid) - before;
+    const micros = cpuMicros(this.#server.process.pid) - before;
     const [perSecond, busyShare] = [(arrived * 1e9) / nanos, (micros * 1e3) / nanos];
     this.samples.flatOut.push({ cpuMicros: micros / arrived, perSecond, busyShare });
   }

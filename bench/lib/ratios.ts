@@ -7,6 +7,8 @@ export interface Ratio {
   readonly name: string;
   /** Above 1 Isthmus is better, whatever the direction of `better`; null if a figure is missing or 0. */
   readonly ratio: number | null;
+  /** The ratios of the individual rounds, if there are several. `ratio` is then their median. */
+  readonly ratios: Spread | null;
   readonly nats: number | null;
   readonly isthmus: number | null;
   readonly unit: string;
@@ -22,19 +24,20 @@ export function ratioOf(
 ): Ratio {
   const known = nats !== null && isthmus !== null && nats > 0 && isthmus > 0;
   const ratio = known ? (better === "lower" ? nats / isthmus : isthmus / nats) : null;
-  return { name, ratio, nats, isthmus, unit, better };
+  return { name, ratio, ratios: null, nats, isthmus, unit, better };
 }
 
 export function ratiosTable(ratios: readonly Ratio[], isMarkdown: boolean): string {
-  const rows = ratios.map(({ name, ratio, nats, isthmus, unit }) => [
+  const rows = ratios.map(({ name, ratio, ratios: rounds, nats, isthmus, unit }) => [
     name,
     figureText(nats),
     figureText(isthmus),
     unit,
     ratio === null ? "" : `${figureText(ratio)}×`,
+    rangeText(rounds),
   ]);
-  const head = ["figure", "nats-server", "Isthmus", "unit", "ratio"];
-  return tableFor(isMarkdown)(head, rows, ["left", "right", "right", "left", "right"]);
+  const head = ["figure", "nats-server", "Isthmus", "unit", "ratio", "range"];
+  return tableFor(isMarkdown)(head, rows, ["left", "right", "right", "left", "right", "right"]);
 }
 
 /** Three significant digits, with thousands separators. */
@@ -44,6 +47,10 @@ export function figureText(value: number | null): string {
   const size = Math.abs(value);
   if (size >= 100) return Math.round(value).toLocaleString("en-US");
   return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
+}
+
+export function rangeText(rounds: Spread | null | undefined): string {
+  return rounds ? `${figureText(rounds.min)}–${figureText(rounds.max)}` : "";
 }
 
 /** The median, and the range in brackets. */

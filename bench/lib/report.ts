@@ -1,6 +1,7 @@
 // What a suite gets from the command line, and what it returns. Reports are plain JSON.
 
 import type { Machine } from "./machine.ts";
+import type { Spread } from "./stats.ts";
 import type { Both } from "./systems.ts";
 
 export interface SuiteOptions {
@@ -13,6 +14,8 @@ export interface SuiteOptions {
   readonly isthmus: readonly string[];
   /** NAME=VALUE, for the processes of Isthmus. */
   readonly env: readonly string[];
+  /** The limit of a warm-up in seconds. */
+  readonly "warm-up"?: string;
   // The rest is for the sidecar suite, as written on the command line. The tunnel suite reads `rounds`
   // and `seconds`, and the throughput suite also `system`.
   readonly mix?: string;
@@ -24,20 +27,45 @@ export interface SuiteOptions {
   readonly set?: string;
 }
 
-export interface Report {
+export interface Report<Figures = unknown> {
   /** All tables, and what is needed to read them. */
   readonly text: string;
   /** The same for programs, in a shape of the suite's own. */
-  readonly figures: unknown;
+  readonly figures: Figures;
   readonly summary?: readonly Section[];
   readonly series?: readonly Series[];
-  /** Messages that Isthmus lost, duplicated or changed, and cases that could not run. */
+  /** Cases whose warm-up reached its limit before the JIT compiler was quiet. */
+  readonly unsettled?: readonly string[];
+  readonly leftOut?: readonly LeftOut[];
+  /** Messages that Isthmus lost, duplicated or changed, and cases that ended with an error. */
   readonly failures: readonly string[];
+}
+
+/** Something that cannot be measured on this machine. That is not a failure. */
+export interface LeftOut {
+  readonly what: string;
+  readonly why: string;
+}
+
+/** Ends a suite or a case for which this machine lacks a program or a privilege. */
+class Unavailable extends Error {}
+
+/** Throws `Unavailable` if there is a reason. */
+export function leaveOutIf(why: string | undefined): void {
+  if (why !== undefined) throw new Unavailable(why);
+}
+
+/** What a report says about the suite or case `what`, which has thrown `error`. */
+export function endedBy(what: string, error: Error): Pick<Report, "leftOut" | "failures"> {
+  if (error instanceof Unavailable) return { leftOut: [{ what, why: error.message }], failures: [] };
+  return { failures: [error.message] };
 }
 
 /** A part of the first screen. */
 export interface Section {
   readonly title: string;
+  /** What Isthmus is compared with; null if it was measured alone. */
+  readonly baseline: string | null;
   readonly rows: readonly SummaryRow[];
   readonly note?: string;
 }
@@ -52,6 +80,8 @@ export interface SummaryRow {
   readonly cpuMicros?: Both<number | null>;
   /** nats-server ÷ Isthmus, of the CPU time; without that, of p99. Without both, the inverse for the rate. */
   readonly ratio: number | null;
+  /** The ratios of the individual rounds, if there are several. */
+  readonly ratios?: Spread | null;
   /** The generator or the machine has limited the rate of a system. */
   readonly isLimited?: Both<boolean>;
   readonly note?: string;
@@ -73,7 +103,7 @@ export interface Series {
 export interface WholeReport {
   readonly machine: Machine;
   /** The compared programs with their versions. */
-  readonly systems: Both<string>;
+  readonly systems: { readonly isthmus: string; readonly nats: string | null };
   /** The most cores that other programs kept busy before, between and after the suites. */
   readonly busyCores: number;
   readonly seconds: number;
@@ -84,6 +114,11 @@ export interface WholeReport {
 export function checkOnly(names: readonly string[], only: string): void {
   if (names.some((name) => name.includes(only))) return;
   throw new Error([`no case has "${only}" in its name; there are:`, ...names].join("\n  "));
+}
+
+export function positive(option: string, text: string): number {
+  if (Number(text) > 0) return Number(text);
+  throw new Error(`${option}: expected a number above 0, got "${text}"`);
 }
 
 /** Returns the selected cases. Throws as checkOnly does. */

@@ -16,3 +16,8 @@ export function spread(values: readonly number[]): Spread {
   const median = sorted.length % 2 === 1 ? sorted[half]! : (sorted[half - 1]! + sorted[half]!) / 2;
   return { median, min: sorted[0]!, max: sorted.at(-1)! };
 }
+
+/** Divides round by round, so that both figures of each ratio come from the same few seconds. */
+export function pairedRatio(dividends: readonly number[], divisors: readonly number[]): Spread {
+  return spread(dividends.map((value, round) => value / divisors[round]!));
+}

@@ -9,6 +9,7 @@ import type { Keys, World } from "../../test/lab/topology/world.ts";
 import { LOAD_GATEWAY } from "./load-gateway.ts";
 import { onCores, pinning } from "./machine.ts";
 import type { SuiteOptions } from "./report.ts";
+import { withJitLog } from "./warm-up.ts";
 
 export interface System {
   /** With its version. */
@@ -56,12 +57,24 @@ export function natsServer(): System {
   return { title: `nats-server ${found.version}`, isNats: true, command: [found.path] };
 }
 
+export function whyNoNats(): string | undefined {
+  return whyMissing(NATS_LINE);
+}
+
+export interface Pair {
+  /** Null if this machine has no nats-server. */
+  readonly nats: System | null;
+  readonly isthmus: System;
+}
+
+export const ONE_CORE_BASELINE = "a nats-server in Isthmus's place, on the same core";
+
 /** Both systems, bound to the same core. There one scheduler thread is nats-server's best setting. */
-export function oneCorePair({ isthmus: [path], env }: Pick<SuiteOptions, "isthmus" | "env">): Both<System> {
+export function oneCorePair({ isthmus: [path], env }: Pick<SuiteOptions, "isthmus" | "env">): Pair {
   const core = onCores(pinning()?.system);
-  const [nats, ours] = [natsServer(), isthmus(path, env)];
+  const [nats, ours] = [whyNoNats() === undefined ? natsServer() : null, withJitLog(isthmus(path, env))];
   return {
-    nats: { ...nats, command: [...core, "env", "GOMAXPROCS=1", ...nats.command] },
+    nats: nats && { ...nats, command: [...core, "env", "GOMAXPROCS=1", ...nats.command] },
     isthmus: { ...ours, command: [...core, ...ours.command] },
   };
 }

@@ -6,7 +6,7 @@ import { NATS } from "../../test/lab/topology/link-world.ts";
 import { WanWorld, whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
 import { PREFIX } from "../../test/lab/wan/packet.ts";
 import { progress } from "../lib/progress.ts";
-import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
 import { CASES, type Case, type Outcome, TRAFFIC_CLASSES } from "./cases.ts";
 
@@ -15,8 +15,7 @@ const SYSTEMS = ["gateways", "gateways with BBR", "sidecars"] as const;
 type System = (typeof SYSTEMS)[number];
 
 export async function run({ quick, only, markdown }: SuiteOptions): Promise<Report> {
-  const missing = whyNoWanWorld();
-  if (missing !== undefined) throw new Error(missing);
+  leaveOutIf(whyNoWanWorld());
   const chosen = selected(CASES, only);
   const outcomes = new Map<Case, Outcome[]>();
   // Outages hardly need the processor, so they run at the same time.

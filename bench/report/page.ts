@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { WholeReport } from "../lib/report.ts";
 import { type Chart, chartsOf } from "./charts.ts";
 import { escaped, scriptJson } from "./escape.ts";
-import { cellsOf, footer, HEAD, heading, LEGEND, notesOf } from "./summary.ts";
+import { baselineOf, cellsOf, footer, HEAD, heading, LEGEND, notesOf } from "./summary.ts";
 import { COLOURS } from "./svg.ts";
 
 const UPLOT = join(import.meta.dir, "../../node_modules/uplot/dist");
@@ -81,9 +81,9 @@ function summaryHtml({ suites }: WholeReport): string {
   if (sections.length === 0) return "";
   const row = (tag: string, cells: readonly string[]): string =>
     `<tr>${cells.map((cell) => `<${tag}>${escaped(cell)}</${tag}>`).join("")}</tr>`;
-  const rows = sections.flatMap(({ title, rows }) => [
-    row("th", [title, ...HEAD.map((words) => words.join(" "))]),
-    ...rows.map((one) => row("td", cellsOf(one))),
+  const rows = sections.flatMap((section) => [
+    row("th", [[section.title, ...baselineOf(section)].join(". "), ...HEAD.map((words) => words.join(" "))]),
+    ...section.rows.map((one) => row("td", cellsOf(one))),
   ]);
   return `<table>${rows.join("\n")}</table>${paragraphs([...sections.flatMap(notesOf), LEGEND.join(" ")])}`;
 }

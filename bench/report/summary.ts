@@ -1,7 +1,7 @@
-// The first screen of a run: at most 40 lines of 100 columns. The HTML page opens with the same.
+// The first screen of a run: a summary in at most 110 columns. The HTML page opens with the same.
 
 import { machineText } from "../lib/machine.ts";
-import { figureText } from "../lib/ratios.ts";
+import { figureText, rangeText } from "../lib/ratios.ts";
 import { failuresOf, type Section, type SummaryRow, type WholeReport } from "../lib/report.ts";
 
 const UNITS = ["per second", "p99 ms", "CPU µs"];
@@ -14,17 +14,20 @@ export const HEAD = [
     [unit, "nats"],
   ]),
   ["", "ratio"],
+  ["", "range"],
 ] as const;
 
 export const LEGEND = [
-  "CPU: for one message, line or transition. ratio: of CPU, else of p99, else of the rate; above 1",
-  "Isthmus is better. * The generator or the machine limited this rate, not the server.",
+  "nats: the baseline. CPU: for one message, line or transition. ratio: of CPU, else of p99, else of the rate;",
+  "above 1 Isthmus is better. range: the lowest and highest ratio of the rounds, if there were several.",
+  "* The generator or the machine limited this rate, not the server.",
 ];
 
 const NAME_COLUMNS = 42;
 const FIGURE_COLUMNS = 8;
 /** The width of each column of HEAD. */
-const COLUMNS = [4, ...Array<number>(6).fill(FIGURE_COLUMNS), 6];
+const COLUMNS = [4, ...Array<number>(6).fill(FIGURE_COLUMNS), 6, 10];
+const LINE_COLUMNS = 110;
 /** More work of other programs than this changes the figures. */
 const BUSY_CORES_MAX = 0.25;
 
@@ -40,6 +43,7 @@ export function summaryText(report: WholeReport): string {
     line(["", ...HEAD.map(([, system]) => system!)]),
     ...sections.flatMap((section) => [
       section.title,
+      ...baselineOf(section).map((text) => `  ${text}`),
       ...section.rows.map((row) => line(cellsOf({ ...row, name: `  ${row.name}` }))),
       ...notesOf(section).map((note) => `  ${note}`),
       "",
@@ -51,17 +55,42 @@ export function summaryText(report: WholeReport): string {
 
 export function heading({ systems, machine, seconds }: WholeReport): string[] {
   const day = machine.date.slice(0, 10);
-  return [`${systems.isthmus} beside ${systems.nats}, ${day}, ${seconds} s`, machineText(machine)];
+  const beside = systems.nats === null ? "alone" : `beside ${systems.nats}`;
+  return [`${systems.isthmus} ${beside}, ${day}, ${seconds} s`, machineText(machine)];
 }
 
-/** What makes the figures doubtful. */
+/** What makes the figures doubtful or incomplete. */
 export function footer(report: WholeReport): string[] {
   const { busyCores, machine } = report;
   const busy = `WARNING: other programs used ${busyCores.toFixed(1)} of ${machine.cores} cores, so these figures are not reliable.`;
   return [
     ...(busyCores > BUSY_CORES_MAX ? [busy] : []),
+    ...[...unsettledLines(report), ...leftOutLines(report)].flatMap((line) =>
+      Bun.wrapAnsi(line, LINE_COLUMNS).split("\n"),
+    ),
     ...failuresOf(report).map((text) => `FAILED ${text}`),
   ];
+}
+
+function unsettledLines({ suites }: WholeReport): string[] {
+  const cases = suites.flatMap(({ unsettled = [] }) => unsettled.map((text) => `- ${text}`));
+  if (cases.length === 0) return [];
+  return [
+    "WARNING: the JIT compiler was not quiet after these warm-ups (see --warm-up). Its share of the CPU time was:",
+    ...cases,
+  ];
+}
+
+function leftOutLines({ suites }: WholeReport): string[] {
+  const all = suites.flatMap(({ leftOut = [] }) => leftOut);
+  return [...Map.groupBy(all, ({ why }) => why)].flatMap(([why, parts]) => [
+    `LEFT OUT, because ${why}`,
+    ...parts.map(({ what }) => `- ${what}`),
+  ]);
+}
+
+export function baselineOf({ baseline }: Section): string[] {
+  return baseline === null ? [] : [`Baseline: ${baseline}.`];
 }
 
 export function notesOf({ rows, note }: Section): string[] {
@@ -80,6 +109,7 @@ export function cellsOf(row: SummaryRow): string[] {
     ...systems.map((system) => scaled(p99Micros?.[system], 1e-3)),
     ...systems.map((system) => scaled(cpuMicros?.[system], 1)),
     figureText(ratio),
+    rangeText(row.ratios),
   ];
 }
 

@@ -11,14 +11,13 @@ import { sum } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { progress } from "../lib/progress.ts";
 import { figureText } from "../lib/ratios.ts";
-import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { isthmus, NATS_LINE } from "../lib/systems.ts";
 import { grouped, tableFor } from "../lib/table.ts";
 import { type Case, casesOf, type Figure } from "./cases.ts";
 
 export async function run(options: SuiteOptions): Promise<Report> {
-  const why = whyNoWanWorld();
-  if (why !== undefined) throw new Error(`cannot run: ${why}`);
+  leaveOutIf(whyNoWanWorld());
   const { command } = isthmus(options.isthmus[0], options.env);
   const results: { name: string; figures: Figure[] }[] = [];
   const failures: string[] = [];

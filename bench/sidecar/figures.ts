@@ -2,7 +2,8 @@
 
 import { cpus } from "node:os";
 import { type Latency, latencyOf } from "../lib/histogram.ts";
-import { type Spread, spread } from "../lib/stats.ts";
+import { pairedRatio, type Spread, spread } from "../lib/stats.ts";
+import type { WarmUp } from "../lib/warm-up.ts";
 import type { Faults } from "./ledger.ts";
 import type { Mix } from "./mixes.ts";
 import type { Middle } from "./path.ts";
@@ -12,17 +13,21 @@ export interface MixResult {
   readonly variant: string;
   readonly hasTls: boolean;
   readonly mix: string;
+  readonly warmUp: WarmUp | null;
   readonly systems: readonly Figures[];
 }
 
 export interface Figures extends Faults {
   readonly system: string;
   readonly isNats: boolean;
+  readonly isPlain: boolean;
   /** Messages that crossed, in both directions, responses included. */
   readonly perSecond: number;
   readonly bytesPerSecond: number;
-  /** CPU time of the servers in the middle for one message. Null without messages, like the next four. */
+  /** CPU time of the servers in the middle for one message. Null without messages, like the next five. */
   readonly cpuMicros: Spread | null;
+  /** The same for all servers of the path, including the clusters. */
+  readonly pathMicros: Spread | null;
   readonly latency: Latency | null;
   readonly p99Micros: Spread | null;
   /** Bytes on the WAN ÷ bytes of headers and payloads. */
@@ -33,6 +38,10 @@ export interface Figures extends Faults {
   readonly peakBytes: number;
   /** Above 1 this system is better than nats-server, round by round. Null for nats-server, and without it. */
   readonly ratio: Spread | null;
+  /** The same against plain gateways. It counts the CPU time of all servers. */
+  readonly pathRatio: Spread | null;
+  /** For each further Isthmus: its figures ÷ those of the first one, round by round. */
+  readonly change: Readonly<Record<keyof typeof COMPARED, Spread | null>> | null;
   readonly ratioOf: "CPU" | "bytes/s";
   /** What other than this system has limited the rate; null if nothing has. */
   readonly limit: "machine" | "generator" | null;
@@ -43,36 +52,53 @@ export interface Figures extends Faults {
 /** A thread or a machine that is busier than this is a limit. */
 const FULL_SHARE = 0.85;
 
-/** `nats` are the samples of nats-server in the same rounds. */
+/** The figures by which two builds of Isthmus are compared. NaN stands for one that a mix does not have. */
+export const COMPARED = {
+  CPU: cpuMicros,
+  p50: ({ latency }: Sample) => (latency === null ? Number.NaN : latencyOf([latency]).p50),
+  p99: ({ latency }: Sample) => (latency === null ? Number.NaN : latencyOf([latency]).p99),
+  memory: ({ peakBytes }: Sample) => peakBytes,
+  "WAN bytes": ({ wanBytes, bytes }: Sample) => wanBytes / Math.max(1, bytes),
+};
+
+/** The samples of other systems in the same rounds. `first` are those of the first Isthmus. */
+type Baselines = Partial<Record<"nats" | "gateways" | "first", readonly Sample[]>>;
+
 export function figuresOf(
   mix: Mix,
   middle: Middle,
   samples: readonly Sample[],
-  nats: readonly Sample[] | undefined,
+  { nats = [], gateways = [], first = samples }: Baselines,
 ): Figures {
   const median = (of: (sample: Sample) => number): number => spread(samples.map(of)).median;
   const total = (of: (sample: Sample) => number): number => samples.reduce((sum, one) => sum + of(one), 0);
   const { perSecond, isOneWay } = mix.traffic;
   const isIdle = perSecond === 0;
   const ratioOf = isOneWay && perSecond === undefined ? "bytes/s" : "CPU";
-  const cost =
-    ratioOf === "bytes/s" ? (one: Sample) => 1 / bytesPerSecond(one) : isIdle ? coreShare : cpuMicros;
+  const against = (baseline: readonly Sample[], cpu: (sample: Sample) => number): Spread | null => {
+    const cost = ratioOf === "bytes/s" ? (one: Sample) => 1 / bytesPerSecond(one) : cpu;
+    return middle.isNats || baseline.length === 0 ? null : pairedRatio(baseline.map(cost), samples.map(cost));
+  };
   const latencies = samples.flatMap(({ latency }) => latency ?? []);
   const fastShares = samples.flatMap(({ fastShare }) => fastShare ?? []);
   const isTimed = latencies.length > 0;
   return {
     system: middle.title,
     isNats: middle.isNats,
+    isPlain: middle.isPlain ?? false,
     perSecond: median(({ steady }) => (1_000 * steady.messages) / steady.millis),
     bytesPerSecond: median(bytesPerSecond),
     cpuMicros: isIdle ? null : spread(samples.map(cpuMicros)),
+    pathMicros: isIdle ? null : spread(samples.map(pathMicros)),
     latency: isTimed ? latencyOf(latencies) : null,
     p99Micros: isTimed ? spread(latencies.map((one) => latencyOf([one]).p99)) : null,
     wanShare: isIdle ? null : total((one) => one.wanBytes) / total((one) => one.bytes),
     fastShare: isIdle || fastShares.length === 0 ? null : spread(fastShares).median,
     coreShare: spread(samples.map(coreShare)),
     peakBytes: Math.max(...samples.map((one) => one.peakBytes)),
-    ratio: nats && !middle.isNats ? spread(samples.map((one, at) => cost(nats[at]!) / cost(one))) : null,
+    ratio: against(nats, isIdle ? coreShare : cpuMicros),
+    pathRatio: against(gateways, pathMicros),
+    change: middle.isNats || first === samples ? null : changeOf(samples, first),
     ratioOf,
     limit: limitOf(median),
     keptShare: perSecond ? median(({ steady }) => (1_000 * steady.completed) / steady.millis) / perSecond : 1,
@@ -80,6 +106,14 @@ export function figuresOf(
     duplicated: total((one) => one.duplicated),
     changed: total((one) => one.changed),
   };
+}
+
+function changeOf(samples: readonly Sample[], first: readonly Sample[]): Figures["change"] {
+  const entries = Object.entries(COMPARED).map(([name, of]) => {
+    const ratio = pairedRatio(samples.map(of), first.map(of));
+    return [name, Number.isFinite(ratio.median) ? ratio : null];
+  });
+  return Object.fromEntries(entries);
 }
 
 function limitOf(median: (of: (sample: Sample) => number) => number): Figures["limit"] {
@@ -90,6 +124,10 @@ function limitOf(median: (of: (sample: Sample) => number) => number): Figures["l
 
 function cpuMicros({ middleMicros, messages }: Sample): number {
   return middleMicros.reduce((sum, micros) => sum + micros) / Math.max(1, messages);
+}
+
+function pathMicros(sample: Sample): number {
+  return sample.pathMicros / Math.max(1, sample.messages);
 }
 
 function coreShare({ middleMicros, millis }: Sample): number {

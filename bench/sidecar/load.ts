@@ -14,6 +14,9 @@ import { JOURNAL_COUNT, Streams } from "./streams.ts";
 export interface Setup {
   readonly clientPorts: ByRegion<number>;
   readonly middlePids: readonly number[];
+  /** All servers of the path, including those in the middle. */
+  readonly pathPids: readonly number[];
+  readonly hasJetStream: boolean;
 }
 
 export interface RoundPlan {
@@ -29,8 +32,9 @@ interface Counters {
   readonly bytes: number;
   /** Events that have arrived, and requests that have their response. */
   readonly completed: number;
-  /** CPU time of each server in the middle, of this process, and of the whole machine. */
+  /** CPU time of each server in the middle, of all servers, of this process, and of the whole machine. */
   readonly middleMicros: readonly number[];
+  readonly pathMicros: number;
   readonly loadMicros: number;
   readonly machineMicros: number;
 }
@@ -65,9 +69,11 @@ export class Load {
     for (const region of REGIONS) {
       const port = setup.clientPorts[region];
       load.#applications.push(await Application.connect(region, port, load.#ledger, () => load.#step()));
-      load.#streams.push(await Streams.open(region, port));
+      if (setup.hasJetStream) load.#streams.push(await Streams.open(region, port));
     }
-    for (const kind of ["event", "job", "mapped", "import", "stream"] as const)
+    const kinds: Kind[] = ["event", "job", "mapped", "import"];
+    if (setup.hasJetStream) kinds.push("stream");
+    for (const kind of kinds)
       await until(`a message of the kind "${kind}" crosses`, () => load.#crosses(kind), CONNECT_MILLIS);
     return load;
   }
@@ -160,6 +166,7 @@ export class Load {
       bytes: this.#ledger.crossedBytes,
       completed: this.#ledger.closedCount,
       middleMicros: this.setup.middlePids.map(cpuMicros),
+      pathMicros: this.setup.pathPids.reduce((sum, pid) => sum + cpuMicros(pid), 0),
       loadMicros: cpuMicros(process.pid),
       machineMicros: busyMicros(),
     };
@@ -210,6 +217,7 @@ function difference(before: Counters, after: Counters): Counters {
     bytes: after.bytes - before.bytes,
     completed: after.completed - before.completed,
     middleMicros: after.middleMicros.map((micros, at) => micros - before.middleMicros[at]!),
+    pathMicros: after.pathMicros - before.pathMicros,
     loadMicros: after.loadMicros - before.loadMicros,
     machineMicros: after.machineMicros - before.machineMicros,
   };

@@ -20,6 +20,8 @@ export interface Middle extends System {
   readonly importer: readonly string[];
   /** Keys that are merged into its configuration. */
   readonly keys: object;
+  /** The place stays empty, and the clusters have plain gateways. */
+  readonly isPlain?: true;
 }
 
 export interface Plan {

@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { type Network, openNetwork } from "../../test/lab/network.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { memoryOf, resetPeak } from "../../test/lab/usage.ts";
+import { jitShareOf, type WarmUp, warmUp, withoutJitLog } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
 import type { Round } from "./load.ts";
 import type { Question } from "./load-process.ts";
-import { MIXES, type Mix, type Traffic, type Variant } from "./mixes.ts";
-import { type Middle, type Path, type Plan, startPath } from "./path.ts";
+import type { Mix, Traffic, Variant } from "./mixes.ts";
+import type { Middle, Path, Plan } from "./path.ts";
 import { byRegion } from "./regions.ts";
 
 export interface Method {
@@ -32,11 +33,7 @@ interface Side {
 }
 
 const LOAD_SCRIPT = join(import.meta.dir, "load-process.ts");
-/** A server runs for weeks, and the JIT needs seconds to compile what runs once for each read. */
-const FIRST_WARM_UP_COUNT = 150_000;
-const FIRST_WARM_UP_ROUNDS_MAX = 10;
-const WARM_UP_MILLIS = 1_000;
-const NATS_WARM_UP_MILLIS = 250;
+const WARM_UP_ROUND_MILLIS = 1_000;
 const OVERLOAD_MILLIS = 1_000;
 
 export class Rounds {
@@ -50,7 +47,11 @@ export class Rounds {
     private readonly pathOf: (plan: Plan) => Promise<Path>,
   ) {}
 
-  static async start(variant: Variant, middles: readonly Middle[], pathOf = startPath): Promise<Rounds> {
+  static async start(
+    variant: Variant,
+    middles: readonly Middle[],
+    pathOf: (plan: Plan) => Promise<Path>,
+  ): Promise<Rounds> {
     const network = await openNetwork(variant.roundTripMillis);
     const rounds = new Rounds(variant, network, pathOf);
     try {
@@ -65,26 +66,23 @@ export class Rounds {
     }
   }
 
-  async warmUp({ millis }: Method): Promise<void> {
-    const { traffic } = MIXES[this.variant.mixes[0]!];
-    for (const side of this.#sides) {
-      const wanted = side.middle.isNats ? 1 : FIRST_WARM_UP_COUNT;
-      for (let [count, round] = [0, 0]; count < wanted && round < FIRST_WARM_UP_ROUNDS_MAX; round++)
-        count += (await this.#round(side, traffic, 0, Math.min(WARM_UP_MILLIS, millis))).messages;
-    }
+  /** Returns null for a mix without messages. */
+  async warmUp(mix: Mix, millisMax: number): Promise<WarmUp | null> {
+    const sides = this.#sides.filter((side) => carries(side, mix));
+    if (mix.traffic.perSecond === 0 || sides.length === 0) return null;
+    const millis = Math.min(WARM_UP_ROUND_MILLIS, millisMax);
+    return await warmUp(sides, millisMax, (side) =>
+      jitShareOf(side.path.middles, () => this.#round(side, mix.traffic, 0, millis)),
+    );
   }
 
-  /** The samples of each system, in the order of `middles`. */
+  /** The samples of each system, in the order of `middles`. A system that cannot carry the mix has none. */
   async measure(mix: Mix, { rounds, millis }: Method): Promise<Sample[][]> {
     if (mix.traffic.perSecond === 0) return await this.#measureIdle(mix, { rounds, millis });
     const samples = this.#sides.map((): Sample[] => []);
-    for (const side of this.#sides) {
-      const warmUpMillis = side.middle.isNats ? NATS_WARM_UP_MILLIS : WARM_UP_MILLIS;
-      await this.#round(side, mix.traffic, 0, Math.min(warmUpMillis, millis));
-    }
     for (let round = 0; round < rounds; round++)
       for (const [at, side] of this.#sides.entries())
-        samples[at]!.push(await this.#sample(side, mix, millis));
+        if (carries(side, mix)) samples[at]!.push(await this.#sample(side, mix, millis));
     return samples;
   }
 
@@ -151,13 +149,17 @@ export class Rounds {
   }
 }
 
+function carries({ middle }: Side, { traffic }: Mix): boolean {
+  return !middle.isPlain || (traffic.kind !== "stream" && traffic.kind !== "mirror");
+}
+
 async function connect(side: Side): Promise<void> {
   const { clusters, middles } = side.path;
   const clientPorts = { east: clusters[0]!.ports.client, west: clusters[1]!.ports.client };
-  await ask(side, {
-    ask: "connect",
-    setup: { clientPorts, middlePids: middles.map(({ process }) => process.pid) },
-  });
+  const middlePids = middles.map(({ process }) => process.pid);
+  const pathPids = [...new Set([...middles, ...clusters])].map(({ process }) => process.pid);
+  const setup = { clientPorts, middlePids, pathPids, hasJetStream: !side.middle.isPlain };
+  await ask(side, { ask: "connect", setup });
 }
 
 /** The messages that both servers have received so far; `fast` is NaN if they do not count those. */
@@ -182,7 +184,7 @@ async function ask({ middle, path, load }: Side, question: Question): Promise<un
     return await load.ask(question);
   } catch (error) {
     const logs = [...path.middles, ...path.clusters].map(
-      ({ name, log }) => `--- ${name}\n${log.trimEnd().split("\n").slice(-8).join("\n")}`,
+      ({ name, log }) => `--- ${name}\n${withoutJitLog(log).trimEnd().split("\n").slice(-8).join("\n")}`,
     );
     throw new Error([`${middle.title}: ${(error as Error).message}`, ...logs].join("\n"));
   }

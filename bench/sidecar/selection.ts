@@ -1,8 +1,9 @@
 // What a run of the sidecar suite measures, from the command line.
 
 import { parse } from "yaml";
-import { checkOnly, type SuiteOptions } from "../lib/report.ts";
+import { checkOnly, positive, type SuiteOptions } from "../lib/report.ts";
 import { isthmus, natsServer } from "../lib/systems.ts";
+import { warmUpMillisOf, withJitLog } from "../lib/warm-up.ts";
 import { MIXES, type Mix, VARIANTS, type Variant } from "./mixes.ts";
 import type { Middle } from "./path.ts";
 import type { Method } from "./rounds.ts";
@@ -12,17 +13,18 @@ export const SIDECAR_HELP = `options of the suite sidecar
                     ${Object.keys(MIXES).slice(9).join(", ")}
   --variant A,B     default, off (no compression), clear (nor TLS), far (150 ms);
                     with --mix the default is default,off
-  --system NAME     only isthmus, or only nats
+  --system A,B      isthmus, nats (nats-servers in the sidecars' place), gateways (no sidecars)
   --rounds N        rounds of each system (default 5)
   --seconds N       duration of a round (default 1)
   --rate N          publications per second, instead of the mix's own rate
   --set YAML        keys for the sidecars' configuration, such as 'fast_path: false'
-  --isthmus PATH    repeat it to compare several in one run`;
+  --isthmus PATH    repeat it to compare the CPU time, delay, memory and WAN bytes with the first one's`;
 
 export interface Selection {
   readonly variants: readonly { readonly variant: Variant; readonly mixes: readonly Mix[] }[];
   readonly middles: readonly Middle[];
   readonly method: Method;
+  readonly warmUpMillisMax: number;
 }
 
 /** Throws for an unknown name or a bad number, and says what is accepted. */
@@ -43,15 +45,27 @@ export function selectionOf(options: SuiteOptions): Selection {
     Object.values(MIXES).map((each) => atRate(each, rate).title),
     options.only,
   );
-  return { variants: variants.filter(({ mixes }) => mixes.length > 0), middles: middlesOf(options), method };
+  return {
+    variants: variants.filter(({ mixes }) => mixes.length > 0),
+    middles: middlesOf(options),
+    method,
+    warmUpMillisMax: warmUpMillisOf(options),
+  };
 }
 
-function middlesOf({ isthmus: paths, env, set, system = "nats,isthmus" }: SuiteOptions): Middle[] {
+function middlesOf({ isthmus: paths, env, set, system = "gateways,nats,isthmus" }: SuiteOptions): Middle[] {
   const ours = (paths.length === 0 ? [undefined] : paths).map(
-    (path): Middle => ({ ...isthmus(path, env), importer: isthmus(path).command, keys: parse(set ?? "{}") }),
+    (path): Middle => ({
+      ...withJitLog(isthmus(path, env)),
+      // Two executables often have the same version and file name.
+      ...(paths.length > 1 && { title: path! }),
+      importer: isthmus(path).command,
+      keys: parse(set ?? "{}"),
+    }),
   );
-  const theirs = { ...ours[0]!, ...natsServer(), keys: {} };
-  return named("--system", { nats: [theirs], isthmus: ours }, system).flat();
+  const nats: Middle = { ...ours[0]!, ...natsServer(), title: "nats-server as sidecar", keys: {} };
+  const gateways: Middle = { ...nats, title: "plain gateways", isPlain: true };
+  return named("--system", { gateways: [gateways], nats: [nats], isthmus: ours }, system).flat();
 }
 
 function atRate(mix: Mix, perSecond: number | undefined): Mix {
@@ -68,9 +82,4 @@ function named<T>(option: string, all: Readonly<Record<string, T>>, names: strin
     if (Object.hasOwn(all, name)) return all[name]!;
     throw new Error(`${option}: there is no "${name}"; there are ${Object.keys(all).join(", ")}`);
   });
-}
-
-function positive(option: string, text: string): number {
-  if (Number(text) > 0) return Number(text);
-  throw new Error(`${option}: expected a number above 0, got "${text}"`);
 }

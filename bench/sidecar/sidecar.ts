@@ -1,16 +1,22 @@
 // Measures the path that people deploy: application, nats-server, sidecar, WAN, sidecar, nats-server,
-// application. Beside it, in the same run, two nats-servers stand in the sidecars' place.
+// application. The same run measures two baselines: nats-servers in the sidecars' place, and plain gateways.
 
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import { progress } from "../lib/progress.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
+import { unsettledOf } from "../lib/warm-up.ts";
 import { figuresOf, type MixResult } from "./figures.ts";
+import { startGateways } from "./gateways.ts";
+import { type Middle, startPath } from "./path.ts";
 import { Rounds } from "./rounds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
 import { seriesOf, summaryOf, textOf } from "./text.ts";
 
-export async function run(options: SuiteOptions): Promise<Report> {
-  const selection = selectionOf(options);
+export function run(options: SuiteOptions): Promise<Report> {
+  return runSelection(selectionOf(options), options.markdown);
+}
+
+export async function runSelection(selection: Selection, isMarkdown: boolean): Promise<Report<MixResult[]>> {
   const results: MixResult[] = [];
   const failures: string[] = [];
   for (const one of selection.variants) {
@@ -23,29 +29,39 @@ export async function run(options: SuiteOptions): Promise<Report> {
   const why = whyNoWan();
   const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
   return {
-    text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),
+    text: [textOf(results, selection.method, isMarkdown), ...notes].join("\n"),
     figures: results,
     summary: summaryOf(results, notes[0]),
     series: results.flatMap(seriesOf),
+    unsettled: results.flatMap(({ variant, mix, warmUp }) => unsettledOf(`${mix}; ${variant}`, warmUp)),
     failures: [...failures, ...results.flatMap(faultsOf)],
   };
 }
 
 async function runVariant(
-  { middles, method }: Selection,
+  { middles, method, warmUpMillisMax }: Selection,
   { variant, mixes }: Selection["variants"][number],
   results: MixResult[],
 ): Promise<void> {
   progress(`sidecar: ${variant.title}`);
-  const rounds = await Rounds.start(variant, middles);
+  const rounds = await Rounds.start(variant, middles, (plan) =>
+    plan.middle.isPlain ? startGateways(plan) : startPath(plan),
+  );
   try {
-    await rounds.warmUp(method);
     for (const mix of mixes) {
       progress(`sidecar: ${variant.title}: ${mix.title}`);
+      const warmUp = await rounds.warmUp(mix, warmUpMillisMax);
       const samples = await rounds.measure(mix, method);
-      const nats = samples[middles.findIndex(({ isNats }) => isNats)];
-      const systems = middles.map((middle, at) => figuresOf(mix, middle, samples[at]!, nats));
-      results.push({ variant: variant.title, hasTls: variant.hasTls, mix: mix.title, systems });
+      const samplesOf = (isWanted: (middle: Middle) => unknown) => samples[middles.findIndex(isWanted)] ?? [];
+      const baselines = {
+        nats: samplesOf(({ isNats, isPlain }) => isNats && !isPlain),
+        gateways: samplesOf(({ isPlain }) => isPlain),
+        first: samplesOf(({ isNats }) => !isNats),
+      };
+      const systems = samples.flatMap((own, at) =>
+        own.length === 0 ? [] : [figuresOf(mix, middles[at]!, own, baselines)],
+      );
+      results.push({ variant: variant.title, hasTls: variant.hasTls, mix: mix.title, warmUp, systems });
     }
   } finally {
     await rounds.stop();

@@ -4,7 +4,7 @@ import { figureText, spreadText } from "../lib/ratios.ts";
 import type { Section, Series, SummaryRow } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
-import type { Figures, MixResult } from "./figures.ts";
+import { COMPARED, type Figures, type MixResult } from "./figures.ts";
 import type { Method } from "./rounds.ts";
 
 const HEAD = [
@@ -16,6 +16,8 @@ const HEAD = [
   "p99 ms",
   "CPU µs/msg",
   "ratio",
+  "path µs/msg",
+  "path ratio",
   "MiB",
   "fast",
   "WAN",
@@ -31,38 +33,74 @@ export function textOf(results: readonly MixResult[], method: Method, isMarkdown
     const rows = mixes.flatMap(({ mix, systems }) =>
       systems.map((figures, at) => [at === 0 ? mix : "", ...cellsOf(figures)]),
     );
-    return [`${isMarkdown ? "### " : ""}${variant}`, tableFor(isMarkdown)(HEAD, rows, SIDES)];
+    return [
+      `${isMarkdown ? "### " : ""}${variant}`,
+      tableFor(isMarkdown)(HEAD, rows, SIDES),
+      ...changesOf(mixes, isMarkdown),
+    ];
   });
   const legend = [
     `Medians [and ranges] of ${method.rounds} alternating rounds of ${method.millis / 1_000} s, both directions together.`,
-    "CPU: both servers in the middle. ratio: nats-server's CPU ÷ this one's, round by round. MiB: peak of the",
-    "larger one. fast: share of the fast path. WAN: its bytes ÷ those of headers and payloads. Latency: one way",
-    "for events, the round trip for requests.",
+    "CPU: both sidecars. ratio: the CPU time of nats-servers as sidecars ÷ this one's, round by round.",
+    "path: the CPU time of all servers, including the clusters. path ratio: that of plain gateways ÷ this one's.",
+    "MiB: peak of the larger sidecar or gateway. fast: share of the fast path. WAN: its bytes ÷ those of headers",
+    "and payloads. Latency: one way for events, the round trip for requests.",
   ];
   return [...tables, legend.join("\n")].join("\n\n");
 }
 
-/** A section for each variant; the last one has the `note`. */
-export function summaryOf(results: readonly MixResult[], note: string | undefined): Section[] {
-  const variants = [...Map.groupBy(results, ({ variant }) => variant)];
-  return variants.map(([variant, mixes], at) => ({
-    title: `Sidecar path, both servers: ${variant}`,
-    rows: mixes.map(summaryRowOf),
-    ...(note !== undefined && at === variants.length - 1 ? { note } : {}),
-  }));
+/** The table that compares further builds of Isthmus with the first one, if there are any. */
+function changesOf(mixes: readonly MixResult[], isMarkdown: boolean): string[] {
+  const rows = mixes.flatMap(({ mix, systems }) =>
+    systems.flatMap(({ system, change }) =>
+      change
+        ? [[mix, system, ...Object.values(change).map((ratio) => (ratio ? spreadText(ratio) : ""))]]
+        : [],
+    ),
+  );
+  if (rows.length === 0) return [];
+  const first = mixes[0]!.systems.find(({ isNats }) => !isNats)!.system;
+  return [
+    `Divided by the figures of ${first}, round by round. Here, below 1 is better.`,
+    tableFor(isMarkdown)(["traffic", "system", ...Object.keys(COMPARED)], rows),
+  ];
 }
 
-function summaryRowOf({ mix, hasTls, systems }: MixResult): SummaryRow {
-  const figures = both((system) => systems.find(({ isNats }) => isNats === (system === "nats")));
-  const faults = systems.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
+/** A section for each variant, and one that compares the first variant with plain gateways. The last section
+ *  has the `note`. */
+export function summaryOf(results: readonly MixResult[], note: string | undefined): Section[] {
+  const sections: Section[] = [...Map.groupBy(results, ({ variant }) => variant)].map(([variant, mixes]) => ({
+    title: `Two sidecars: ${variant}`,
+    baseline: "a nats-server in each sidecar's place, which does not compress",
+    rows: mixes.map((mix) => summaryRowOf(mix, false)),
+  }));
+  const plain = results.filter(
+    ({ variant, systems }) => variant === results[0]!.variant && systems.some(({ isPlain }) => isPlain),
+  );
+  if (plain.length > 0) {
+    sections.push({
+      title: `Two sidecars and their clusters together: ${plain[0]!.variant}`,
+      baseline: "the same clusters with plain gateways and no sidecars",
+      rows: plain.map((mix) => summaryRowOf(mix, true)),
+    });
+  }
+  return sections.map((one) => (note !== undefined && one === sections.at(-1) ? { ...one, note } : one));
+}
+
+function summaryRowOf({ mix, hasTls, systems }: MixResult, isWholePath: boolean): SummaryRow {
+  const compared = systems.filter(({ isNats, isPlain }) => !isNats || isPlain === isWholePath);
+  const figures = both((system) => compared.find(({ isNats }) => isNats === (system === "nats")));
+  const faults = compared.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
+  const ratios = figures.isthmus?.[isWholePath ? "pathRatio" : "ratio"] ?? null;
   const isUnpaced = mix.endsWith("max. rate");
   return {
     name: mix,
     hasTls,
     perSecond: both((system) => figures[system]?.perSecond ?? null),
     p99Micros: both((system) => figures[system]?.latency?.p99 ?? null),
-    cpuMicros: both((system) => figures[system]?.cpuMicros?.median ?? null),
-    ratio: figures.isthmus?.ratio?.median ?? null,
+    cpuMicros: both((system) => figures[system]?.[isWholePath ? "pathMicros" : "cpuMicros"]?.median ?? null),
+    ratio: ratios?.median ?? null,
+    ratios,
     isLimited: both((system) => {
       const { limit = null, keptShare = 1 } = figures[system] ?? {};
       return limit !== null && (isUnpaced || keptShare < KEPT_SHARE_MIN);
@@ -84,15 +122,21 @@ export function seriesOf({ variant, mix, systems }: MixResult): Series[] {
 }
 
 function cellsOf(figures: Figures): string[] {
-  const { latency, p99Micros, cpuMicros, ratio } = figures;
+  const { latency, p99Micros, cpuMicros, pathMicros } = figures;
+  const unit = figures.ratioOf === "CPU" ? "" : `${figures.ratioOf} `;
+  const [ratio, pathRatio] = [figures.ratio, figures.pathRatio].map((one) => one && unit + spreadText(one));
+  const cpu =
+    cpuMicros === null ? `${spreadText(figures.coreShare, 100)} % of a core` : spreadText(cpuMicros);
   return [
     figures.system,
     figureText(figures.perSecond),
     figureText(figures.bytesPerSecond / 1e6),
     latency === null ? "" : figureText(latency.p50 / 1e3),
     p99Micros === null ? "" : spreadText(p99Micros, 1e-3),
-    cpuMicros === null ? `${spreadText(figures.coreShare, 100)} % of a core` : spreadText(cpuMicros),
-    ratio === null ? "" : `${figures.ratioOf === "CPU" ? "" : `${figures.ratioOf} `}${spreadText(ratio)}`,
+    figures.isPlain && pathMicros !== null ? "" : cpu,
+    ratio ?? "",
+    pathMicros === null ? "" : figureText(pathMicros.median),
+    pathRatio ?? "",
     figureText(figures.peakBytes / 2 ** 20),
     percentText(figures.fastShare),
     percentText(figures.wanShare),

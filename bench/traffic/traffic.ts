@@ -2,18 +2,19 @@
 // take, and what `count_traffic` adds to the CPU time of one hop.
 
 import { forwardCases } from "../forward/cases.ts";
-import { type Method, measure } from "../forward/measure.ts";
+import { measure } from "../forward/measure.ts";
 import { progress } from "../lib/progress.ts";
 import { figureText } from "../lib/ratios.ts";
 import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { oneCorePair } from "../lib/systems.ts";
 import { grouped, tableFor } from "../lib/table.ts";
+import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { accuracyOf, WORKLOADS } from "./accuracy.ts";
 import { worstHeapBytes } from "./worst-case.ts";
 
 /** The rounds of a case cover several of the intervals in which samples become rarer. */
-const METHOD: Method = { rounds: 100, roundMillis: 100, warmUpMillis: 1_000, pacedRounds: 0 };
+const METHOD = { rounds: 100, roundMillis: 100, pacedRounds: 0 };
 const ERROR_MAX = 0.1;
 const MIB = 2 ** 20;
 const HEAP_BYTES_MAX = 16 * MIB;
@@ -31,10 +32,14 @@ export async function run(options: SuiteOptions): Promise<Report> {
   });
   const worstBytes = worstHeapBytes();
   const { isthmus } = oneCorePair(options);
+  const method = { ...METHOD, warmUpMillisMax: warmUpMillisOf(options) };
+  const systems = [{ ...isthmus, keys: { count_traffic: false } }, isthmus];
   const cost = [];
+  const unsettled = [];
   for (const { name, spec } of cases.filter(isSelected)) {
     progress(`traffic: ${name}`);
-    const samples = await measure([{ ...isthmus, keys: { count_traffic: false } }, isthmus], spec, METHOD);
+    const { samples, warmUp } = await measure(systems, spec, method);
+    unsettled.push(...unsettledOf(name, warmUp));
     const [off, on] = samples.map(({ flatOut }) => flatOut.map(({ cpuMicros }) => cpuMicros));
     const added = spread(on!.map((micros, round) => micros / off![round]! - 1)).median;
     cost.push({ name, offMicros: spread(off!).median, onMicros: spread(on!).median, added });
@@ -70,5 +75,5 @@ export async function run(options: SuiteOptions): Promise<Report> {
     error > ERROR_MAX || heapBytes > HEAP_BYTES_MAX ? [`${name}: over a tenth off, or over 16 MiB`] : [],
   );
   if (worstBytes > HEAP_BYTES_MAX) failures.push("the longest subjects take over 16 MiB");
-  return { text, figures: { accuracy, worstBytes, cost }, failures };
+  return { text, figures: { accuracy, worstBytes, cost }, unsettled, failures };
 }

@@ -3,33 +3,31 @@
 import type { Interval, Latency } from "../lib/live.ts";
 import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Section, Series, SummaryRow } from "../lib/report.ts";
-import { spread } from "../lib/stats.ts";
+import { pairedRatio, spread } from "../lib/stats.ts";
 import { type Both, both, TITLES } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
+import type { WarmUp } from "../lib/warm-up.ts";
 import type { Case } from "./cases.ts";
 import type { ChurnSample } from "./churn.ts";
 import type { MovingSample } from "./moving.ts";
-import {
-  LIVE_PER_SECOND,
-  type LiveSample,
-  type ReceivedSnapshot,
-  type ReceivingSample,
-  SINGLE_SUBJECTS_MAX,
-} from "./receiving.ts";
+import { LIVE_PER_SECOND, type LiveSample, type ReceivingSample, SINGLE_SUBJECTS_MAX } from "./receiving.ts";
 import type { SendingSample, ThresholdSample } from "./sending.ts";
+import { roundOf } from "./steps.ts";
 
 export interface CaseResult {
   readonly spec: Case;
-  /** The sample of the case's kind; null if the system has failed. */
+  /** The sample of the case's kind; null if the system was left out. */
   readonly samples: Both<unknown>;
+  readonly warmUp: WarmUp | null;
 }
 
-type Figure<Sample> = (sample: Sample) => number | null;
+/** A list has one value for each repetition. */
+type Figure<Sample> = (sample: Sample) => number | readonly number[] | null;
 type Row<Sample> = readonly [string, string, Ratio["better"], Figure<Sample>];
 
 const RECEIVING: readonly Row<ReceivingSample>[] = [
-  ["lines received", "lines/s", "higher", ({ lines, lists }) => lines / middle(lists.map(secondsOf))],
-  ["CPU per line", "µs", "lower", ({ lines, lists }) => middle(lists.map(cpuOf)) / lines],
+  ["lines received", "lines/s", "higher", ({ lines, lists }) => lists.map((one) => lines / one.seconds)],
+  ["CPU per line", "µs", "lower", ({ lines, lists }) => lists.map((one) => one.cpuMicros / lines)],
 ];
 const SINGLE: readonly Row<ReceivingSample>[] = [
   ["single switch p50", "µs", "lower", ({ singles }) => singles?.p50 ?? null],
@@ -48,18 +46,13 @@ const WAN: readonly Row<LiveSample>[] = [
   ["WAN after", "B/s", "lower", ({ wanAfter }) => wanAfter],
 ];
 const SENDING: readonly Row<SendingSample>[] = [
-  [
-    "lines sent",
-    "lines/s",
-    "higher",
-    ({ lines, rounds }) => middle(rounds.map((one) => lines / one.seconds)),
-  ],
-  ["CPU per line", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosLine))],
-  ["CPU per transition", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosSwitch))],
-  ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3))],
+  ["lines sent", "lines/s", "higher", ({ lines, rounds }) => rounds.map((one) => lines / one.seconds)],
+  ["CPU per line", "µs", "lower", ({ rounds }) => rounds.map((one) => one.cpuMicrosLine)],
+  ["CPU per transition", "µs", "lower", ({ rounds }) => rounds.map((one) => one.cpuMicrosSwitch)],
+  ["duration", "ms", "lower", ({ rounds }) => rounds.map((one) => one.seconds * 1e3)],
 ];
 const MOVING: readonly Row<MovingSample>[] = [
-  ["applied after", "ms", "lower", ({ millis }) => middle(millis)],
+  ["applied after", "ms", "lower", ({ millis }) => millis],
   ["memory per entry, beside its subject", "B", "lower", ({ entryBytes }) => entryBytes],
 ];
 const CHURN: readonly Row<ChurnSample>[] = [
@@ -106,7 +99,7 @@ export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
 }
 
 /** The rows for the first screen: lines or transitions per second, and what happens to live traffic. */
-export function summaryOf(results: readonly CaseResult[]): Section {
+export function summaryOf(results: readonly CaseResult[], baseline: string | null): Section {
   const rows = results.flatMap((result): SummaryRow[] => {
     const { kind, spec } = result.spec;
     if (kind === "move") return [moveRow(spec.subjects, ratiosOf(result))];
@@ -122,7 +115,8 @@ export function summaryOf(results: readonly CaseResult[]): Section {
       const perSecond = both((system) => deliveredPerSecond(during[system], kind));
       const lost = both((system) => lostText(during[system]));
       const where = "isKnown" in spec && !spec.isKnown ? " in a new account" : "";
-      const note = `Live messages lost${where}: Isthmus ${lost.isthmus}, nats-server ${lost.nats}.`;
+      const theirs = baseline === null ? "" : `, nats-server ${lost.nats}`;
+      const note = `Live messages lost${where}: Isthmus ${lost.isthmus}${theirs}.`;
       // The p99 of a system that has lost messages is only that of the others.
       const isComparable = [...during.nats, ...during.isthmus].every((interval) => interval.lost === 0);
       const ratio = isComparable ? p99Micros.ratio : null;
@@ -134,16 +128,16 @@ export function summaryOf(results: readonly CaseResult[]): Section {
     const cpuMicros = figure(isLines ? "CPU per line" : "CPU per transition")!;
     const shape = `${grouped(spec.accounts)} accounts × ${grouped(spec.subjects)}`;
     const name = `${isLines ? "lines" : "transitions"} ${verb}, ${shape}`;
-    return [{ name, hasTls: true, perSecond, cpuMicros, ratio: cpuMicros.ratio }];
+    return [{ name, hasTls: true, perSecond, cpuMicros, ratio: cpuMicros.ratio, ratios: cpuMicros.ratios }];
   });
-  return { title: "Mode transition to interest-only", rows };
+  return { title: "Mode transition to interest-only", baseline, rows };
 }
 
 function moveRow(subjects: number, [millis]: readonly Ratio[]): SummaryRow {
   const perSecond = both((system) => millis![system] && (subjects * 1_000) / millis![system]);
   const note = `A tunnel applies the difference after ${figureText(millis!.isthmus)} ms.`;
   const name = `another remote server, ${grouped(subjects)} lines`;
-  return { name, hasTls: true, perSecond, ratio: millis!.ratio, note };
+  return { name, hasTls: true, perSecond, ratio: millis!.ratio, ratios: millis!.ratios, note };
 }
 
 /** While interest is received, every other live message is one that nobody wants. */
@@ -184,9 +178,18 @@ export function lossesOf({ spec, samples }: CaseResult, system: keyof Both<unkno
 
 function rows<Sample>(name: string, sides: Both<Sample | null>, figures: readonly Row<Sample>[]): Ratio[] {
   return figures.map(([what, unit, better, of]) => {
-    const { nats, isthmus } = both((system) => (sides[system] === null ? null : of(sides[system])));
-    return ratioOf(`${name}: ${what}`, unit, better, nats, isthmus);
+    const values = both((system) => (sides[system] === null ? [] : [of(sides[system]) ?? []].flat()));
+    const medians = both((system) => (values[system].length === 0 ? null : middle(values[system])));
+    const row = ratioOf(`${name}: ${what}`, unit, better, medians.nats, medians.isthmus);
+    if (row.ratio === null || values.isthmus.length === 1) return row;
+    const { nats, isthmus } = both((system) => mediansByRound(values[system]));
+    const ratios = better === "lower" ? pairedRatio(nats, isthmus) : pairedRatio(isthmus, nats);
+    return { ...row, ratio: ratios.median, ratios };
   });
+}
+
+function mediansByRound(values: readonly number[]): number[] {
+  return [...Map.groupBy(values, (_, at) => roundOf(at, values.length)).values()].map(middle);
 }
 
 /** Each figure is the median of the live samples. */
@@ -203,11 +206,11 @@ function liveRows(name: string, samples: Both<unknown>, figures: readonly Row<Li
 }
 
 function transitions(accounts: number): Row<ReceivingSample> {
-  return ["transitions", "per second", "higher", ({ lists }) => accounts / middle(lists.map(secondsOf))];
+  return ["transitions", "per second", "higher", ({ lists }) => lists.map((one) => accounts / one.seconds)];
 }
 
 function cpuPerTransition(accounts: number): Row<ReceivingSample> {
-  return ["CPU per transition", "µs", "lower", ({ lists }) => middle(lists.map(cpuOf)) / accounts];
+  return ["CPU per transition", "µs", "lower", ({ lists }) => lists.map((one) => one.cpuMicros / accounts)];
 }
 
 function memory(): Row<ReceivingSample> {
@@ -218,14 +221,6 @@ function livesOf(sample: unknown): LiveSample[] {
   const known = sample as ReceivingSample | SendingSample | null;
   if (known === null) return [];
   return ("rounds" in known ? known.rounds : [known]).flatMap(({ live }) => live ?? []);
-}
-
-function secondsOf({ seconds }: ReceivedSnapshot): number {
-  return seconds;
-}
-
-function cpuOf({ cpuMicros }: ReceivedSnapshot): number {
-  return cpuMicros;
 }
 
 function middle(values: readonly number[]): number {

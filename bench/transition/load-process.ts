@@ -2,13 +2,15 @@
 
 import { answer } from "../lib/worker.ts";
 import { churn } from "./churn.ts";
-import type { Answer, Question } from "./messages.ts";
+import type { Answer, Question, Sample } from "./messages.ts";
 import { moveInterest } from "./moving.ts";
 import { receiveInterest } from "./receiving.ts";
 import { RemoteRegion } from "./remote-region.ts";
 import { sendInterest, threshold } from "./sending.ts";
+import type { Steps } from "./steps.ts";
 
 let region: RemoteRegion | undefined;
+let steps: Steps<Sample>;
 
 answer(async (question: Question): Promise<Answer> => {
   if (question.ask === "listen") {
@@ -18,9 +20,13 @@ answer(async (question: Question): Promise<Answer> => {
   if (region === undefined) throw new Error("nothing listens yet");
   switch (question.ask) {
     case "receive":
-      return receiveInterest(region, question.system, question.spec);
+      steps = receiveInterest(region, question.system, question.spec);
+      return (await steps.next()).value;
     case "send":
-      return sendInterest(region, question.system, question.spec);
+      steps = sendInterest(region, question.system, question.spec);
+      return (await steps.next()).value;
+    case "next":
+      return (await steps.next(question.warmUpMillis)).value;
     case "threshold":
       return threshold(region, question.system, question.spec);
     case "move":

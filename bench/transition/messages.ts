@@ -12,7 +12,10 @@ export type Question =
   | { readonly ask: "receive"; readonly system: TestedSystem; readonly spec: ReceivingSpec }
   | { readonly ask: "send" | "threshold"; readonly system: TestedSystem; readonly spec: SendingSpec }
   | { readonly ask: "move"; readonly system: TestedSystem; readonly spec: MovingSpec }
-  | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec };
+  | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec }
+  | { readonly ask: "next"; readonly warmUpMillis: number };
 
-/** The port for "listen", or the requested sample. */
-export type Answer = number | ReceivingSample | SendingSample | ThresholdSample | MovingSample | ChurnSample;
+export type Sample = ReceivingSample | SendingSample | ThresholdSample | MovingSample | ChurnSample;
+
+/** The port for "listen". Otherwise it is the case's next step, or its sample if it has finished. */
+export type Answer = number | "warm-up" | "round" | Sample;

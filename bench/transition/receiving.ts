@@ -5,7 +5,8 @@ import { cpuMicros, settledBytes } from "../../test/lab/usage.ts";
 import { histogram, type Interval, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts";
 import type { WireEnd } from "../lib/wire-end.ts";
 import type { TestedSystem } from "./remote-region.ts";
-import { accountName, accountsHeld, listsOf, loginTo, type RemoteRegion, warmed } from "./remote-region.ts";
+import { accountName, accountsHeld, listsOf, loginTo, type RemoteRegion } from "./remote-region.ts";
+import { type Steps, startsRound, warmed } from "./steps.ts";
 
 export interface ReceivingSpec {
   readonly accounts: number;
@@ -56,8 +57,9 @@ const WARM_LISTS: readonly [first: number, accounts: number, subjects: number][]
   [6_000, 2_000, 5],
 ];
 const WARM_LINES = 200 * 200 + 2_000 * 5;
-/** Number of new accounts in each warm-up, with one subject each, and the first account number. */
-const NEW_ACCOUNTS = 500;
+/** Number of new accounts in each round of the warm-up, with one subject each, and the first account
+ *  number. Both systems get the same number, so that their tables are equally large afterwards. */
+const NEW_ACCOUNTS = 1_000;
 const NEW_FIRST = 500_000;
 /** Short lists are repeated, because a server receives many in its life: maximum number of lists, and of
  *  lines in total. */
@@ -72,18 +74,19 @@ const SINGLES_MAX = 400;
 export const SINGLE_SUBJECTS_MAX = 10_000;
 const SETTLE_MILLIS = 400;
 
-export async function receiveInterest(
+export async function* receiveInterest(
   region: RemoteRegion,
   system: TestedSystem,
   spec: ReceivingSpec,
-): Promise<ReceivingSample> {
+): Steps<ReceivingSample> {
   const link = await region.reached();
   const warm = WARM_LISTS.flatMap(([first, accounts, subjects]) => listsOf(first, accounts, subjects));
   let newAccounts = 0;
-  await warmed(system, async () => {
-    await sendChunks(link, [...warm, ...listsOf(NEW_FIRST + newAccounts, NEW_ACCOUNTS, 1)]);
+  const addAccounts = async (): Promise<void> => {
+    await sendChunks(link, listsOf(NEW_FIRST + newAccounts, NEW_ACCOUNTS, 1));
     newAccounts += NEW_ACCOUNTS;
-  });
+  };
+  yield* warmed(() => sendChunks(link, warm), addAccounts);
   const live = spec.live ? new Live(await loginTo(system.client, 0), "PUB ", LIVE_PER_SECOND, 2) : null;
   if (live !== null) link.sink.onMessage = live.arrived;
   if (spec.isKnown) link.sendText(`RS- ${accountName(0)} somebody.else\r\n`);
@@ -102,6 +105,7 @@ export async function receiveInterest(
   const lines = spec.accounts * spec.subjects + (live === null ? 0 : 1);
   const more = live === null ? Math.min(LISTS_MAX, Math.floor(LISTS_LINES / lines)) : 1;
   for (let at = 1; at < more; at++) {
+    if (startsRound(at, more)) yield "round";
     const first = LATER_FIRST + at * spec.accounts;
     lists.push(await timed(link, system, listsOf(first, spec.accounts, spec.subjects)));
   }

@@ -1,7 +1,6 @@
 // The region at the other end of the system's gateway. Both dial each other with mutual TLS. The region acts
 // like a current nats-server or like one before 2.9, and has as much interest as a case needs.
 
-import { quiet } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
 import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../lib/load-gateway.ts";
 import type { Tls } from "../lib/tls.ts";
@@ -13,8 +12,6 @@ export interface TestedSystem {
   readonly client: number;
   readonly gateway: number;
   readonly monitor: number;
-  /** Minimum duration of the warm-up with the measured operation, because a gateway runs for weeks. */
-  readonly warmMillis: number;
 }
 
 /** Number of lines encoded at a time. */
@@ -110,14 +107,6 @@ export function listsOf(
   }
   flush();
   return chunks;
-}
-
-/** Repeats `act` until the system is warmed up, at least once. */
-export async function warmed({ warmMillis, pid }: TestedSystem, act: () => Promise<unknown>): Promise<void> {
-  const until = performance.now() + warmMillis;
-  do await act();
-  while (performance.now() < until);
-  if (warmMillis > 0) await quiet(pid);
 }
 
 /** Logs a client in to an account; the user has the account's name. */

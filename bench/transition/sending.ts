@@ -7,7 +7,8 @@ import { histogram, type Latency, Live, latencyOf, WANTED } from "../lib/live.ts
 import type { WireEnd } from "../lib/wire-end.ts";
 import { LIVE_PER_SECOND, type LiveSample } from "./receiving.ts";
 import type { TestedSystem } from "./remote-region.ts";
-import { accountName, loginTo, type RemoteRegion, wantedSubject, warmed } from "./remote-region.ts";
+import { accountName, loginTo, type RemoteRegion, wantedSubject } from "./remote-region.ts";
+import { type Steps, startsRound, warmed } from "./steps.ts";
 
 export interface SendingSpec {
   readonly accounts: number;
@@ -48,11 +49,11 @@ const SWITCH_MILLIS = 2_000;
 const COMPLETE = '"gateway_cmd":3,"gateway_cmd_payload":"Q';
 
 /** The subscriptions of each account belong to one client. */
-export async function sendInterest(
+export async function* sendInterest(
   region: RemoteRegion,
   system: TestedSystem,
   spec: SendingSpec,
-): Promise<SendingSample> {
+): Steps<SendingSample> {
   await region.reached();
   const clients = await subscribed(system, spec);
   const expected = expectedOf(spec, spec.live);
@@ -65,10 +66,11 @@ export async function sendInterest(
   // The first connection is not measured. It carries the live traffic.
   const once = await sendRound(region, system, spec, expected, null);
   if (spec.rounds > 1) {
-    await warmed(system, async () => (await connected(region, system, spec)).end.end());
+    yield* warmed(async () => (await connected(region, system, spec)).end.end());
   }
   const rounds: SendingRound[] = [];
   for (let round = 0; round < spec.rounds; round++) {
+    if (startsRound(round, spec.rounds)) yield "round";
     await Bun.sleep(BREATH_MILLIS);
     const pair = spec.live ? { sender: once.end, receiver: first! } : null;
     const { figures, end } = await sendRound(region, system, spec, expected, pair);

@@ -2,14 +2,24 @@
 // The results are its duration, its CPU time and its effect on live messages, at both ends.
 
 import { Authority } from "../../test/lab/certificates.ts";
+import type { Member } from "../../test/lab/member.ts";
 import { HostTunnel } from "../../test/lab/topology/host-tunnel.ts";
 import { World } from "../../test/lab/topology/world.ts";
+import { quiet } from "../../test/lab/usage.ts";
 import { pinning } from "../lib/machine.ts";
 import { progress } from "../lib/progress.ts";
-import { ratiosTable } from "../lib/ratios.ts";
+import { type Ratio, ratiosTable } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
-import { type Both, oneCorePair, type System, startGateway } from "../lib/systems.ts";
+import {
+  ONE_CORE_BASELINE,
+  oneCorePair,
+  type Pair,
+  type System,
+  startGateway,
+  whyNoNats,
+} from "../lib/systems.ts";
 import type { Tls } from "../lib/tls.ts";
+import { jitShareOf, unsettledOf, warmUp, warmUpMillisOf } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
 import { type Case, transitionCases } from "./cases.ts";
 import { type CaseResult, lossesOf, ratiosOf, seriesOf, summaryOf } from "./figures.ts";
@@ -17,29 +27,31 @@ import type { Answer, Question } from "./messages.ts";
 import { accountName, type TestedSystem } from "./remote-region.ts";
 
 const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
-/** How long the JIT continues to compile under load. */
-const COMPILING_MILLIS = 500;
+const WARM_UP_ROUND_MILLIS = 500;
 
 const METHOD = [
   "Gateway connections have mutual TLS in both systems; clients connect without TLS.",
   "Medians, from a new, warmed-up process for each case. Above 1× Isthmus is better.",
+  "range: the lowest and highest ratio of the alternating rounds, if there were several.",
 ];
 
-export async function run(options: SuiteOptions): Promise<Report> {
-  const systems = oneCorePair(options);
+export function run(options: SuiteOptions): Promise<Report> {
+  return runCases(selected(transitionCases(options.quick), options.only), options);
+}
+
+export async function runCases(cases: readonly Case[], options: SuiteOptions): Promise<Report<Ratio[]>> {
+  const [systems, warmUpMillisMax] = [oneCorePair(options), warmUpMillisOf(options)];
   const results: CaseResult[] = [];
   const failures: string[] = [];
-  for (const spec of selected(transitionCases(options.quick), options.only)) {
+  const leftOut = systems.nats ? [] : ["the baseline for mode transitions"];
+  for (const spec of cases) {
     progress(`transition: ${spec.name}`);
-    const samples: Both<unknown> = { nats: null, isthmus: null };
-    for (const name of ["nats", "isthmus"] as const) {
-      try {
-        samples[name] = await sampled(systems, name, spec);
-      } catch (error) {
-        failures.push(`${spec.name}, ${systems[name].title}: ${(error as Error).message}`);
-      }
+    try {
+      if (spec.kind === "move" && systems.nats === null) leftOut.push(spec.name);
+      else results.push(await measure(systems, spec, warmUpMillisMax));
+    } catch (error) {
+      failures.push(`${spec.name}: ${(error as Error).message}`);
     }
-    results.push({ spec, samples });
   }
   const ratios = results.flatMap(ratiosOf);
   // What nats-server loses is reported, but does not fail the run.
@@ -47,21 +59,51 @@ export async function run(options: SuiteOptions): Promise<Report> {
   return {
     text: [ratiosTable(ratios, options.markdown), "", ...remarks, ...METHOD].join("\n"),
     figures: ratios,
-    summary: [summaryOf(results)],
+    summary: [summaryOf(results, systems.nats && ONE_CORE_BASELINE)],
     series: results.flatMap(seriesOf),
+    unsettled: results.flatMap((result) => unsettledOf(result.spec.name, result.warmUp)),
+    leftOut: leftOut.map((what) => ({ what, why: whyNoNats()! })),
     failures: [...failures, ...results.flatMap((result) => lossesOf(result, "isthmus"))],
   };
 }
 
-async function sampled(
-  systems: Both<System>,
-  name: keyof Both<System>,
-  { kind, spec }: Case,
-): Promise<Answer> {
+/** One system with a load of its own. */
+interface Side {
+  readonly title: string;
+  readonly server: Member;
+  readonly load: Worker<Question, Answer>;
+  answer: Answer | null;
+}
+
+async function measure(systems: Pair, spec: Case, warmUpMillisMax: number): Promise<CaseResult> {
+  await using stack = new AsyncDisposableStack();
+  const nats = systems.nats && (await begin(stack, spec, systems.nats));
   // In a move, Isthmus is the tunnel beside a nats-server.
-  const system = systems[kind === "move" ? "nats" : name];
-  await using world = new World();
-  await using load = new Worker<Question, Answer>(LOAD_SCRIPT, pinning()?.load);
+  const isthmus =
+    spec.kind === "move"
+      ? await begin(stack, spec, systems.nats!, systems.isthmus)
+      : await begin(stack, spec, systems.isthmus);
+  const sides = nats ? [nats, isthmus] : [isthmus];
+  const warmUpMillis = Math.min(WARM_UP_ROUND_MILLIS, warmUpMillisMax);
+  const warm = (side: Side) => jitShareOf([side.server], () => step(side, { ask: "next", warmUpMillis }));
+  const warmed = isthmus.answer === "warm-up" ? await warmUp(sides, warmUpMillisMax, warm) : null;
+  while (typeof isthmus.answer === "string")
+    for (const side of sides) await step(side, { ask: "next", warmUpMillis: 0 });
+  return { spec, samples: { nats: nats?.answer ?? null, isthmus: isthmus.answer }, warmUp: warmed };
+}
+
+/** Returns when the server has left the core to the other system. */
+async function step(side: Side, question: Question): Promise<void> {
+  side.answer = await side.load.ask(question).catch(({ message }: Error) => {
+    throw new Error(`${side.title}: ${message}`);
+  });
+  await quiet(side.server.process.pid);
+}
+
+/** Starts a server and its load, and runs the case's first step. */
+async function begin(stack: AsyncDisposableStack, { kind, spec }: Case, system: System, tunnel?: System) {
+  const world = stack.use(new World());
+  const load = stack.use(new Worker<Question, Answer>(LOAD_SCRIPT, pinning()?.load));
   const tls = new Authority(world.dir, "bench").tls("both");
   const old = kind === "receive" && spec.live;
   const loadPort = (await load.ask({ ask: "listen", old, tls: tls as unknown as Tls })) as number;
@@ -71,12 +113,10 @@ async function sampled(
   const own = { budget: { memory: "8GB" }, ...(kind === "threshold" && { interest_only_threshold: 1_000 }) };
   const gateway = system.isNats ? { tls } : { tls, ...own };
   const server = await startGateway(world, system, loadPort, { accounts, gateway });
-  const host = system === systems[name] ? null : new HostTunnel(world, server, systems[name]);
+  const host = tunnel && new HostTunnel(world, server, tunnel);
   await host?.enable();
-  const tested: TestedSystem = {
-    ...server.ports,
-    pid: (host?.tunnel ?? server).process.pid,
-    warmMillis: system.isNats ? 0 : COMPILING_MILLIS,
-  };
-  return await load.ask({ ask: kind, system: tested, spec } as Question);
+  const side: Side = { title: (tunnel ?? system).title, server: host?.tunnel ?? server, load, answer: null };
+  const tested: TestedSystem = { ...server.ports, pid: side.server.process.pid };
+  await step(side, { ask: kind, system: tested, spec } as Question);
+  return side;
 }

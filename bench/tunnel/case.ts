@@ -3,7 +3,7 @@
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
 import { figureText } from "../lib/ratios.ts";
-import { type Section, type Series, type SuiteOptions, selected } from "../lib/report.ts";
+import { type Report, type Section, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 
@@ -16,7 +16,7 @@ export interface Case {
   measure(options: SuiteOptions): Promise<Outcome>;
 }
 
-export interface Outcome {
+export interface Outcome extends Pick<Report, "unsettled" | "leftOut"> {
   readonly rows: readonly Row[];
   readonly summary?: Section;
   readonly series?: readonly Series[];

@@ -255,7 +255,8 @@ function summaryOf(measured: Both<Measured>): Section {
   const failed = both((system) => failedText(measured[system].calls[0]!));
   const wan = whyNoWan() === undefined ? "" : " (a proxy)";
   return {
-    title: `Super-cluster, tunnels or its own gateways: TLS, a congested link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
+    title: `Tunnels in a super-cluster: TLS, a congested link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
+    baseline: "the same super-cluster with plain gateways",
     rows: [
       {
         name: "mirrors of JSON catch up",

@@ -7,6 +7,7 @@ import { figureText, spreadText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus, natsServer } from "../lib/systems.ts";
+import { unsettledOf, warmUpMillisOf, withJitLog } from "../lib/warm-up.ts";
 import { type Figures, figuresOf } from "../sidecar/figures.ts";
 import type { Mix } from "../sidecar/mixes.ts";
 import type { Sample } from "../sidecar/rounds.ts";
@@ -45,15 +46,15 @@ async function measure(options: SuiteOptions): Promise<Outcome> {
     millis: 1_000 * Number(options.seconds ?? ROUND_SECONDS),
   };
   await using stack = new AsyncDisposableStack();
-  const systems = [natsServer(), ...paths.map((path) => isthmus(path, options.env))];
+  const systems = [natsServer(), ...paths.map((path) => withJitLog(isthmus(path, options.env)))];
   const { rounds, middles } = await startPairs(stack, systems);
-  await rounds.warmUp(method);
-  const [rows, failures]: [Row[], string[]] = [[], []];
+  const [rows, unsettled, failures]: [Row[], string[], string[]] = [[], [], []];
   let peakBytes = 0;
   for (const [mix, goals] of GOALS) {
     progress(`tunnel: cost: ${mix.title}`);
+    unsettled.push(...unsettledOf(`cost, ${mix.title}`, await rounds.warmUp(mix, warmUpMillisOf(options))));
     const [gateways, ...all] = (await rounds.measure(mix, method)).map(
-      (samples, at): Measured => ({ ...figuresOf(mix, middles[at]!, samples, undefined), samples }),
+      (samples, at): Measured => ({ ...figuresOf(mix, middles[at]!, samples, {}), samples }),
     );
     for (const tunnels of all) {
       const { system, lost, duplicated, changed } = tunnels;
@@ -66,7 +67,7 @@ async function measure(options: SuiteOptions): Promise<Outcome> {
     }
     peakBytes = Math.max(peakBytes, all[0]!.peakBytes);
   }
-  return { rows: [...rows, memoryRow(peakBytes)], failures };
+  return { rows: [...rows, memoryRow(peakBytes)], unsettled, failures };
 }
 
 function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, addedMillisMax }: Goals): Row[] {

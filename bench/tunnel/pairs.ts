@@ -1,11 +1,10 @@
 // Two regions of one nats-server each, with or without a tunnel beside it, under the sidecar suite's load.
 
-import type { JsonObject } from "../../test/lab/member.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import type { System } from "../lib/systems.ts";
 import { type Mix, VARIANTS, type Variant } from "../sidecar/mixes.ts";
 import type { Middle, Path, Plan } from "../sidecar/path.ts";
-import { otherOf, PASSWORD, type Region } from "../sidecar/regions.ts";
+import { accountsIn, type Region } from "../sidecar/regions.ts";
 import { Rounds } from "../sidecar/rounds.ts";
 import { ROUND_TRIP_MILLIS } from "./regions.ts";
 
@@ -50,16 +49,4 @@ async function startPair(stack: AsyncDisposableStack, { network, middle }: Plan)
   for (const { process } of cluster.servers())
     await process.logged(/cluster (new (remote )?)?metadata leader/, ELECTION_MILLIS);
   return { clusters: cluster.servers(), middles: [...cluster.tunnels(), ...cluster.servers()] };
-}
-
-/** The accounts of the sidecar suite's applications. */
-function accountsIn(region: Region): JsonObject {
-  const users = (user: string) => [{ user, password: PASSWORD }];
-  const other = otherOf(region);
-  return {
-    SHOP: { users: users("shop"), jetstream: "enabled", exports: [{ service: "prices.>" }] },
-    BILLING: { users: users("billing"), imports: [{ service: { account: "SHOP", subject: "prices.>" } }] },
-    LEGACY: { users: users("legacy"), mappings: { [`legacy.${other}.>`]: `orders.${other}.>` } },
-    SYS: { users: users("admin") },
-  };
 }

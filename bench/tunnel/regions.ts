@@ -10,7 +10,7 @@ import { SuperCluster, type SuperClusterLayout } from "../../test/lab/topology/s
 import type { Sites } from "../../test/lab/topology/wan-world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { type Site, Wan, whyNoWan } from "../../test/lab/wan/wan.ts";
-import type { SuiteOptions } from "../lib/report.ts";
+import { leaveOutIf, type SuiteOptions } from "../lib/report.ts";
 import { type Both, isthmus } from "../lib/systems.ts";
 
 export const ROUND_TRIP_MILLIS = 80;
@@ -138,6 +138,5 @@ export function receivedBytes(site: Site): number {
 
 /** For the cases that a proxy cannot stand in for. */
 export function requirePacketNetwork(): void {
-  const why = whyNoWan();
-  if (why !== undefined) throw new Error(`cannot run: ${why}`);
+  leaveOutIf(whyNoWan());
 }

@@ -5,7 +5,7 @@
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import { progress } from "../lib/progress.ts";
-import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { endedBy, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { NATS_LINE } from "../lib/systems.ts";
 import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
@@ -62,12 +62,14 @@ export async function run(options: SuiteOptions): Promise<Report> {
     figures: results.map(({ name, rows }) => ({ name, rows })),
     summary: results.flatMap(({ summary }) => summary ?? []),
     series: results.flatMap(({ series = [] }) => series),
+    unsettled: results.flatMap(({ unsettled = [] }) => unsettled),
+    leftOut: results.flatMap(({ leftOut = [] }) => leftOut),
     failures: results.flatMap(({ name, failures = [] }) => failures.map((text) => `${name}: ${text}`)),
   };
 }
 
 async function resultOf({ name, says, measure }: Case, options: SuiteOptions): Promise<Result> {
-  const outcome = await measure(options).catch(({ message }: Error) => ({ rows: [], failures: [message] }));
+  const outcome = await measure(options).catch((error: Error) => ({ rows: [], ...endedBy(name, error) }));
   return { name, says, ...outcome };
 }
 

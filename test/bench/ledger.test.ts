@@ -35,17 +35,37 @@ test("the messages have 10,000 subjects", () => {
   expect(new Set(Array.from({ length: 30_000 }, (_, id) => subjectEndOf(id))).size).toBe(10_000);
 });
 
+const counts = { millis: 1_000, messages: 1_000, completed: 1_000, bytes: 1e6, pathMicros: 30_000 };
+const steady = { ...counts, middleMicros: [4_000, 6_000], loadMicros: 950_000, machineMicros: 0 };
+const faults = { lost: 3, duplicated: 0, changed: 0 };
+const sample = { ...steady, ...faults, steady, latency: null, peakBytes: 0, wanBytes: 0, fastShare: null };
+const middle = { title: "Isthmus", isNats: false, command: [], importer: [], keys: {} };
+
 test("a row says what was lost, that the rate was not kept, and that the generator was the limit", () => {
-  const counts = { millis: 1_000, messages: 1_000, completed: 1_000, bytes: 1e6 };
-  const steady = { ...counts, middleMicros: [4_000, 6_000], loadMicros: 950_000, machineMicros: 0 };
-  const faults = { lost: 3, duplicated: 0, changed: 0 };
-  const sample = { ...steady, ...faults, steady, latency: null, peakBytes: 0, wanBytes: 0, fastShare: null };
-  const middle = { title: "Isthmus", isNats: false, command: [], importer: [], keys: {} };
   const nats = { ...sample, middleMicros: [10_000, 15_000] };
-  const systems = [figuresOf(MIXES["events-2k"], middle, [sample], [nats])];
-  const results = [{ variant: "TLS", hasTls: true, mix: "events", systems }];
+  const systems = [figuresOf(MIXES["events-2k"], middle, [sample], { nats: [nats] })];
+  const results = [{ variant: "TLS", hasTls: true, mix: "events", warmUp: null, systems }];
   expect(textOf(results, { rounds: 1, millis: 1_000 }, true)).toMatch(
     /\| 10\.0 \[.*\| 2\.50 \[.*\| LOST 3, only 50 % of the rate, generator full \|/,
   );
   expect(summaryOf(results, undefined)[0]!.rows[0]!.note).toBe("events: Isthmus: LOST 3");
+});
+
+test("sidecars are compared with plain gateways by all servers' CPU time, and with another build", () => {
+  const gateways = [{ ...sample, pathMicros: 15_000 }];
+  const before = [{ ...sample, peakBytes: 100, wanBytes: 400 }];
+  const after = [{ ...sample, middleMicros: [2_000, 6_000], peakBytes: 120, wanBytes: 100 }];
+  const systems = [
+    figuresOf(MIXES.events, { ...middle, isNats: true, isPlain: true }, gateways, {}),
+    figuresOf(MIXES.events, middle, before, { gateways, first: before }),
+    figuresOf(MIXES.events, { ...middle, title: "after" }, after, { gateways, first: before }),
+  ];
+  const results = [{ variant: "TLS", hasTls: true, mix: "events", warmUp: null, systems }];
+  expect(summaryOf(results, undefined)[1]).toMatchObject({
+    baseline: expect.stringContaining("plain gateways"),
+    rows: [{ cpuMicros: { nats: 15, isthmus: 30 }, ratio: 0.5 }],
+  });
+  expect(textOf(results, { rounds: 1, millis: 1_000 }, true)).toContain(
+    "| events | after | 0.80 [0.80–0.80] |  |  | 1.20 [1.20–1.20] | 0.25 [0.25–0.25] |",
+  );
 });

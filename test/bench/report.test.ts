@@ -15,6 +15,7 @@ const ROW: SummaryRow = {
   p99Micros: { isthmus: 1_500, nats: 12_000 },
   cpuMicros: { isthmus: 10, nats: 25 },
   ratio: 2.5,
+  ratios: { median: 2.5, min: 1.75, max: 3 },
   isLimited: { isthmus: true, nats: false },
 };
 
@@ -49,7 +50,7 @@ test("text is escaped in markup and scripts", () => {
 
 test("a page has only escaped names, and loads nothing from other places", () => {
   const series = [line(`${EVIL}: ${EVIL}`, [[1, 2]])];
-  const summary = [{ title: EVIL, rows: [{ ...ROW, name: EVIL, note: EVIL }] }];
+  const summary = [{ title: EVIL, baseline: EVIL, rows: [{ ...ROW, name: EVIL, note: EVIL }] }];
   const page = pageOf(wholeOf({ text: EVIL, summary, series, failures: [EVIL] }));
   expect(page).not.toContain(EVIL);
   expect(page.match(/<script/g)?.length).toBe(3);
@@ -195,15 +196,28 @@ test("a plot of one point or of equal values has no infinite coordinates", () =>
 });
 
 test("the screen and the page have the same figures, and mark a rate that the load has limited", () => {
-  const report = wholeOf({ summary: [{ title: "Path", rows: [ROW] }] });
-  const cells = ["events", "yes", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50"];
+  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows: [ROW] }] });
+  const cells = ["events", "yes", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50", "1.75–3.00"];
   expect(summaryText(report).replaceAll(/ +/g, " ")).toContain(`Path\n ${cells.join(" ")}\n`);
   expect(pageOf(report)).toContain(cells.map((cell) => `<td>${cell}</td>`).join(""));
 });
 
 test("a row without TLS says so", () => {
-  const report = wholeOf({ summary: [{ title: "Path", rows: [{ ...ROW, hasTls: false }] }] });
+  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows: [{ ...ROW, hasTls: false }] }] });
   expect(summaryText(report)).toMatch(/ TLS .*\nPath\n +events +no /);
+});
+
+test("the screen and the page name the baseline, an unfinished warm-up and what was left out", () => {
+  const report = wholeOf({
+    summary: [{ title: "Path", baseline: "plain gateways", rows: [ROW] }],
+    unsettled: ["events: 12 % after 10 s"],
+    leftOut: [{ what: "outages", why: "they need root" }],
+  });
+  for (const output of [summaryText, pageOf]) {
+    expect(output(report)).toContain("Baseline: plain gateways.");
+    expect(output(report)).toMatch(/JIT compiler was not quiet.*\n.*events: 12 % after 10 s/);
+    expect(output(report)).toMatch(/LEFT OUT, because they need root.*\n.*outages/);
+  }
 });
 
 test("both warn if other programs were busy", () => {

@@ -1,6 +1,8 @@
 // The benchmarks run with real servers, and notice lost and changed messages. No figure is judged here.
 
 import { expect } from "bun:test";
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { measure } from "../../../bench/forward/measure.ts";
 import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
@@ -9,6 +11,7 @@ import { whyNoCertificates } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
+import { World } from "../../lab/topology/world.ts";
 import { rejectionOf } from "../../lab/wait.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
@@ -17,9 +20,13 @@ const missing = whyMissing("2.15") ?? whyNoCertificates();
 const EXECUTABLE = ISTHMUS_COMMAND.length === 1 ? ["--isthmus", ...ISTHMUS_COMMAND] : [];
 const SHORT = ["--variant", "default", "--rounds", "1", "--seconds", "0.1"];
 
-async function bench(...args: string[]): Promise<{ report: WholeReport; code: number }> {
-  const command = [process.execPath, "bench/main.ts", "--quick", "--json", ...EXECUTABLE, ...args];
-  const child = Bun.spawn(command, { cwd: REPO_ROOT, stderr: "ignore" });
+function bench(...args: string[]) {
+  return benchIn(REPO_ROOT, process.env, args);
+}
+
+async function benchIn(cwd: string, env: typeof process.env, args: readonly string[]) {
+  const options = ["--quick", "--json", "--warm-up", "0.1", ...EXECUTABLE, ...args];
+  const child = Bun.spawn([process.execPath, "bench/main.ts", ...options], { cwd, env, stderr: "ignore" });
   return { report: (await child.stdout.json()) as WholeReport, code: await child.exited };
 }
 
@@ -30,7 +37,7 @@ function expectOneScreen({ report, code }: Awaited<ReturnType<typeof bench>>, ro
   expect(
     summaryText(report)
       .split("\n")
-      .filter(({ length }) => length > 100),
+      .filter(({ length }) => length > 110),
   ).toEqual([]);
 }
 
@@ -47,9 +54,9 @@ testUnless(
 
 testUnless(
   missing,
-  "events and requests cross the sidecar path of both systems",
+  "events and requests cross the sidecar path and both of its baselines",
   async () => {
-    expectOneScreen(await bench("sidecar", "--mix", "events-2k,old-requests", ...SHORT), 2);
+    expectOneScreen(await bench("sidecar", "--mix", "events-2k,old-requests", ...SHORT), 4);
   },
   120_000,
 );
@@ -63,6 +70,57 @@ testUnless(
   180_000,
 );
 
+testUnless(
+  missing,
+  "a target is printed next to its measured ratio and range",
+  async () => {
+    const { report, code } = await bench("targets", "--only", "transitions");
+    expect([failuresOf(report), code]).toEqual([[], 0]);
+    expect(report.suites[0]!.text).toMatch(/1,000 accounts +≥ 4\.0 +[\d.]+ \[[\d.]+–[\d.]+\] (holds|MISSED)/);
+  },
+  120_000,
+);
+
+/** An environment in which these programs fail. */
+function without(dir: string, ...programs: string[]): typeof process.env {
+  mkdirSync(join(dir, "bin"));
+  for (const name of programs) writeFileSync(join(dir, "bin", name), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+  return { ...process.env, NATS_SERVER: "", PATH: `${dir}/bin:${process.env["PATH"]}` };
+}
+
+testUnless(
+  whyNoCertificates(),
+  "without Go, root and a nats-server, Isthmus is measured alone and the rest is listed as left out",
+  async () => {
+    await using world = new World();
+    const { dir } = world;
+    // A copy of the repository has no nats-server in its cache.
+    for (const path of ["bench", "test"]) cpSync(join(REPO_ROOT, path), join(dir, path), { recursive: true });
+    for (const path of ["src", "packaging", "node_modules", "package.json", "bunfig.toml"])
+      symlinkSync(join(REPO_ROOT, path), join(dir, path));
+    const env = without(dir, "go", "unshare", "nats-server");
+    const { report, code } = await benchIn(dir, env, ["sidecar", "forward", "--only", "TLS"]);
+    expect([failuresOf(report), code]).toEqual([[], 0]);
+    const screen = summaryText(report);
+    expect(screen).toMatch(/^Isthmus .* alone/);
+    expect(screen).toMatch(/gateway→client 1 KiB.* yes +\*?[\d.]+[kM]? +– /);
+    expect(screen).toMatch(/LEFT OUT, because there is no nats-server.*suite sidecar.*baseline for one hop/s);
+  },
+  120_000,
+);
+
+testUnless(
+  missing,
+  "a suite that needs root is left out without it, and a run without any figures exits with 1",
+  async () => {
+    await using world = new World();
+    const { report, code } = await benchIn(REPO_ROOT, without(world.dir, "unshare"), ["throughput"]);
+    expect([failuresOf(report), code]).toEqual([[], 1]);
+    expect(summaryText(report)).toMatch(/LEFT OUT, because .*\n- the suite throughput/);
+  },
+  30_000,
+);
+
 testUnless(missing, "a suite without a matching case fails, and names its cases", async () => {
   const { report, code } = await bench("forward", "--only", "nothing");
   expect(failuresOf(report)).toEqual([expect.stringMatching(/no case has "nothing".*\n {2}client→gateway/)]);
@@ -72,7 +130,7 @@ testUnless(missing, "a suite without a matching case fails, and names its cases"
 /** Measures a nats-server that maps the first of two subjects. */
 function measureWith(mapping: { destination: string; weight: string }): Promise<unknown> {
   const spec = { direction: "client-to-gateway", size: 16, subjects: 2, connections: 1 } as const;
-  const method = { rounds: 1, roundMillis: 60, warmUpMillis: 30, pacedRounds: 0 };
+  const method = { rounds: 1, roundMillis: 60, warmUpMillisMax: 30, pacedRounds: 0 };
   return measure([natsServer()], spec, method, { mappings: { "bench.orders.10000": [mapping] } });
 }
 

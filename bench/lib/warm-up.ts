@@ -1,0 +1,78 @@
+// Warms servers up until their JIT compiler is quiet, so that they resemble servers that have run for weeks.
+// The compiler shares its threads with the garbage collector, so their CPU time does not show when it has
+// finished. Instead, JavaScriptCore is asked to log each function that it optimizes.
+
+import type { Member } from "../../test/lab/member.ts";
+import { cpuMicros } from "../../test/lab/usage.ts";
+import { positive, type SuiteOptions } from "./report.ts";
+import type { System } from "./systems.ts";
+
+/** The default limits of a warm-up, for each system and case. */
+export const WARM_UP_SECONDS = { full: 30, quick: 10 };
+/** The compiler is quiet when it stays below this share of the CPU time for this many rounds in a row. */
+const QUIET_SHARE = 0.05;
+const QUIET_ROUNDS = 2;
+
+const LOG_JIT = ["env", "BUN_JSC_reportDFGCompileTimes=1", "BUN_JSC_reportFTLCompileTimes=1"];
+const COMPILATION = /^Optimized .* bytes in ([\d.]+) ms.*\n/gm;
+
+export interface WarmUp {
+  /** The average for one system. */
+  readonly seconds: number;
+  readonly isQuiet: boolean;
+  /** The compiler's largest share of the CPU time in the last rounds; NaN if it is unknown. */
+  readonly jitShare: number;
+}
+
+export function warmUpMillisOf(options: SuiteOptions): number {
+  const usual = WARM_UP_SECONDS[options.quick ? "quick" : "full"];
+  return 1_000 * positive("--warm-up", options["warm-up"] ?? `${usual}`);
+}
+
+/** Makes Isthmus log its compilations, unless its version of Bun rejects the options for that. */
+export function withJitLog(system: System): System {
+  const command = [...LOG_JIT, ...system.command];
+  return !system.isNats && Bun.spawnSync([...command, "-v"]).success ? { ...system, command } : system;
+}
+
+export function withoutJitLog(log: string): string {
+  return log.replaceAll(COMPILATION, "");
+}
+
+/** Runs a round, and returns the compiler's share of the CPU time of the Isthmus processes among `servers`.
+ *  The log gives elapsed time, so the share is too high on a busy machine. It is NaN without such a log. */
+export async function jitShareOf(servers: readonly Member[], round: () => Promise<unknown>): Promise<number> {
+  const ours = servers.filter(({ kind }) => kind === "isthmus");
+  const usedMillis = (): number => ours.reduce((sum, { process }) => sum + cpuMicros(process.pid), 0) / 1_000;
+  const [logs, before] = [ours.map((server) => server.logFromNow()), usedMillis()];
+  await round();
+  if (ours.some(({ log }) => log.search(COMPILATION) < 0)) return Number.NaN;
+  const compilations = logs.flatMap((log) => [...log().matchAll(COMPILATION)]);
+  const jitMillis = compilations.reduce((sum, [, millis]) => sum + Number(millis), 0);
+  return Math.min(1, jitMillis / Math.max(1, usedMillis() - before));
+}
+
+/** Gives every system the same number of rounds, until all compilers are quiet or the systems have had
+ *  `millisMax` each. `round` returns the result of `jitShareOf`. */
+export async function warmUp<Side>(
+  sides: readonly Side[],
+  millisMax: number,
+  round: (side: Side) => Promise<number>,
+): Promise<WarmUp> {
+  const from = performance.now();
+  const shares: number[] = [];
+  for (let count = 1; ; count++) {
+    for (const side of sides) shares.push(await round(side));
+    const jitShare = Math.max(...shares.slice(-QUIET_ROUNDS * sides.length));
+    const isQuiet = count >= QUIET_ROUNDS && jitShare < QUIET_SHARE;
+    const millis = (performance.now() - from) / sides.length;
+    if (isQuiet || millis >= millisMax) return { seconds: millis / 1_000, isQuiet, jitShare };
+  }
+}
+
+/** The entry for `Report.unsettled`, unless the compiler became quiet or the case has no warm-up. */
+export function unsettledOf(name: string, result: WarmUp | null): string[] {
+  if (result === null || result.isQuiet) return [];
+  const share = Number.isNaN(result.jitShare) ? "unknown" : `${Math.round(100 * result.jitShare)} %`;
+  return [`${name}: ${share} after ${Math.round(result.seconds)} s`];
+}
