@@ -39,6 +39,9 @@ ${SIDECAR_HELP}
 options of targets
   --rounds N, --seconds N, --isthmus PATH  as for sidecar, but with 9 rounds
 
+options of scale
+  --rounds N, --seconds N, --isthmus PATH  by default, 3 rounds of 2 s with this source tree
+
 options of tunnel
   --seconds N       the duration of the loads that have one
   --isthmus PATH    a second one is the baseline for the bytes on the WAN

@@ -12,6 +12,7 @@ import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as resilience } from "./resilience/resilience.ts";
 import { run as rest } from "./rest/rest.ts";
+import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as targets } from "./targets/targets.ts";
 import { run as throughput } from "./throughput/throughput.ts";
@@ -34,6 +35,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
+  scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
   rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
 };

@@ -5,22 +5,29 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { portInPair } from "../../src/config/blocks/pairs.ts";
+import { FIRST_PAIR, nameInPair, PAIR_NAMES } from "../../src/lib/pair-name.ts";
 import type { Problem } from "../../src/monitoring/api/shapes/servers.ts";
 import type { Member } from "../../test/lab/member.ts";
 import { monitor, problemsAt } from "../../test/lab/monitoring/endpoints.ts";
-import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
+import { freePort, freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import { REPO_ROOT } from "../../test/lab/tools/nats-server.ts";
+import { loginOf } from "../../test/lab/topology/description.ts";
 import type { World } from "../../test/lab/topology/world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { natsServer, type System, start } from "../lib/systems.ts";
 import { type Config, runIn } from "../sidecar/path.ts";
-import { type ByRegion, byRegion, otherOf, PASSWORD, REGIONS, type Region } from "../sidecar/regions.ts";
+import { type ByRegion, byRegion, otherOf, REGIONS, type Region } from "../sidecar/regions.ts";
 
 const LOOPBACK = "127.0.0.1";
 const CLUSTER_SIZE = 3;
 const CONNECT_MILLIS = 600_000;
 /** A list of a thousand problems takes a sidecar some time. */
 const POLL_MILLIS = 1_000;
+
+export function accountNames(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `A${at}`);
+}
 
 export class Deployment {
   readonly #accounts: readonly string[];
@@ -33,7 +40,7 @@ export class Deployment {
     private readonly world: World,
     accounts: number,
   ) {
-    this.#accounts = Array.from({ length: accounts }, (_, at) => `A${at}`);
+    this.#accounts = accountNames(accounts);
     const folder = join(world.dir, "certificates");
     for (const region of REGIONS) {
       const script = join(REPO_ROOT, "packaging/certificates.sh");
@@ -45,14 +52,15 @@ export class Deployment {
     }
   }
 
-  /** Returns the four sidecars and the six nats-servers, when no sidecar lists a problem. */
-  async withSidecars(isthmus: System): Promise<{ sidecars: Member[]; servers: Member[] }> {
-    const ports = byRegion(() => [freePorts(), freePorts()]);
+  /** Returns the sidecars of both regions and the six nats-servers, when no sidecar lists a problem. */
+  async withSidecars(isthmus: System, pairCount = 1): Promise<{ sidecars: Member[]; servers: Member[] }> {
+    const pairs = PAIR_NAMES.slice(0, pairCount);
+    const ports = byRegion(() => [hostPorts(pairs), hostPorts(pairs)]);
     const gateways = REGIONS.map((name) => ({ name, urls: urlsOf(ports[name], "gateway") }));
     const sidecars: Member[] = [];
     const servers: Member[] = [];
     for (const region of REGIONS) {
-      const { cluster, sidecar } = this.#imported(region, isthmus);
+      const { cluster, sidecar } = this.#imported(region, isthmus, pairCount);
       const textOf = (own: Ports): string => cluster.replace("0.0.0.0:7422", loopback(own.leaf));
       servers.push(...(await this.#startCluster(region, textOf)));
       const urls = urlsOf(this.#ports[region], "leaf", "nats-leaf");
@@ -65,10 +73,7 @@ export class Deployment {
           gateway: { ...sidecar["gateway"], name, listen, gateways: [...gateways, { name: "*" }] },
           leafnodes: { remotes: sidecar["leafnodes"].remotes.map((one: Config) => ({ ...one, urls })) },
         };
-        const started = await start(this.world, name, isthmus, JSON.stringify(config), own);
-        // One at a time, because the logins of all would overload a small machine.
-        await solved([started], ({ kind }) => kind === "account down");
-        sidecars.push(started);
+        for (const pair of pairs) sidecars.push(await this.#startSidecar(isthmus, config, own, pair));
       }
     }
     await solved(sidecars, () => true);
@@ -92,7 +97,7 @@ export class Deployment {
       if (region === "west") return { leafnodes: { listen: loopback(own.leaf), tls } };
       const remotes = this.#accounts.map((account) => {
         const urls = urlsOf(this.#ports.west, "leaf").map((url) =>
-          url.replace("//", `//${account}:${PASSWORD}@`),
+          url.replace("//", `//${loginOf(account).user}:${loginOf(account).pass}@`),
         );
         return { account, urls, tls };
       });
@@ -102,12 +107,31 @@ export class Deployment {
     return servers;
   }
 
+  /** All pairs on a host have the same configuration, and derive their names and ports from it. */
+  async #startSidecar(isthmus: System, config: Config, host: Ports, pair: string): Promise<Member> {
+    const system = {
+      ...isthmus,
+      command: [...isthmus.command, ...(pair === FIRST_PAIR ? [] : ["--pair", pair])],
+    };
+    const ports = {
+      ...host,
+      monitor: portInPair(host.monitor, pair),
+      gateway: portInPair(host.gateway, pair),
+    };
+    const name = nameInPair(config["gateway"].name, pair);
+    const started = await start(this.world, name, system, JSON.stringify(config), ports);
+    // One at a time, because the logins of all would overload a small machine.
+    await solved([started], ({ kind }) => kind === "account down");
+    return started;
+  }
+
   /** Steps 1 and 2 of the guide. */
-  #imported(region: Region, { command }: System): { cluster: string; sidecar: Config } {
+  #imported(region: Region, { command }: System, pairCount: number): { cluster: string; sidecar: Config } {
     const [dir, tls] = [this.#dirOf(region), this.#tlsOf(region)];
     writeFileSync(join(dir, "nats.conf"), `${this.#accountsText}cluster { name: ${region} }\n`);
     const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com,gw-2.${name}.example.com`);
     const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
+    if (pairCount > 1) options.push("--pairs", `${pairCount}`);
     runIn(dir, [...command, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
     const read = (file: string): string => readFileSync(join(dir, file), "utf8");
     return {
@@ -141,7 +165,7 @@ ${textOf(own)}
 
   get #accountsText(): string {
     const lineOf = (name: string): string =>
-      `  ${name} { users: [ { user: ${name}, password: ${PASSWORD} } ] }`;
+      `  ${name} { users: [ { user: ${loginOf(name).user}, password: ${loginOf(name).pass} } ] }`;
     return `accounts {\n${[...this.#accounts, "SYS"].map(lineOf).join("\n")}\n}\nsystem_account: SYS\n`;
   }
 
@@ -156,6 +180,17 @@ ${textOf(own)}
 
   #tlsOf(region: Region): string {
     return join(this.#dirOf(region), "tls");
+  }
+}
+
+/** The first pair's ports on a sidecar host. They begin a range of free ports that is enough for all pairs. */
+function hostPorts(pairs: readonly string[]): Ports {
+  for (;;) {
+    const gateway = freePort();
+    const last = portInPair(gateway + 1, pairs.at(-1)!);
+    let port = gateway;
+    while (port < last && freePort() === port + 1) port++;
+    if (port === last) return { ...freePorts(), gateway, monitor: gateway + 1 };
   }
 }
 

@@ -1,4 +1,4 @@
-// The load generator's process. In each account, a publisher in east sends to a subscriber in west as fast as
+// The load generator's process. In each account, a publisher sends to a remote subscriber as fast as
 // the messages arrive. All bytes are prepared in advance, so that the generator leaves the cores to the
 // servers, and the subscriber can compare everything that it receives with what it must receive.
 
@@ -15,9 +15,12 @@ export interface Traffic {
   readonly accounts: readonly string[];
 }
 
+type ClientPorts = readonly [publisher: number, subscriber: number];
+
 export interface RoundPlan {
   readonly traffic: Traffic;
-  readonly clientPorts: readonly [east: number, west: number];
+  /** For each account. */
+  readonly clientPorts: readonly ClientPorts[];
   /** The processes whose CPU time is measured. */
   readonly pids: readonly number[];
   /** The start of the round, which does not count for its rate. */
@@ -96,7 +99,7 @@ class Account {
   }
 
   /** Returns when a message has crossed. */
-  async connect(name: string, [east, west]: RoundPlan["clientPorts"], afterRead: () => void): Promise<void> {
+  async connect(name: string, [from, to]: ClientPorts, afterRead: () => void): Promise<void> {
     const login = { user: `${name}-user`, pass: `${name}-pass`, verbose: false, headers: true };
     const open = async (port: number, data: (socket: Socket, chunk: Buffer) => void): Promise<Socket> => {
       const close = (): void => {
@@ -108,8 +111,8 @@ class Account {
       return socket;
     };
     // A publisher is never silent for long enough to owe its server a PONG.
-    this.#publisher = await open(east, () => {});
-    this.#subscriber = await open(west, (_, chunk) => {
+    this.#publisher = await open(from, () => {});
+    this.#subscriber = await open(to, (_, chunk) => {
       this.#receive(chunk);
       afterRead();
     });
@@ -192,7 +195,7 @@ async function round({ traffic, clientPorts, pids, leadMillis, millis }: RoundPl
     for (let bytes = sum((each) => each.bytesUnderWay); bytes < WINDOW_BYTES; )
       bytes += accounts[turn++ % accounts.length]!.publish();
   };
-  await Promise.all(accounts.map((account, at) => account.connect(names[at]!, clientPorts, fillWindow)));
+  await Promise.all(accounts.map((account, at) => account.connect(names[at]!, clientPorts[at]!, fillWindow)));
   const cpuBefore = pids.map(cpuMicros);
   isPublishing = true;
   fillWindow();

@@ -89,7 +89,7 @@ export class Rounds {
     const wanBefore = this.network.bytes();
     const plan: RoundPlan = {
       traffic,
-      clientPorts: [servers[0]!.ports.client, servers[1]!.ports.client],
+      clientPorts: traffic.accounts.map(() => [servers[0]!.ports.client, servers[1]!.ports.client]),
       pids: members.map(({ process }) => process.pid),
       leadMillis: LEAD_MILLIS + LEAD_ROUND_TRIPS * this.roundTripMillis,
       millis,

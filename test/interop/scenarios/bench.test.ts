@@ -1,4 +1,4 @@
-// The benchmarks run with real servers, and notice lost and changed messages. No figure is judged here.
+// The benchmarks run with real servers, and notice lost and changed messages. No speed is judged here.
 
 import { expect } from "bun:test";
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
@@ -7,6 +7,7 @@ import { measure } from "../../../bench/forward/measure.ts";
 import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
 import { summaryText } from "../../../bench/report/summary.ts";
+import type { ScaleResult } from "../../../bench/scale/scale.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { testUnless } from "../../lab/skip.ts";
@@ -79,6 +80,19 @@ testUnless(
     expect(report.suites[0]!.text).toMatch(/1,000 accounts +≥ 4\.0 +[\d.]+ \[[\d.]+–[\d.]+\] (holds|MISSED)/);
   },
   120_000,
+);
+
+testUnless(
+  missing,
+  "each of two pairs is reported with half of the messages",
+  async () => {
+    const { report, code } = await bench("scale", "--only", "2 pairs", "--rounds", "1", "--seconds", "0.1");
+    expect([failuresOf(report), code]).toEqual([[], 0]);
+    const { processes } = (report.suites[0]!.figures as ScaleResult[])[0]!;
+    const shares = processes.map(({ messageShare }) => messageShare.median.toFixed(1));
+    expect(shares.sort()).toEqual(["0.0", "0.0", "0.0", "0.0", "0.5", "0.5", "0.5", "0.5"]);
+  },
+  180_000,
 );
 
 /** An environment in which these programs fail. */
