@@ -3,7 +3,7 @@
 // finished. Instead, JavaScriptCore is asked to log each function that it optimizes.
 
 import type { Member } from "../../test/lab/member.ts";
-import { cpuMicros } from "../../test/lab/usage.ts";
+import { backgroundMicros, cpuMicros } from "../../test/lab/usage.ts";
 import { positive, type SuiteOptions } from "./report.ts";
 import type { System } from "./systems.ts";
 
@@ -40,16 +40,19 @@ export function withoutJitLog(log: string): string {
 }
 
 /** Runs a round, and returns the compiler's share of the CPU time of the Isthmus processes among `servers`.
- *  The log gives elapsed time, so the share is too high on a busy machine. It is NaN without such a log. */
+ *  It is an upper bound: the log gives elapsed time, which includes waiting for a core, and the background
+ *  threads also collect garbage. The result is NaN without such a log. */
 export async function jitShareOf(servers: readonly Member[], round: () => Promise<unknown>): Promise<number> {
   const ours = servers.filter(({ kind }) => kind === "isthmus");
-  const usedMillis = (): number => ours.reduce((sum, { process }) => sum + cpuMicros(process.pid), 0) / 1_000;
-  const [logs, before] = [ours.map((server) => server.logFromNow()), usedMillis()];
+  const total = (of: (pid: number) => number) => ours.reduce((sum, { process }) => sum + of(process.pid), 0);
+  const logs = ours.map((server) => server.logFromNow());
+  const before = { all: total(cpuMicros), background: total(backgroundMicros) };
   await round();
   if (ours.some(({ log }) => log.search(COMPILATION) < 0)) return Number.NaN;
   const compilations = logs.flatMap((log) => [...log().matchAll(COMPILATION)]);
-  const jitMillis = compilations.reduce((sum, [, millis]) => sum + Number(millis), 0);
-  return Math.min(1, jitMillis / Math.max(1, usedMillis() - before));
+  const loggedMicros = compilations.reduce((sum, [, millis]) => sum + 1_000 * Number(millis), 0);
+  const jitMicros = Math.min(loggedMicros, total(backgroundMicros) - before.background);
+  return jitMicros / Math.max(1, total(cpuMicros) - before.all);
 }
 
 /** Gives every system the same number of rounds, until all compilers are quiet or the systems have had
@@ -73,6 +76,8 @@ export async function warmUp<Side>(
 /** The entry for `Report.unsettled`, unless the compiler became quiet or the case has no warm-up. */
 export function unsettledOf(name: string, result: WarmUp | null): string[] {
   if (result === null || result.isQuiet) return [];
-  const share = Number.isNaN(result.jitShare) ? "unknown" : `${Math.round(100 * result.jitShare)} %`;
-  return [`${name}: ${share} after ${Math.round(result.seconds)} s`];
+  const share = Number.isNaN(result.jitShare)
+    ? "an unknown share"
+    : `up to ${Math.round(100 * result.jitShare)} %`;
+  return [`${name}: ${share} of the CPU time after ${Math.round(result.seconds)} s`];
 }

@@ -76,7 +76,7 @@ function unsettledLines({ suites }: WholeReport): string[] {
   const cases = suites.flatMap(({ unsettled = [] }) => unsettled.map((text) => `- ${text}`));
   if (cases.length === 0) return [];
   return [
-    "WARNING: the JIT compiler was not quiet after these warm-ups (see --warm-up). Its share of the CPU time was:",
+    "WARNING: the JIT compiler was not quiet after these warm-ups (see --warm-up). It still used:",
     ...cases,
   ];
 }

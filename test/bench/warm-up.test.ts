@@ -16,13 +16,13 @@ test("the baseline gets as many rounds as Isthmus needs to be quiet twice in a r
 });
 
 test.each([
-  [0.3, "30 %"],
-  [Number.NaN, "unknown"],
+  [0.3, "up to 30 %"],
+  [Number.NaN, "an unknown share"],
 ])(
   "a warm-up in which the compiler's share stays %p ends at its limit with a remark",
   async (share, text) => {
     const result = await warmUp(["isthmus"], 5, () => Bun.sleep(1).then(() => share));
-    expect(unsettledOf("events", result)).toEqual([expect.stringContaining(`events: ${text} after`)]);
+    expect(unsettledOf("events", result)).toEqual([expect.stringContaining(`events: ${text} of`)]);
   },
 );
 
@@ -40,6 +40,7 @@ test("this version of Bun logs the compilations of a process", async () => {
   const server = world.add("hot", "isthmus");
   server.command = withJitLog({ title: "", isNats: false, command: [process.execPath, script] }).command;
   await server.start();
-  const compiled = () => server.process.logged(/^Optimized .*\n/m, 20_000, server.log.length);
+  // One compilation can have used its CPU time before the round began.
+  const compiled = () => server.process.logged(/(Optimized .*\n){10}/, 20_000, server.log.length);
   expect(await jitShareOf([server], compiled)).toBeGreaterThan(0);
 }, 30_000);

@@ -1,7 +1,7 @@
 // What a process uses: CPU time, and current and peak memory. Without /proc, coarser sources are used.
 
 import { dlopen, ptr } from "bun:ffi";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** User and system time of all threads of a process so far, in microseconds. Resolution: nanoseconds with
  *  Linux's clock per process; one clock tick, 10 ms, with only /proc; the output of `ps` elsewhere. */
@@ -22,6 +22,14 @@ export function cpuMicros(pid: number): number {
     const seconds = clock.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
     return (Number(days) * 86_400 + seconds) * 1_000_000;
   }
+}
+
+/** The CPU time of all threads but the main thread so far, in microseconds. Without /proc, it includes the
+ *  main thread. */
+export function backgroundMicros(pid: number): number {
+  const path = `/proc/${pid}/schedstat`;
+  const mainNanos = existsSync(path) ? Number.parseInt(readFileSync(path, "utf8"), 10) : 0;
+  return cpuMicros(pid) - mainNanos / 1_000;
 }
 
 /** `man 3 clock_getcpuclockid` describes how the clock id follows from the process id. */
