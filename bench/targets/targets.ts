@@ -57,6 +57,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
   return {
     text: [...reports.map(({ text }) => text), tableOf(results, options), LEGEND].join("\n\n"),
     figures: { targets: results, details: reports.map(({ figures }) => figures) },
+    summary: reports.flatMap(({ summary = [] }) => summary),
     unsettled: reports.flatMap(({ unsettled = [] }) => unsettled),
     failures: reports.flatMap(({ failures }) => failures),
   };

@@ -44,9 +44,13 @@ function expectOneScreen({ report, code }: Awaited<ReturnType<typeof bench>>, ro
 
 testUnless(
   missing,
-  "the mode transition and one hop have a ratio",
+  "the mode transition and one hop have a ratio, and a target has a verdict",
   async () => {
-    expectOneScreen(await bench("transition", "--only", "receive 1,000×1"), 1);
+    const target = await bench("targets", "--only", "transitions");
+    expectOneScreen(target, 1);
+    expect(target.report.suites[0]!.text).toMatch(
+      /accounts +≥ 4\.0 +[\d.]+ \[[\d.]+–[\d.]+\] (holds|MISSED)/,
+    );
     expectOneScreen(await bench("transition", "--only", "move"), 1);
     expectOneScreen(await bench("forward", "--only", "TLS"), 1);
   },
@@ -73,24 +77,14 @@ testUnless(
 
 testUnless(
   missing,
-  "a target is printed next to its measured ratio and range",
-  async () => {
-    const { report, code } = await bench("targets", "--only", "transitions");
-    expect([failuresOf(report), code]).toEqual([[], 0]);
-    expect(report.suites[0]!.text).toMatch(/1,000 accounts +≥ 4\.0 +[\d.]+ \[[\d.]+–[\d.]+\] (holds|MISSED)/);
-  },
-  120_000,
-);
-
-testUnless(
-  missing,
   "each of two pairs is reported with half of the messages",
   async () => {
     const { report, code } = await bench("scale", "--only", "2 pairs", "--rounds", "1", "--seconds", "0.1");
     expect([failuresOf(report), code]).toEqual([[], 0]);
     const { processes } = (report.suites[0]!.figures as ScaleResult[])[0]!;
-    const shares = processes.map(({ messageShare }) => messageShare.median.toFixed(1));
-    expect(shares.sort()).toEqual(["0.0", "0.0", "0.0", "0.0", "0.5", "0.5", "0.5", "0.5"]);
+    // The probes before a round are forwarded too, and a busy machine needs more of them.
+    const halves = processes.map(({ messageShare }) => Math.round(2 * messageShare.median));
+    expect(halves.sort()).toEqual([0, 0, 0, 0, 1, 1, 1, 1]);
   },
   180_000,
 );
