@@ -369,6 +369,16 @@ describe("the trade-offs", () => {
       expect(worse(usual, between(10, 30, LOST), { application, fault, seconds: 40 })).toEqual(["lost"]);
   });
 
+  test("let a consumer wait behind its redeliveries only if the control has them too, and not for long", () => {
+    const acks = { waitSeconds: 2, maxDeliver: 3, maxPending: 200 };
+    const p99 = (control: Fates, isthmus: Fates) =>
+      worse(control, isthmus, { application: { kind: "push consumer", acks } }).at(-1);
+    const redelivered = between(10, 30, { copies: 3 });
+    expect(p99(redelivered, held(10, 18))).toBe("p99 delay: Own redeliveries");
+    expect(p99(redelivered, held(10, 25))).toBe("p99 delay");
+    expect(p99(between(10, 15, { copies: 3 }), held(10, 18))).toBe("p99 delay");
+  });
+
   test("let the backlog of a paused host delay the recovery, but not that of a paused server", () => {
     const draining: Fates = (second) =>
       second >= 10 && second < 21 && { arrivedAt: second < 17 ? 21_000 : 21_500 };

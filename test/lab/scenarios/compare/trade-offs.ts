@@ -2,7 +2,7 @@
 // names in docs/explanation/tunnel-differences.md and docs/how-to/sidecars.md, and a test keeps the lists
 // equal.
 
-import { sum } from "../../traffic/delivery.ts";
+import { deliveryOf, sum } from "../../traffic/delivery.ts";
 import {
   bulkBytesOf,
   type ComparisonPlan,
@@ -151,6 +151,19 @@ export const TRADE_OFFS: readonly TradeOff[] = [
           : [WHOLE_RUN];
       const limitMillis = sum(draining.map(({ from, to }) => to - from)) + bulkMillis;
       return isTime(difference) && isthmus <= limitMillis ? [WHOLE_RUN] : [];
+    },
+  },
+  {
+    name: "Own redeliveries",
+    deployments: DEPLOYMENTS,
+    periods(difference, plan, observed) {
+      const { application, control, isthmus } = difference;
+      // The queue drops the copies once they have waited for the write deadline.
+      const isBounded = isTime(difference) && isthmus <= control + WRITE_DEADLINE_SECONDS * 1_000;
+      if (application.acks === undefined || !isBounded) return [];
+      // The control must have the same storm of redeliveries, so that Isthmus cannot be its cause.
+      const { sent, duplicated } = deliveryOf(observed.control[plan.applications.indexOf(application)]!);
+      return duplicated > sent / 2 ? [WHOLE_RUN] : [];
     },
   },
 ];
