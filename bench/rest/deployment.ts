@@ -183,7 +183,7 @@ ${textOf(own)}
   }
 }
 
-/** The first pair's ports on a sidecar host. They begin a range of free ports that is enough for all pairs. */
+/** The first pair's ports on a sidecar host. They begin a free range with room for all pairs. */
 function hostPorts(pairs: readonly string[]): Ports {
   for (;;) {
     const gateway = freePort();

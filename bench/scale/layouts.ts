@@ -58,10 +58,9 @@ function boxes(count: 1 | 3): ScaleCase["start"] {
     const entries = byRegion((region) => world.members(region));
     for (const box of entries.east) box.command = command;
     // The boxes start first, or all of west would connect to whichever one is ready first.
-    for (const servers of [entries.east, entries.west]) {
-      await world.startAll(servers);
-      await routesLinked(servers);
-    }
+    await world.startAll(entries.east);
+    await world.startAll(entries.west);
+    await routesLinked(entries.west);
     await world.linked();
     return { measured: entries.east, entries };
   };
