@@ -108,11 +108,11 @@ async function lastingBacklog(
 }
 
 function backlogText([first, ...others]: readonly LinkBacklog[]): string {
-  const { name, session, pendingBytes, ageMillis, limitMillis } = first!;
+  const { name, session, pendingBytes, ageMillis } = first!;
   const more = others.length === 0 ? "" : ` (${others.length + 1} connections are behind)`;
   if (session.disconnectedAt !== NEVER)
     return `${name} is down, and keeps its messages until it resumes${more}`;
-  if (pendingBytes === 0) return `${name} has a backlog of more than ${duration(limitMillis)}${more}`;
+  if (pendingBytes === 0) return `${name} has a backlog of unknown size, or its remote end has paused${more}`;
   return `${name} has a backlog of ${bytes(pendingBytes)}, which has waited up to ${duration(ageMillis)}${more}`;
 }
 

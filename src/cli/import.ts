@@ -68,7 +68,8 @@ function importRegion(invocation: Invocation, out: Out): number {
     );
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
-  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/tutorials/sidecar.md):\n`);
+  const guide = plan.files.size === 0 ? "how-to/several-pairs.md" : "tutorials/sidecar.md";
+  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/${guide}):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }

@@ -97,7 +97,10 @@ export class ServerClient {
         flags.push(`--pair ${pair}`);
     }
     if (flags.length > 0)
-      out.write("stderr", `isthmus: this covers only pair a; repeat the command with ${flags.join(", ")}\n`);
+      out.write(
+        "stderr",
+        `isthmus: this applies only to pair a; select another pair with ${flags.join(" or ")}\n`,
+      );
   }
 
   get isAdmin(): boolean {

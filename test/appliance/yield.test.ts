@@ -56,8 +56,8 @@ test("a yield is refused while messages wait for a region, unless it is forced",
 });
 
 test.each([
-  ["fromRegion", 'the link from "B" has a backlog of more than 250 ms'],
-  ["hub", 'the connection to the nats-server "east" in account "$G" has a backlog of more than 1 s'],
+  ["fromRegion", 'the link from "B" has a backlog of unknown size'],
+  ["hub", 'the connection to the nats-server "east" in account "$G" has a backlog of unknown size'],
 ] as const)("a yield is refused if the backlog is at the remote end: %s", async (peer, text) => {
   const scene = active();
   scene[peer].answersPings = false;

@@ -23,7 +23,7 @@ test("the status of pair a points to a pair that was never started", async () =>
     (await commandLine(["status", "--admin", file.admin, ...flags])).stderr;
   try {
     await server.start();
-    expect(await stderrOf()).toContain("repeat the command with --pair b");
+    expect(await stderrOf()).toContain("select another pair with --pair b");
     expect(await stderrOf("--pair", "b")).toContain("cannot be reached");
   } finally {
     await server.stop();

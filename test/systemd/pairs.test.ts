@@ -28,7 +28,7 @@ describeUnless(whyNoFleet, "isthmus@b:", () => {
   test("it runs beside isthmus, and commands reach the pair that they name", async () => {
     for (const pair of ["a", "b"]) await at("gw", `isthmus healthcheck --ready --timeout 60 --pair ${pair}`);
     await prints("gw", "isthmus status --pair b", /east@b\/1/);
-    await prints("gw", "isthmus status", /repeat the command with --pair b/);
+    await prints("gw", "isthmus status", /select another pair with --pair b/);
     await prints("gw", "curl -s http://127.0.0.1:8231/varz", /east@b\/1/);
     await at("gw", "systemctl reload 'isthmus@*'; isthmus yield --pair b || true");
     await prints("gw", "journalctl -u isthmus@b", /POST \/-\/reload.*POST \/-\/yield/s);

@@ -97,7 +97,7 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
   afterAll(() => world?.close());
 
   test("a command reaches only the pair that it names", async () => {
-    expect((await command("reload")).stderr).toContain("repeat the command with --pair b");
+    expect((await command("reload")).stderr).toContain("select another pair with --pair b");
     expect(await command("reload", "--pair", "b")).toMatchObject({ exitCode: 0, stderr: "" });
     await b.process.logged(/POST \/-\/reload/, WITHIN_MILLIS, 0);
     expect((await command("yield", "--pair", "c")).stderr).toContain("@c.sock cannot be reached");
