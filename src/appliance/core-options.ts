@@ -57,7 +57,7 @@ export function coreOptions(
   const tunnel = gateway && tunnelOptions(configuration.gateway!, gateway);
   return {
     accounts: { ...accounts, names: accountNames(configuration, credentials) },
-    ...(pairs === null ? {} : { pairs: { ...pairs, otherAccounts: credentials.otherAccounts } }),
+    ...(pairs === null ? {} : { pairs: { ...pairs, dividedAccounts: credentials.dividedAccounts } }),
     credentialsFiles: credentials.statuses,
     traffic: configuration.traffic,
     client: {
@@ -81,11 +81,15 @@ export function coreOptions(
 }
 
 /** Leaves out the accounts of other pairs, so that no region takes this server to have them. */
-function accountNames({ accounts }: Configuration, { remotes, otherAccounts }: CredentialsSet): string[] {
+function accountNames(
+  { accounts, pairs }: Configuration,
+  { remotes, dividedAccounts }: CredentialsSet,
+): string[] {
   const linked = remotes.filter(({ inspect }) => !inspect).map(({ account }) => account);
   const names = new Set([...accounts.names, ...linked]);
-  for (const { account } of otherAccounts.values())
-    if (account !== GLOBAL_ACCOUNT && account !== accounts.systemAccount) names.delete(account);
+  for (const { account, pair } of dividedAccounts.values())
+    if (pair !== pairs?.own && account !== GLOBAL_ACCOUNT && account !== accounts.systemAccount)
+      names.delete(account);
   return [...names];
 }
 

@@ -75,7 +75,7 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   readonly control?: ServerCommands;
 }
 
-/** What a sidecar knows about the other pairs of its region. Only monitoring uses it. */
+/** What a sidecar knows about the other pairs of its region. */
 export interface PairsOptions {
   /** The letter of our own pair, and that of each listed account's pair. */
   readonly own: string;
@@ -83,6 +83,6 @@ export interface PairsOptions {
   /** A digest of the division, which all regions must share except those in `undividedRegions`. */
   readonly digest: string;
   readonly undividedRegions: readonly string[];
-  /** The accounts that other pairs forward, by their names in the cluster. */
-  readonly otherAccounts: ReadonlyMap<string, { readonly account: string; readonly pair: string }>;
+  /** The accounts of all pairs, including ours, by their names in the cluster. */
+  readonly dividedAccounts: ReadonlyMap<string, { readonly account: string; readonly pair: string }>;
 }

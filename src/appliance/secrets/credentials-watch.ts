@@ -120,7 +120,7 @@ export class CredentialsWatch {
     }
     if (this.#newest !== next) return;
     const affectsProblems =
-      faultsOf(before) !== faultsOf(next) || !isDeepStrictEqual(before.otherAccounts, next.otherAccounts);
+      faultsOf(before) !== faultsOf(next) || !isDeepStrictEqual(before.dividedAccounts, next.dividedAccounts);
     if (this.#logChanges(before, next) || due.length > 0 || affectsProblems) this.#use(next);
     this.watch(next);
   }

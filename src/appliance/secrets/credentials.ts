@@ -21,7 +21,7 @@ export interface CredentialsSet {
   /** The remotes in the order of the configuration. Those from one folder are sorted by account name. */
   readonly remotes: readonly LeafRemoteOptions[];
   readonly statuses: readonly CredentialsStatus[];
-  readonly otherAccounts: PairsOptions["otherAccounts"];
+  readonly dividedAccounts: PairsOptions["dividedAccounts"];
   /**
    * Keyed by file. `contents`: what the file contains now. `logins`: the credentials for the next login,
    * which are older if the current contents are unusable.
@@ -89,30 +89,30 @@ export function* readCredentials(
       }
     }
   }
-  const { ours, otherAccounts } = divide(candidates, configuration);
+  const { ours, dividedAccounts } = divide(candidates, configuration);
   const broken = ours.find((each) => isRequired(each) && each.fault && !each.previous);
   if (broken !== undefined) throw new Error(broken.fault!);
   refuseDuplicates(candidates);
   yield;
-  return { configuration, contents, listings, otherAccounts, ...resultOf(ours, statuses) };
+  return { configuration, contents, listings, dividedAccounts, ...resultOf(ours, statuses) };
 }
 
 /** Separates our pair's remotes from the others, whose credentials only tell us their accounts' public keys.
  *  Every pair uses the `inspect` remote. */
 function divide(candidates: readonly Candidate[], { pairs }: CredentialsSet["configuration"]) {
   const ours: Candidate[] = [];
-  const otherAccounts = new Map<string, { account: string; pair: string }>();
+  const dividedAccounts = new Map<string, { account: string; pair: string }>();
   for (const candidate of candidates) {
     const { account, remoteAccount, inspect, disabled } = candidate.remote;
     const pair = pairs?.byAccount.get(account) ?? FIRST_PAIR;
     if (pairs === null || pair === pairs.own || inspect) ours.push(candidate);
-    else if (!disabled)
-      otherAccounts.set(remoteAccount ?? (candidate.credentials?.clusterAccount || account), {
+    if (pairs !== null && !inspect && !disabled)
+      dividedAccounts.set(remoteAccount ?? (candidate.credentials?.clusterAccount || account), {
         account,
         pair,
       });
   }
-  return { ours, otherAccounts };
+  return { ours, dividedAccounts };
 }
 
 /** Whether an unusable file is an error. It is not for a file in a credentials folder, or for the `inspect`

@@ -109,7 +109,7 @@ function divisionOf(root: ConfKey, accounts: ReadonlySet<string>, wanted: Wanted
     if (pairOf(importer) === pairOf(exporter)) continue;
     const fact = `account ${importer} in pair ${pairOf(importer)} imports a ${type} from ${exporter} in pair ${pairOf(exporter)}`;
     if (type === "service") key.warn(`${fact}, so its requests cross in pair ${pairOf(exporter)}`);
-    else key.refuse(`${fact}, so these messages would arrive twice; put both accounts in one pair`);
+    else key.refuse(`${fact}, so it would depend on both pairs; put both accounts in one pair`);
   }
   return wanted;
 }

@@ -4,6 +4,7 @@
 
 import { rulesOf } from "../../access/border/rules.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import { bytesOf } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { wholeRegionOf } from "../../lib/pair-name.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
@@ -58,15 +59,22 @@ export class ReachedRegions {
   hashesOf(account: number): readonly string[] {
     const { options } = this.gateways;
     const own = options.identity.gateway;
-    const connected = [...this.#dialed, ...this.#accepted];
-    const open = [...new Set([...options.remotes.map(({ name }) => name), ...connected])].filter((name) => {
+    const open = this.#known.filter((name) => {
       const rules = rulesOf(options, name, this.core);
-      return name !== own && !(rules.in(account).isClosed && rules.out(account).isClosed);
+      return !(rules.in(account).isClosed && rules.out(account).isClosed);
     });
     if (open.length === 0 && !namesServer(own)) return [];
     // All pairs of a region use the same hashes, so that two of them conflict if both have the account.
     const nameOf = namesServer(own) ? wholeRegionOf : regionOf;
     return [...new Set([own, ...open.sort()].map(nameOf))].slice(0, HASHES_MAX).map(hash6);
+  }
+
+  /** Whether the rules let the account exchange messages with any configured or connected region. This server
+   *  need not have the account. */
+  reachesAny(account: string): boolean {
+    const { options } = this.gateways;
+    const name = bytesOf(account);
+    return this.#known.some((gateway) => !rulesOf(options, gateway, this.core).closes(name, 0, name.length));
   }
 
   /** Call it at each tick. When a server of another region becomes active, the reason may be that the
@@ -88,6 +96,13 @@ export class ReachedRegions {
   wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
     const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.system.account) ?? {};
     return interestCount > plainRows + queueRows;
+  }
+
+  /** The configured and connected gateways, except our own. */
+  get #known(): string[] {
+    const { remotes, identity } = this.gateways.options;
+    const names = new Set([...remotes.map(({ name }) => name), ...this.#dialed, ...this.#accepted]);
+    return [...names].filter((name) => name !== identity.gateway);
   }
 
   /** The gateways that this cluster dials. This server's outbound connections suffice, because each server of

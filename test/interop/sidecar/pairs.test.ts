@@ -12,6 +12,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
@@ -26,22 +27,24 @@ const urlOf = (port: number) => `nats://${loopback(port)}`;
 let world: World;
 let a: Member;
 let b: Member;
-/** The public key of the account that crosses to south, whose gateways know accounts by their keys. */
+/** The accounts are named by their public keys, because south's gateways know them by these. */
+let shop: string;
+let billing: string;
 let app: string;
 
 async function startClusters(): Promise<void> {
   const operator = await Operator.create(world.dir);
-  const [shop, billing, other] = [
+  const [exporter, importer, other] = [
     await operator.account("SHOP"),
     await operator.account("BILLING"),
     await operator.account("APP"),
   ];
-  app = other.id;
-  await operator.renew(shop, { exports: [{ type: "stream", subject: "orders" }] });
-  await operator.renew(billing, { imports: [{ type: "stream", subject: "orders", account: shop.id }] });
+  [shop, billing, app] = [exporter.id, importer.id, other.id];
+  await operator.renew(exporter, { exports: [{ type: "stream", subject: "orders.*" }] });
+  await operator.renew(importer, { imports: [{ type: "stream", subject: "orders.*", account: shop }] });
   const files = {
-    "creds/SHOP": shop,
-    "creds/BILLING": billing,
+    [`creds/${shop}`]: exporter,
+    [`creds/${billing}`]: importer,
     [`creds/${app}`]: other,
     inspect: operator.system,
   };
@@ -58,9 +61,10 @@ async function startClusters(): Promise<void> {
 }
 
 function configOf(name: string, port: number, pairs: JsonObject, ...more: JsonObject[]): JsonObject {
+  const accounts = { [shop]: { export: { deny: ["orders.secret"] } }, [billing]: {}, [app]: {} };
   const gateways = [
     { name: "east", urls: [urlOf(FIRST), urlOf(SECOND)] },
-    { name: "south", url: `nats://${SOUTH_GATEWAY}`, undivided: true, accounts: { [app]: {} } },
+    { name: "south", url: `nats://${SOUTH_GATEWAY}`, undivided: true, accounts },
   ];
   const remotes = [
     { credentials: `${world.dir}/creds/` },
@@ -69,11 +73,18 @@ function configOf(name: string, port: number, pairs: JsonObject, ...more: JsonOb
   ];
   return {
     admin: join(world.dir, `${port}.sock`),
-    accounts: { SHOP: { limits: { max_payload: 1000 } }, BILLING: { limits: { max_payload: 1000 } } },
+    accounts: { [shop]: { limits: { max_payload: 1000 } }, [billing]: { limits: { max_payload: 1000 } } },
     gateway: { name, listen: loopback(port), reject_unknown: true, gateways },
     leafnodes: { remotes: remotes.map((remote) => ({ url: `nats-leaf://${LEAF}`, ...remote })) },
     pairs,
   };
+}
+
+/** Connects a client of the account to east, and another to south. */
+function clientsOf(account: string) {
+  const authenticator = credsAuthenticator(readFileSync(join(world.dir, `creds/${account}.creds`)));
+  const client = (servers: string) => connect({ servers, authenticator, reconnect: false });
+  return Promise.all([client(EAST), client(SOUTH)]);
 }
 
 const command = (...words: string[]) => commandLine([...words, "--admin", join(world.dir, `${FIRST}.sock`)]);
@@ -89,7 +100,7 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
   beforeAll(async () => {
     world = new World();
     await startClusters();
-    const config = JSON.stringify(configOf("east/1", FIRST, { b: ["BILLING", app] }));
+    const config = JSON.stringify(configOf("east/1", FIRST, { b: [billing, app] }));
     [a, b] = [world.add("a", "isthmus", config), world.add("b", "isthmus", config)];
     b.command = [...commandFor("isthmus"), "--pair", "b"];
     await world.startAll([a, b]);
@@ -103,23 +114,40 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
     expect((await command("yield", "--pair", "c")).stderr).toContain("@c.sock cannot be reached");
   });
 
-  test("a stream import between pairs is reported by name, until deny_imports blocks the copy", async () => {
-    await reports("b", "from account SHOP in pair a");
+  test("a stream that is imported from another pair crosses once, and under the exporter's rules", async () => {
+    const [exporters, importers] = [await clientsOf(shop), await clientsOf(billing)];
+    const [publisher, subscriber] = [exporters[0], importers[1]];
+    /** Waits until both pairs have forwarded all earlier interest and messages. */
+    const settle = async () => {
+      await Promise.all([publisher.flush(), subscriber.flush()]);
+      await reaches(...exporters);
+      await reaches(...importers);
+    };
+    const received: string[] = [];
+    subscriber.subscribe("orders.*", { callback: (_, { subject }) => void received.push(subject) });
+    await settle();
+    publisher.publish("orders.secret");
+    publisher.publish("orders.public");
+    await settle();
+    expect(received).toEqual(["orders.public"]);
+    await Promise.all([...exporters, ...importers].map((client) => client.close()));
+  });
+
+  test("a stream import between pairs is reported by name, until deny_imports covers its subjects", async () => {
+    await reports("b", `from account ${shop} in pair a`);
     const denying = {
-      account: "BILLING",
-      credentials: `${world.dir}/creds/BILLING.creds`,
-      deny_imports: ["orders"],
+      account: billing,
+      credentials: `${world.dir}/creds/${billing}.creds`,
+      deny_imports: ["orders.*"],
     };
     const from = b.log.length;
-    await b.reload(() => configOf("east/1", FIRST, { b: ["BILLING", app] }, denying));
-    await b.process.logged(/connection created for account "BILLING"/, WITHIN_MILLIS, from);
+    await b.reload(() => configOf("east/1", FIRST, { b: [billing, app] }, denying));
+    await b.process.logged(new RegExp(`connection created for account "${billing}"`), WITHIN_MILLIS, from);
     await reports("b", "import between pairs", false);
   });
 
   test("an account reaches south through pair b, and without duplicates while that pair is removed", async () => {
-    const authenticator = credsAuthenticator(readFileSync(join(world.dir, `creds/${app}.creds`)));
-    const client = (servers: string) => connect({ servers, authenticator, reconnect: false });
-    const [east, south] = [await client(EAST), await client(SOUTH)];
+    const [east, south] = await clientsOf(app);
     const flows = [Flow.steady(east, south), Flow.steady(south, east)];
     const allFlow = () => Promise.all(flows.map((flow) => flow.flows(10, WITHIN_MILLIS)));
     await allFlow();

@@ -16,14 +16,14 @@ function* accountsInTwoPairs({ failover }: Core): Iterable<Found> {
 /** A service import needs no report, because its requests always cross in the exporting account only. */
 function* importsBetweenPairs({ options: { pairs }, inspector }: Core): Iterable<Found> {
   if (pairs === undefined) return;
-  for (const { name: account, details, session } of inspector.accounts) {
-    if (details === null || session === null) continue;
-    for (const { type, exporter, subject } of details.imports) {
-      const other = pairs.otherAccounts.get(exporter);
-      if (type !== "stream" || other === undefined) continue;
+  for (const { name: account, session } of inspector.accounts) {
+    if (session === null) continue;
+    for (const { type, exporter, subject } of session.rule.imports) {
+      const other = pairs.dividedAccounts.get(exporter);
+      if (type !== "stream" || other === undefined || other.pair === pairs.own) continue;
       const bytes = bytesOf(subject);
       if (new SubjectList(session.options.denyImports).covers(bytes, 0, bytes.length)) continue;
-      const reason = `it imports the stream "${subject}" from account ${other.account} in pair ${other.pair}, so other regions can receive these messages twice`;
+      const reason = `it imports the stream "${subject}" from account ${other.account} in pair ${other.pair}, so these messages cross only while that pair is running`;
       yield { kind: "import between pairs", account, about: other.account, reason };
       break;
     }

@@ -4,7 +4,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
-import type { NameTable } from "../../../lib/intern.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import { ImportRule, importsToBlock } from "../../leaf/import-rule.ts";
 import type { LeafRemote, LeafRemotes } from "../../leaf/remotes.ts";
@@ -46,9 +45,10 @@ export interface InspectedAccount {
 }
 
 interface InspectorContext {
-  readonly accounts: NameTable;
-  /** `hashesOf` lists our region and those that may exchange messages of the account with it. */
-  readonly gateways: { readonly regions: { hashesOf(account: number): readonly string[] } } | null;
+  readonly options: {
+    readonly pairs?: { readonly dividedAccounts: ReadonlyMap<string, { readonly account: string }> };
+  };
+  readonly gateways: { readonly regions: { reachesAny(account: string): boolean } } | null;
   readonly leafs: { readonly remotes: LeafRemotes; limitPayload(session: HubSession): void } | null;
 }
 
@@ -116,7 +116,7 @@ export class Inspector {
     const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
     return (session?.rule.matching(subject) ?? []).map(({ exporter, ...rest }) => ({
       ...rest,
-      account: this.#accounts.get(`${session!.cluster} ${exporter}`)?.name ?? exporter,
+      account: this.#localNameOf(exporter, session!.cluster) ?? exporter,
     }));
   }
 
@@ -243,12 +243,19 @@ export class Inspector {
     if (!isDeepStrictEqual(imports, session.rule.imports)) session.follow(new ImportRule(imports));
   }
 
-  /** Whether the account has had a connection to the cluster, and the rules let it reach another region. */
+  /** Returns the local name of an account that has had a connection to the cluster, or that belongs to one of
+   *  several pairs. We cannot see another pair's logins, and that pair may still forward an account that is
+   *  moving to ours, so the configuration alone decides for these accounts. */
+  #localNameOf(clusterName: string, cluster: string): string | undefined {
+    const connected = this.#accounts.get(`${cluster} ${clusterName}`);
+    return connected?.name ?? this.core.options.pairs?.dividedAccounts.get(clusterName)?.account;
+  }
+
+  /** Whether any pair forwards the account, and the rules let it reach another region. */
   #crosses(clusterName: string, cluster: string): boolean {
-    const name = this.#accounts.get(`${cluster} ${clusterName}`)?.name;
+    const name = this.#localNameOf(clusterName, cluster);
     if (name === undefined) return false;
-    const { gateways, accounts } = this.core;
-    const reaches = this.#reaches.get(name) ?? gateways!.regions.hashesOf(accounts.idOf(name)).length > 1;
+    const reaches = this.#reaches.get(name) ?? this.core.gateways!.regions.reachesAny(name);
     this.#reaches.set(name, reaches);
     return reaches;
   }
