@@ -1,5 +1,6 @@
 // The chart on a real node: two regions, each a release beside a nats-server, are installed,
-// upgraded and rolled back under traffic. `bun run test kubernetes` runs it in a private network namespace.
+// upgraded and rolled back under traffic, and then get a second pair. `bun run test kubernetes` runs it in a
+// private network namespace.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
@@ -10,7 +11,7 @@ import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { underTraffic } from "../lab/traffic/flow.ts";
+import { Flow, underTraffic } from "../lab/traffic/flow.ts";
 import { rejectionOf, until } from "../lab/wait.ts";
 import { Cluster, HOSTS_NETWORK, NODE, whyNoCluster } from "./cluster.ts";
 import { REGISTRY } from "./images.ts";
@@ -24,11 +25,14 @@ const gatewayHosts = (region: string) => [0, 1].map((at) => `gw-${at}.${region}.
 const cluster = new Cluster(REGIONS.flatMap(gatewayHosts));
 /** The nats-servers run on the node, outside Kubernetes. */
 const leafPortOf = (region: string) => 7422 + REGIONS.indexOf(region);
+const monitorPortOf = (region: string) => 8222 + REGIONS.indexOf(region);
 const natsServers: ServerProcess[] = [];
+/** A client in each region, for the accounts APP and BILLING. */
 const clients: NatsConnection[] = [];
+const billingClients: NatsConnection[] = [];
 
 afterAll(async () => {
-  await Promise.all(clients.map((client) => client.close()));
+  await Promise.all([...clients, ...billingClients].map((client) => client.close()));
   await Promise.all(natsServers.map((server) => server.kill()));
   await cluster.close();
 });
@@ -42,31 +46,41 @@ async function prepare(region: string): Promise<void> {
   const secret = { metadata: { name: "nats" }, stringData: { right: "secret", wrong: "guessed" } };
   await cluster.request("POST", `namespaces/${region}/secrets`, secret);
   const listen = `${NODE}:${4222 + REGIONS.indexOf(region)}`;
-  const users = [{ user: "app", password: "secret" }];
+  const accounts = {
+    APP: { users: [{ user: "app", password: "secret" }] },
+    BILLING: { users: [{ user: "billing", password: "secret" }] },
+  };
   const file = join(cluster.dir, `${region}.conf`);
   writeFileSync(
     file,
     JSON.stringify(
-      { listen, accounts: { APP: { users } }, leafnodes: { port: leafPortOf(region) } },
+      { listen, http_port: monitorPortOf(region), accounts, leafnodes: { port: leafPortOf(region) } },
       null,
       1,
     ),
   );
   natsServers.push(await startWithFile([findNatsServer("2.15")!.path], file));
   clients.push(await connect({ servers: listen, user: "app", pass: "secret" }));
+  billingClients.push(await connect({ servers: listen, user: "billing", pass: "secret" }));
 }
 
 /** Installs or upgrades the release of a region, and waits for it. A new `round` replaces the pods. */
-function deploy(region: string, { round = 0, password = "right", timeout = "3m" } = {}) {
+function deploy(region: string, { round = 0, password = "right", timeout = "3m", hasPairB = false } = {}) {
   const gateways = REGIONS.map((name) => ({
     name,
     urls: gatewayHosts(name).map((host) => `nats://${host}:7222`),
   }));
-  const login = { account: "APP", user: "app", password_file: `/run/secrets/nats/${password}` };
+  const remotes = (hasPairB ? ["APP", "BILLING"] : ["APP"]).map((account) => ({
+    urls: [`nats-leaf://${NODE}:${leafPortOf(region)}`],
+    account,
+    user: account.toLowerCase(),
+    password_file: `/run/secrets/nats/${password}`,
+  }));
   const values = {
     config: {
       gateway: { name: region, gateways, tls: { secretName: "gateway" } },
-      leafnodes: { remotes: [{ urls: [`nats-leaf://${NODE}:${leafPortOf(region)}`], ...login }] },
+      leafnodes: { remotes },
+      ...(hasPairB && { pairs: { b: ["BILLING"] } }),
       merge: { leafnodes: { cluster_has_no_imports: true } },
     },
     secretNames: ["nats"],
@@ -131,6 +145,17 @@ async function withSlowBalancers(delayMillis: number, act: () => Promise<unknown
   }
 }
 
+/** Returns the accounts for which the region's nats-server has received messages from the sidecars, each
+ *  with the name of the pair, as in "BILLING east@b". */
+async function forwardersIn(region: string): Promise<Set<string>> {
+  const response = await fetch(`http://127.0.0.1:${monitorPortOf(region)}/leafz`);
+  const { leafs } = (await response.json()) as {
+    leafs: { account: string; name: string; in_msgs: number }[];
+  };
+  const used = leafs.filter(({ in_msgs }) => in_msgs > 0);
+  return new Set(used.map(({ account, name }) => `${account} ${name.split("/")[0]}`));
+}
+
 describeUnless(whyNoCluster(), "the chart", () => {
   beforeAll(async () => {
     await cluster.start();
@@ -178,5 +203,29 @@ describeUnless(whyNoCluster(), "the chart", () => {
       });
     expect(await underLoad(rollback)).toEqual([false, true]);
     expect(await isthmusIn(1, "healthcheck", "--ready")).toEqual({ code: 0, out: "ok\n" });
+  });
+
+  test("with two pairs, each account's messages cross exactly once through its own pair", async () => {
+    try {
+      const deployed = await Promise.all(REGIONS.map((region) => deploy(region, { hasPairB: true })));
+      expect(deployed).toMatchObject([DEPLOYED, DEPLOYED]);
+      for (const region of REGIONS)
+        for (const pair of ["a", "b"]) {
+          const status = ["exec", "isthmus-0", "--", "isthmus", "status", "--pair", pair];
+          const isHealthy = async () => /^no problems/.test((await cluster.kubectl(region, ...status)).out);
+          await until(`pair ${pair} of ${region} reports no problems`, isHealthy, 60_000);
+        }
+      for (const ends of [clients, billingClients])
+        for (const [from, to] of [ends, ends.toReversed()]) {
+          const flow = await Flow.established(from!, to!);
+          await flow.flows(100, 30_000);
+          await flow.intact();
+        }
+      for (const region of REGIONS)
+        expect(await forwardersIn(region)).toEqual(new Set([`APP ${region}`, `BILLING ${region}@b`]));
+    } catch (error) {
+      for (const region of REGIONS) console.log(await cluster.report(region));
+      throw error;
+    }
   });
 });
