@@ -15,7 +15,7 @@ const HELP = `bun run bench [SUITE ...] [options]
 bun run bench --from URL --to URL [options of isthmus bench]
 
 Compares Isthmus with an unmodified nats-server, which is built with Go if necessary. Without a nats-server
-or without root, it measures what it can and lists what it has left out. Without SUITE it takes several
+or without root, it measures what it can and lists what it has left out. Without SUITE it takes about ten
 minutes, prints a summary and writes bench/out/report.html. With SUITE it prints all figures, and writes
 bench/out/SUITE.html. With --from it starts no servers, but loads yours: docs/how-to/load-test.md.
 
@@ -90,6 +90,7 @@ async function main(args: string[]): Promise<number> {
     env: [],
     ...values,
     quick: values.quick || isFirstScreen,
+    "warm-up": values["warm-up"] ?? `${WARM_UP_SECONDS[values.quick ? "quick" : "full"]}`,
     only: (values.only ?? "").replaceAll("->", "→"),
   });
   const page = writeFiles(report, positionals.join("-") || "report");

@@ -8,7 +8,7 @@ import { positive, type SuiteOptions } from "./report.ts";
 import type { System } from "./systems.ts";
 
 /** The default limits of a warm-up, for each system and case. */
-export const WARM_UP_SECONDS = { full: 30, quick: 10 };
+export const WARM_UP_SECONDS = { full: 60, quick: 10 };
 /** The compiler is quiet when it stays below this share of the CPU time for this many rounds in a row. */
 const QUIET_SHARE = 0.05;
 const QUIET_ROUNDS = 2;
@@ -25,8 +25,7 @@ export interface WarmUp {
 }
 
 export function warmUpMillisOf(options: SuiteOptions): number {
-  const usual = WARM_UP_SECONDS[options.quick ? "quick" : "full"];
-  return 1_000 * positive("--warm-up", options["warm-up"] ?? `${usual}`);
+  return 1_000 * positive("--warm-up", options["warm-up"] ?? `${WARM_UP_SECONDS.full}`);
 }
 
 /** Makes Isthmus log its compilations, unless its version of Bun rejects the options for that. */
