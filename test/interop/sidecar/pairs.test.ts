@@ -133,6 +133,22 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
     await Promise.all([...exporters, ...importers].map((client) => client.close()));
   });
 
+  test("an imported stream stays in its region while the exporter's pair is stopped", async () => {
+    const [exporters, importers] = [await clientsOf(shop), await clientsOf(billing)];
+    await a.stop();
+    // The pattern is wider than the import, so the cluster sends pair b the imported copy.
+    const subscriptions = importers.map((client) => client.subscribe("orders.>"));
+    await importers[0].flush();
+    await reaches(...importers);
+    exporters[0].publish("orders.public");
+    await exporters[0].flush();
+    await reaches(...importers);
+    await importers[0].flush();
+    const [east, south] = subscriptions.map((subscription) => subscription.getReceived());
+    await Promise.all([a.start(), ...[...exporters, ...importers].map((client) => client.close())]);
+    expect({ east, south }).toEqual({ east: 1, south: 0 });
+  });
+
   test("a stream import between pairs is reported by name, until deny_imports covers its subjects", async () => {
     await reports("b", `from account ${shop} in pair a`);
     const denying = {
