@@ -148,7 +148,7 @@ async function withSlowBalancers(delayMillis: number, act: () => Promise<unknown
 /** Returns the accounts for which the region's nats-server has received messages from the sidecars, each
  *  with the name of the pair, as in "BILLING east@b". */
 async function forwardersIn(region: string): Promise<Set<string>> {
-  const response = await fetch(`http://127.0.0.1:${monitorPortOf(region)}/leafz`);
+  const response = await fetch(`http://${NODE}:${monitorPortOf(region)}/leafz`);
   const { leafs } = (await response.json()) as {
     leafs: { account: string; name: string; in_msgs: number }[];
   };
