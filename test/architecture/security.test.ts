@@ -1,19 +1,15 @@
-// Checks that each promise in SECURITY.md names an existing test.
+// Checks that each promise in docs/develop/security-guarantees.md names an existing test.
 
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./sources.ts";
 
-const text = readFileSync(join(ROOT, "SECURITY.md"), "utf8");
-const LINK = /\]\((test\/[^ )]+) "([^"]+)"\)/g;
+const text = readFileSync(join(ROOT, "docs/develop/security-guarantees.md"), "utf8");
+const LINK = /\]\(\.\.\/\.\.\/(test\/[^ )]+) "([^"]+)"\)/g;
 
-/** The items of all lists after the section "What is trusted", which needs no tests because Isthmus doesn't
- *  defend there. */
-const promises = text
-  .slice(text.indexOf("## An unauthenticated"))
-  .split(/^(?=- |## |\n)/m)
-  .filter((item) => item.startsWith("- "));
+/** Each list item on the page is a promise. */
+const promises = text.split(/^(?=- |## |\n)/m).filter((item) => item.startsWith("- "));
 
 test("every promise links to a test", () => {
   expect(promises.length).toBeGreaterThan(15);
@@ -21,7 +17,8 @@ test("every promise links to a test", () => {
 });
 
 test("every test that is linked to exists under the name that is given", () => {
-  const links = [...text.matchAll(LINK)];
+  const guide = readFileSync(join(ROOT, "docs/how-to/hardening.md"), "utf8");
+  const links = [...(text + guide).matchAll(LINK)];
   const missing = links.filter(([, file, name]) => {
     const path = join(ROOT, file!);
     return !existsSync(path) || !readFileSync(path, "utf8").includes(name!);

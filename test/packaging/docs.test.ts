@@ -14,7 +14,7 @@ import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { blocksOf, readPage as read, sectionOf } from "../lab/page.ts";
 
-const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
+const PAGES = ["README.md", "SECURITY.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
 const USER_PAGES = PAGES.filter((page) => /^docs\/(?:tutorials|how-to|explanation|reference)\//.test(page));
 const SECRETS = {
   APP_PASSWORD: "app-for-the-test",
@@ -27,9 +27,7 @@ const SECRETS = {
 };
 
 test("every configuration on a page is valid and has no warnings", () => {
-  const shown = [...PAGES, "SECURITY.md"].flatMap((page) =>
-    blocksOf(read(page)).map((block) => ({ page, ...block })),
-  );
+  const shown = PAGES.flatMap((page) => blocksOf(read(page)).map((block) => ({ page, ...block })));
   const whole = shown.filter(
     ({ marks }) => marks[0] === "yaml" && !marks.includes("part") && !marks.includes("alerts"),
   );

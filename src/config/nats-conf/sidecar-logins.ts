@@ -24,7 +24,7 @@ const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
 
 /**
  * The subject on which clients can request their account's connections. The responses reveal the sidecars'
- * subscriptions. A client that knows them could report a false leaf node loop; see SECURITY.md.
+ * subscriptions. A client that knows them could report a false leaf node loop; see docs/how-to/hardening.md.
  */
 export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 

@@ -188,7 +188,8 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
       "Create the sidecars' users with nsc: `sh users.sh ACCOUNT...`. The limits, imports and " +
         "mappings of an operator's accounts were not checked; `isthmus status` on a sidecar lists problems.",
     hasOperator(root) &&
-      `Do not let other users publish to ${CONNECTION_LISTS}: the response lets them disrupt the sidecars; see SECURITY.md.`,
+      `Do not let other users publish to ${CONNECTION_LISTS}: the response lets them disrupt the ` +
+        "sidecars; see docs/how-to/hardening.md.",
     yaml.includes(CLUSTER_CA) &&
       `Copy the CA certificate of the nats-servers' leaf node listeners next to appliance.yaml, as ${CLUSTER_CA}.`,
     yaml.includes(REGION_CA.atSidecar) &&
@@ -198,7 +199,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
         "and restart them one after the other.",
     deniesLists &&
       `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
-        "clients. Give a user that needs it permissions of its own; see SECURITY.md.",
+        "clients. Give a user that needs it permissions of its own; see docs/how-to/hardening.md.",
     root.get("jetstream").isOn &&
       "A stream will store the messages of all regions on its subjects. If regions have streams with the same " +
         "subjects, keep those apart before the next step; see docs/how-to/jetstream.md.",

@@ -1,6 +1,7 @@
 // Builds this tunnel's responses to the queries of other tunnels. A reader in another region gets only what
 // its gateway login could learn anyway, through the system account or by subscribing. It gets no text about
-// files, rules or prices, and no subject that our rules deny it. SECURITY.md has the full list.
+// files, rules or prices, and no subject that our rules deny it. The full list is in
+// docs/develop/security-guarantees.md.
 
 import { dateOf, dayText, type Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
