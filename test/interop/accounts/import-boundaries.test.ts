@@ -78,7 +78,7 @@ for (const kind of ["2.15", "isthmus"] as const) {
   });
 }
 
-// Isthmus does not copy this bug of nats-server; see docs/reference/limits.md.
+// Isthmus does not copy this bug of nats-server; see docs/explanation/sidecar-differences.md.
 describeWith("a leaf node that is denied only the exporter's name of a stream", ["isthmus", "2.15"], () => {
   test.each([
     ["isthmus", ["before", "after", "last"]],

@@ -1,5 +1,5 @@
 // Clusters whose accounts import from each other: sidecars deliver what nats-server's own gateways deliver,
-// except in the shapes that docs/explanation/concepts.md lists.
+// except in the shapes that docs/explanation/sidecar-differences.md lists.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";

@@ -282,7 +282,7 @@ describe("the verdict", () => {
 describe("the trade-offs", () => {
   test.each([
     ["docs/explanation/tunnel-differences.md", ["tunnels"]],
-    ["docs/how-to/sidecars.md", ["box", "sidecars", "pairs"]],
+    ["docs/explanation/sidecar-differences.md", ["box", "sidecars", "pairs"]],
   ])("are those that %s describes", (file, described: readonly string[]) => {
     const page = readFileSync(join(REPO_ROOT, file), "utf8");
     const section = page.split(/^## /m).find((text) => text.startsWith("Deliberate trade-offs"))!;

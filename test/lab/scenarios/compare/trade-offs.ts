@@ -1,6 +1,6 @@
 // The cases in which an application is deliberately worse off with Isthmus. They are described under the same
-// names in docs/explanation/tunnel-differences.md and docs/how-to/sidecars.md, and a test keeps the lists
-// equal.
+// names in docs/explanation/tunnel-differences.md and docs/explanation/sidecar-differences.md, and a test
+// keeps the lists equal.
 
 import { deliveryOf, sum } from "../../traffic/delivery.ts";
 import {

@@ -10,9 +10,9 @@ import { planFor } from "./plan.ts";
 import { Coverage, describeDifference } from "./report.ts";
 import { UNSUPPORTED } from "./unsupported.ts";
 
-test("the plans leave out the features that limits.md lists as missing, and no others", async () => {
-  const page = await Bun.file(join(REPO_ROOT, "docs/reference/limits.md")).text();
-  const section = page.split("### Features of nats-server")[1]!.split("\n#")[0]!;
+test("the plans leave out the features that are documented as missing, and no others", async () => {
+  const page = await Bun.file(join(REPO_ROOT, "docs/explanation/sidecar-differences.md")).text();
+  const section = page.split("## Features of nats-server")[1]!.split("\n#")[0]!;
   const titles = [...section.matchAll(/^- \*\*(.+?)\*\*/gms)].map(([, title]) => title!.replace(/\s+/g, " "));
   expect(UNSUPPORTED.map(({ title }) => title)).toEqual(titles);
 });

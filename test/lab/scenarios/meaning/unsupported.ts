@@ -1,5 +1,5 @@
 // The features of nats-server that Isthmus lacks, and that the plans therefore leave out. A test checks that
-// this is the list in docs/reference/limits.md. A bug does not belong here.
+// this is the list in docs/explanation/sidecar-differences.md. A bug does not belong here.
 
 import { intersection } from "../../../../src/protocol/subject/match.ts";
 import { type Site, siteOf } from "./deployments.ts";
@@ -7,7 +7,7 @@ import type { Client, Listener, Path } from "./plan.ts";
 import type { Channel } from "./rules.ts";
 
 interface Unsupported {
-  /** The bold words with which the entry in limits.md begins. */
+  /** The bold words with which the entry in sidecar-differences.md begins. */
   readonly title: string;
   /** The endpoints of `$SYS.REQ.SERVER.<id>` that the plans would otherwise call. */
   readonly endpoints?: readonly string[];

@@ -73,7 +73,7 @@ export const SYSTEM_OPERATIONS = {
   },
 
   /** The neighbors of a nats-server respond too, and describe their leaf node connection. Only the responses
-   *  about the client itself are compared, because limits.md lists this difference. */
+   *  about the client itself are compared, because sidecar-differences.md lists this difference. */
   async "user info"(run: Run, { target, id }: Roles): Promise<boolean> {
     const reports = await ask(run, target, "$SYS.REQ.USER.INFO", id);
     const isOwn = (user = "") => (run.configuration.names.get(user) ?? user).endsWith(`-${target.user}`);
