@@ -39,12 +39,15 @@ function withAccounts(steps: string): string {
   return steps.replace("BILLING {", `${more.join("\n")}\n$& jetstream: enabled,`);
 }
 
-/** Lets SHOP and OPEN import BILLING's messages. */
+/** Lets SHOP and OPEN import BILLING's messages, and three accounts import a private subject of SHOP. */
 function withImports(steps: string): string {
-  const imported = '{ stream: { account: BILLING, subject: "billing.>" } }';
+  const billing = '{ stream: { account: BILLING, subject: "billing.>" } }';
+  const cards = '{ stream: { account: SHOP, subject: "cards.issued" } }';
   return steps
     .replace("BILLING {", '$& exports: [{ stream: "billing.>" }],')
-    .replaceAll(/(SHOP|OPEN) \{/g, `$& imports: [${imported}],`);
+    .replace("SHOP {", `$& exports: [{ stream: "cards.issued" }], imports: [${billing}],`)
+    .replace("OPEN {", `$& imports: [${billing}, ${cards}],`)
+    .replaceAll(/(DENY|EXPORT) \{/g, `$& imports: [${cards}],`);
 }
 
 /** Follows the tutorial in both regions, and the guide in east. Returns the output of east's commands. */
@@ -138,6 +141,21 @@ describeUnless(whyNoPages(), "with the guide's rules in east", () => {
     await tryAll();
     expect(["SHOP", "BILLING"].map(leaksOf)).toEqual([[], []]);
     expect(leaksOf("NO_API").filter((way) => !way.startsWith("easts"))).toEqual([]);
+  });
+
+  test("a queue group that is wider than an import gets no copy if both accounts' rules block it", async () => {
+    const importers = ["OPEN", "DENY", "EXPORT"];
+    const inEast = importers.map((account) => clients[account]!.east.subscribe("cards.issued"));
+    const inWest = importers.map((account) =>
+      clients[account]!.west.subscribe("*.issued", { queue: account }),
+    );
+    await Promise.all(importers.map(roundTrip));
+    await until("the copy crosses in OPEN, where only SHOP's rules block it", () => {
+      clients["SHOP"]!.east.publish("cards.issued", CARD);
+      return [...inEast, inWest[0]!].every((subscription) => subscription.getReceived() > 0);
+    });
+    await Promise.all(importers.map(roundTrip));
+    expect(importers.filter((_, at) => inWest[at]!.getReceived() > 0)).toEqual(["OPEN"]);
   });
 
   // The same request moves the stream in a super-cluster, as ../tunnel/rule-limits.test.ts shows.
