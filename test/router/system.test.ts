@@ -135,7 +135,7 @@ describe("a system request that each account may send", () => {
     `$SYS.REQ.SERVER.${SERVER_ID}.KICK`,
     "$SYS.REQ.ACCOUNT.ACC2.CONNZ",
     "$SYS.REQ.USER.ACC2.INFO",
-  ])("is not %s", (subject) => {
+  ])("gives no access to %s", (subject) => {
     const server = new TestServer();
     speaking(server);
     const asked = [answering(server, "$SYS.>"), answering(server, "$SYS.>", "subscribeHere")];

@@ -39,7 +39,7 @@ function login(
   return [login === null || login === "waits" ? "" : `${names.text(login.account)} ${login.user}`, compared];
 }
 
-test("a user with the right password is in its account", () => {
+test("a user with the right password is logged in to its account", () => {
   expect(login({}, { user: "a", pass: "pa" })[0]).toBe("ACC a");
   expect(login({}, { user: "a", pass: "no" })[0]).toBe("");
 });
@@ -79,7 +79,7 @@ test("an unknown user name is always compared with the password of the same user
   expect(names.map(checkedAgainst)).toEqual(first);
 });
 
-test("without users and a token no credentials are needed", () => {
+test("no credentials are needed if neither users nor a token are configured", () => {
   expect(login({ users: [] }, {})[0]).toBe("$G ");
   expect(login({ users: [] }, { user: "x", pass: "y" })[0]).toBe("$G ");
 });

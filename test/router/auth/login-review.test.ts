@@ -178,7 +178,7 @@ test("a leaf node that logged in as a leaf node user is checked against the leaf
   expect(leaf.ended).toBeNull();
 });
 
-test("a connection stays open while its password is compared with a new hash, and if it matches", async () => {
+test("a connection stays open while its password is compared with a new hash, and afterwards if it matches", async () => {
   const server = new TestServer({ accounts: USERS });
   const [right, wrong] = [
     server.client({ user: "guest", pass: "g" }),

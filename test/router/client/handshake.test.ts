@@ -44,7 +44,7 @@ test("the INFO after the first PING says whether the account is the system accou
 test.each([
   ["no logins", OPEN, {}],
   ["no_auth_user", { accounts: { noAuthUser: "a" } }, { user: "a", pass: "a" }],
-])("with %s, a client may publish without CONNECT, in the account of others", (_, options, login) => {
+])("with %s, a client may publish without CONNECT, in the other clients' account", (_, options, login) => {
   const server = new TestServer(options);
   const [subscriber, other] = [server.client(login), server.rawClient()];
   subscriber.send("SUB foo 1");

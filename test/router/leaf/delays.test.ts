@@ -93,7 +93,7 @@ describe("a loop", () => {
     }
   });
 
-  test("delays no dial if the connection has lasted, but the one after that", () => {
+  test("does not delay the next dial after a long-lived connection, but does if it recurs soon", () => {
     const server = serverOf();
     for (const [lasted, delay] of [
       [31_000, 0],
@@ -196,7 +196,7 @@ test("interest that a hub sends before its second INFO is assigned to its cluste
   expect([first.received(), first.ended, second.ended]).toEqual([[], null, null]);
 });
 
-test("a failed dial of a fence causes no second dial of the hub", () => {
+test("a failed dial for a fence does not make the remote dial its hub a second time", () => {
   const server = new TestServer({ leaf: { remotes: [{}] } });
   server.core.start(server.now);
   const seat = { name: "other", cluster: "A/2(x)", hub: "" };

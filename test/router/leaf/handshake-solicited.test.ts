@@ -318,7 +318,7 @@ describe("timeouts", () => {
     expect(hub.ended).toBe("Stale Connection");
   });
 
-  test("such a hub gets four times as long at each further attempt, up to 160 s", () => {
+  test("a hub that did not answer CONNECT gets four times as long at each further attempt, up to 160 s", () => {
     const server = serverOf();
     for (const seconds of [10, 40, 160, 160]) {
       const hub = server.rawHub();

@@ -62,7 +62,7 @@ function known(lines: readonly string[]): Map<string, string> {
   return into;
 }
 
-test("a list of 50,000 subjects is sent in slices and contains each subject once", () => {
+test("an interest snapshot of 50,000 subjects is sent in slices and contains each subject once", () => {
   const { server } = crowded(SUBJECTS);
   const leaf = stuckLeaf(server);
   expect(leaf.session.egress.pendingBytes).toBeGreaterThan(SNAPSHOT_SLICE_BYTES / 2);
@@ -71,7 +71,7 @@ test("a list of 50,000 subjects is sent in slices and contains each subject once
   expect(server.core.store.hasOpenCursor).toBe(false);
 });
 
-test("a list of which the leaf node gets nothing does not hold up others either", () => {
+test("a snapshot is processed in slices even if all of its subjects are filtered out", () => {
   const server = new TestServer();
   const leaf = server.spoke("one");
   leaf.send(...Array.from({ length: 5_000 }, (_, i) => `LS+ s.${i}`));
@@ -88,7 +88,7 @@ test("queue groups that need several slices are sent once each", () => {
   expect([lines.length, new Set(lines).size]).toEqual([20_000, 20_000]);
 });
 
-test("interest of clients and spokes that changes while the list is sent is correct at its end", () => {
+test("interest of clients and spokes that changes while the snapshot is sent is correct at its end", () => {
   const { server, client } = crowded(20_000);
   const spoke = server.spoke("other");
   const random = new SeededRandom(11);
@@ -129,7 +129,7 @@ test("interest of clients and spokes that changes while the list is sent is corr
   expect([...known(heard)].sort()).toEqual([...expected].sort());
 });
 
-test("a compressed list is sent in slices too, and compressed bytes count as pending", () => {
+test("a compressed snapshot is sent in slices too, and compressed bytes count as pending", () => {
   const server = new TestServer({
     leaf: { listen: { compression: { mode: "s2_fast", rttThresholdsMillis: [10, 50, 100] } } },
   });
@@ -149,7 +149,7 @@ test("a compressed list is sent in slices too, and compressed bytes count as pen
   expect(known(heard).size).toBe(20_000);
 });
 
-test("messages to and from a leaf node do not wait until its list is complete", () => {
+test("messages to and from a leaf node do not wait until its interest snapshot is complete", () => {
   const { server, client } = crowded(SUBJECTS);
   const leaf = stuckLeaf(server);
   leaf.send("LS+ up", "LMSG s.49999 2\r\nhi");
@@ -160,7 +160,7 @@ test("messages to and from a leaf node do not wait until its list is complete", 
   expect(lines.indexOf("LMSG up 2")).toBeLessThan(SUBJECTS / 2);
 });
 
-test("a connection that is lost during a list leaves no cursor in the interest store", () => {
+test("a connection that is lost during a snapshot leaves no cursor in the interest store", () => {
   const { server } = crowded(SUBJECTS);
   const leaf = stuckLeaf(server);
   expect(server.core.store.hasOpenCursor).toBe(true);
@@ -185,7 +185,7 @@ test("a leaf node that does not read interest changes is disconnected; they cann
   expect(server.core.past.slowConsumers.leafs).toBe(1);
 });
 
-test("a connection that is lost during a list removes its own interest", () => {
+test("a connection that is lost during a snapshot removes its own interest", () => {
   const { server } = crowded(1_000);
   const leaf = stuckLeaf(server);
   leaf.send("LS+ a", "LS+ b q 1");

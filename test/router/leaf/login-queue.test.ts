@@ -8,7 +8,7 @@ import type { LeafDialRequest } from "../../../src/router/leaf/remotes.ts";
 
 const requestTo = (host: string) => ({ url: parseLeafUrl(`nats-leaf://${host}:7422`) }) as LeafDialRequest;
 
-test("a login waits for one at the same hub, unless that hub cannot be dialed", () => {
+test("a login waits for an earlier login to the same hub, unless that hub cannot be dialed", () => {
   const dials: LeafDialRequest[] = [];
   const queue = new LoginQueue((request) => dials.push(request));
   for (let i = 0; i < 100; i++) queue.add(requestTo("a"));

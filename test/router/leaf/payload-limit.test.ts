@@ -60,7 +60,7 @@ function beside(remote: Partial<LeafRemoteOptions> = {}) {
   return { server, joins };
 }
 
-test("a small limit of a hub is learned too, and forgotten on a connection that stays", () => {
+test("a hub's small payload limit is learned too, and expires even if the connection stays open", () => {
   const { server, joins } = beside();
   for (let i = 0; i < 2; i++) {
     const { hub, sent } = joins();
@@ -73,11 +73,11 @@ test("a small limit of a hub is learned too, and forgotten on a connection that 
   expect(sent(2_000)).toEqual([2_000]);
 });
 
-test("the limit in the INFO that follows CONNECT applies", () => {
+test("the payload limit in the INFO that follows CONNECT applies", () => {
   expect(beside().joins({ max_payload: 100 }).sent(100, 100, 100, 101, 1)).toEqual([100, 100, 100, 1]);
 });
 
-test("the limit of the user in our credentials applies", () => {
+test("the payload limit of the user in our credentials applies", () => {
   const user = createUser();
   const claims = { sub: user.getPublicKey(), nats: { type: "user", version: 2, payload: 100 } };
   const parts = [JSON.stringify({ typ: "JWT", alg: "ed25519-nkey" }), JSON.stringify(claims), "s".repeat(64)];
@@ -87,7 +87,7 @@ test("the limit of the user in our credentials applies", () => {
   expect(joins().sent(100, 101, 1)).toEqual([100, 1]);
 });
 
-test("a leaf node is told the limit of its account", () => {
+test("a leaf node is told its account's payload limit", () => {
   const bounds = new Map([["$G", { connections: -1, leafs: -1, subs: -1, payload: 100 }]]);
   const leaf = new TestServer({ accounts: { bounds } }).rawLeaf();
   leaf.received();

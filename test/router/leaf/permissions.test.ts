@@ -401,7 +401,7 @@ describe("JetStream", () => {
 });
 
 describe("$SYS", () => {
-  test("outside the system account, a sidecar ignores its cluster's interest, and a hub only that in USER.INFO", () => {
+  test("outside the system account, a sidecar ignores its cluster's interest, and a hub ignores only USER.INFO", () => {
     const server = new TestServer({ leaf: { remotes: [{}] } });
     const [hub, spoke] = [server.hub("east"), server.spoke("one")];
     const inbound = server.inbound("B");
@@ -439,7 +439,7 @@ describe("$SYS", () => {
     expect(one.received()).toEqual(["LMSG $SYS.a 1", "x"]);
   });
 
-  test("account: its leaf nodes receive the interest of gateways and that in routed replies", () => {
+  test("leaf nodes in the system account receive the interest of gateways and interest in routed replies", () => {
     const server = new TestServer();
     const remote = server.outbound("B");
     remote.send(start("B", "$SYS"), "RS+ $SYS there", "RS+ $SYS jobs q 1", complete("B", "$SYS"));
@@ -454,7 +454,7 @@ describe("$SYS", () => {
   });
 });
 
-test("a hub gets no interest in the API of its own JetStream domain, which it takes for a violation", () => {
+test("a hub gets no interest in the API of its own JetStream domain, which it would treat as a violation", () => {
   const server = new TestServer({ leaf: { remotes: [{}] } });
   const remote = server.outbound("B");
   remote.send(start("B", "$G"), "RS+ $G $JS.own.API.INFO", "RS+ $G $JS.own2.API.INFO", complete("B", "$G"));

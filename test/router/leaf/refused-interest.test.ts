@@ -61,7 +61,7 @@ class LimitedHub {
   }
 }
 
-test("whatever was refused meanwhile, a hub with room has all interest in the end, and no line twice", () => {
+test("a hub that refused interest receives all of it once it has room, and no line twice", () => {
   for (let seed = 1; seed <= 12; seed++) {
     const random = new SeededRandom(seed);
     const hub = new LimitedHub(5 + below(random, 60));
@@ -87,7 +87,7 @@ test("whatever was refused meanwhile, a hub with room has all interest in the en
   }
 }, 0);
 
-test("a limit that stays too low is a problem, costs one attempt per second, and disturbs nothing else", () => {
+test("a subscription limit that stays too low is reported, and causes only one retry per second", () => {
   const hub = new LimitedHub(1_000);
   hub.subscribe(3_000);
   expect(hub.problems).toEqual([expect.stringContaining('subscription refused $G: "H" has refused 2000 ')]);
@@ -103,7 +103,7 @@ test("a limit that stays too low is a problem, costs one attempt per second, and
   expect([hub.has.size, hub.problems, hub.peer.ended]).toEqual([3_000, [], null]);
 });
 
-test("at a full hub, a presence subscription gets the place of the one that it replaces", () => {
+test("a new presence subscription can replace the old one at a hub that is at its subscription limit", () => {
   const hub = new LimitedHub(10);
   hub.client.send("SUB $LDS.old old");
   hub.subscribe(20);
@@ -112,7 +112,7 @@ test("at a full hub, a presence subscription gets the place of the one that it r
   expect(hub.has.has("$LDS.new")).toBe(true);
 });
 
-test("interest of a hub for which this server has no room is a problem while the connection lasts", () => {
+test("a hub's interest that exceeds this server's limit is reported as a problem until the connection closes", () => {
   const hub = new LimitedHub(10);
   hub.peer.session.interestMax = 1;
   hub.peer.send("LS+ a", "LS+ b");

@@ -235,7 +235,7 @@ describe("the delay before a dial", () => {
     expect(Math.max(...pauses) - Math.min(...pauses)).toBeGreaterThan(700);
   });
 
-  test("after a failed handshake is that after a lost connection", () => {
+  test("after a failed handshake is the same as after a lost connection", () => {
     const bench = Bench.dialing(["nats://a"]);
     bench.open(false);
     bench.lose("Authentication Failure", "Authorization Violation");
@@ -305,7 +305,7 @@ describe("the state of a remote", () => {
     ]);
   });
 
-  test("counts loops, and is longer from the second one on", () => {
+  test("counts loops, which delay the next dial from the second loop on", () => {
     const bench = Bench.dialing(["nats://a"]);
     for (let i = 0; i < 3; i++) {
       bench.open(i !== 1);

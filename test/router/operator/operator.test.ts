@@ -287,7 +287,7 @@ describe("an updated account JWT", () => {
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
   });
 
-  test("leaves the responses allowed that clients still owe", async () => {
+  test("still allows clients to respond to the requests that they have already received", async () => {
     const rights = {
       default_permissions: { pub: { allow: ["none"] }, resp: { max: 1, ttl: 60_000_000_000 } },
     };
@@ -367,7 +367,7 @@ describe("an account that must be fetched", () => {
     expect(server.fetches).toHaveLength(1);
   });
 
-  test("is fetched when another server of the cluster has interest in it, and regions hear of that", async () => {
+  test("is fetched when another server of the cluster has interest in it, and regions receive the interest", async () => {
     const [red] = await accountAndUser();
     const server = serverOf([], { fetchesAccounts: true, route: {}, gateway: {} });
     const key = publicKey(red.keys);
@@ -403,7 +403,7 @@ describe("an account that must be fetched", () => {
     expect(comes(server, bob).received()).toContain("PONG");
   });
 
-  test("a login fails if the account JWT is missing, unsigned or of another account, and is fetched again", async () => {
+  test("fails the login if its JWT is missing, unsigned or for another account, and is fetched again", async () => {
     const [[red, bob], [blue]] = await Promise.all([accountAndUser(), accountAndUser()]);
     const server = serverOf([], { fetchesAccounts: true });
     const key = publicKey(red.keys);
@@ -438,7 +438,7 @@ describe("an account that must be fetched", () => {
     expect(server.fetches).toHaveLength(2);
   });
 
-  test("closes connections that send much data before the login is complete", async () => {
+  test("closes connections that send too much data before the login is complete", async () => {
     const [, bob] = await accountAndUser();
     const server = serverOf([], { fetchesAccounts: true });
     const peer = comes(server, bob);

@@ -134,7 +134,7 @@ describe("a full resolver", () => {
     expect(side.push(red.jwt)).toBe("jwt updated");
   });
 
-  test("stores accounts up to its limit, and still accepts updates of those", async () => {
+  test("stores accounts up to its limit, and still accepts updates to the stored accounts", async () => {
     const side = new Side({ ...FULL, limit: 1 });
     const [red, blue] = [await account(), await account()];
     expect(side.push(red.jwt)).toBe("jwt updated");
@@ -185,7 +185,7 @@ describe("resolver synchronization", () => {
 });
 
 describe("a cache resolver", () => {
-  test("looks up accounts, and accepts only newer JWTs of those that it has", async () => {
+  test("looks up accounts, and accepts only newer JWTs for accounts in its cache", async () => {
     const full = new Side();
     const red = await account();
     const key = publicKey(red.keys);

@@ -38,7 +38,7 @@ test("connections of two accounts to one cluster are logged if one imports a str
   expect(twinsOf({})).toEqual([undefined, undefined, 0]);
 });
 
-test("the list of problems does not compare each of 100 accounts with each other one", () => {
+test("checking 100 accounts for duplicate connections does not compare every pair of accounts", () => {
   const names = Array.from({ length: 100 }, (_, i) => `T${i}`);
   const server = new TestServer({
     accounts: { names: ["$G", ...names], users: [], noAuthUser: null },

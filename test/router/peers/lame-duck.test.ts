@@ -46,7 +46,7 @@ test("spokes receive INFO with ldm, and hubs and gateways do not", () => {
   expect(gateway.receivedRaw()).toBe("");
 });
 
-test("connections stay open for the grace period, and are closed one after another in the rest", () => {
+test("connections stay open for the grace period, and are closed one after another in the remaining time", () => {
   const server = new TestServer({ maxConnections: 1_000, gateway: {} });
   const clients = Array.from({ length: 400 }, () => server.client());
   const gateway = server.inbound("B");
@@ -74,7 +74,7 @@ test("connections stay open for the grace period, and are closed one after anoth
   expect(seen.over).toBe(1);
 });
 
-test("few clients are closed within a second of each other", () => {
+test("a small number of clients are closed at most a second apart", () => {
   const server = new TestServer();
   const clients = [server.client(), server.client(), server.client()];
   const seen = lame(server, { durationMillis: 3_600_000, gracePeriodMillis: 0 });

@@ -34,7 +34,7 @@ describe("a leaf node that reconnects", () => {
     ["another cluster", { cluster: "c2" }],
     ["another remote account", { remote_account: "OTHER" }],
     ["another local account", { user: "a", pass: "a" }],
-  ])("is another leaf node with %s", (_what, more) => {
+  ])("counts as a different leaf node with %s", (_what, more) => {
     const server = new TestServer();
     const old = server.spoke("one");
     const other = server.spoke("one", more);

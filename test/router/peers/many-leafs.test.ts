@@ -25,7 +25,7 @@ function comesAndGoes(server: TestServer): void {
   leaf.disconnect();
 }
 
-test("a leaf node that comes, subscribes and goes reads nothing of most others", () => {
+test("a leaf node that connects, subscribes and disconnects causes no scan of the other leaf nodes", () => {
   const { server, others } = serverWith(10);
   const { session } = others[5]!;
   const read = new Set<string>();
@@ -37,7 +37,7 @@ test("a leaf node that comes, subscribes and goes reads nothing of most others",
   expect([...read]).toEqual([]);
 });
 
-test("it copies as many subjects and reads as many rows beside 200 others as beside 5", () => {
+test("a leaf node that connects and disconnects costs as much work with 200 other leaf nodes as with 5", () => {
   const workBeside = (count: number): number[] => {
     const { server } = serverWith(count);
     const spies = [spyOn(server.core.store, "copySubject"), spyOn(server.core.store, "rowOwner")];

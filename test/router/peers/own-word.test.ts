@@ -85,7 +85,7 @@ function read(reader: (fields: Map<string, unknown>) => unknown): string[] {
   return [...names].filter((name) => name !== "new_account").sort();
 }
 
-test("the tables have every field that is read", () => {
+test("these tests cover every field that is read from a CONNECT or a gateway's INFO", () => {
   expect(read((fields) => connect(fields, false))).toEqual(Object.keys(CLIENT).sort());
   expect(read(leafConnect)).toEqual(Object.keys(LEAF).sort());
   expect(read(gatewayInfo)).toEqual(Object.keys(GATEWAY_INFO).sort());

@@ -64,7 +64,7 @@ describe("another server connects", () => {
     expect(peer.ended as string).toBe(reason);
   });
 
-  test("a wrong password is refused, and silence after two seconds", () => {
+  test("a wrong password is refused, and a silent connection is closed after two seconds", () => {
     const server = new TestServer({ route: { user: "r", password: "secret" } });
     const [wrong, silent] = [server.rawRoute(), server.rawRoute()];
     wrong.send('CONNECT {"cluster":"A","user":"r","pass":"x"}');
@@ -87,7 +87,7 @@ describe("compression", () => {
   const asks = INFO({ compression: "s2_fast" });
   const [infoAgain, interest] = [expect.stringMatching(/^INFO .*"compression":"s2_fast"/), "RS+ ACC a"];
 
-  test("both ends send INFO again, and the other server may send all its interest behind it at once", () => {
+  test("both ends send INFO again, and the other server may send all its interest immediately afterwards", () => {
     const server = new TestServer({ route });
     server.client({ user: "a", pass: "a" }).send("SUB a 1");
     const peer = server.rawRoute();
@@ -186,7 +186,7 @@ describe("interest and messages", () => {
     expect(nameless.received().filter((line) => !line.startsWith("LS"))).toEqual(["LMSG a 2", "ho"]);
   });
 
-  test("interest of a leaf node cluster with an endless name is ignored", () => {
+  test("interest of a leaf node cluster with an overlong name is ignored", () => {
     const server = new TestServer({ route: {} });
     const peer = server.route("B");
     peer.received();
@@ -196,7 +196,7 @@ describe("interest and messages", () => {
     expect(peer.received().filter((line) => /^\d$/.test(line))).toEqual(["2"]);
   });
 
-  test("a message of a route goes to no other route and no region", () => {
+  test("a message from a route is not forwarded to another route or to a region", () => {
     const server = new TestServer({ route: {}, gateway: {} });
     const [one, two] = [server.route("B"), server.route("C")];
     const region = server.outbound("R");
@@ -296,7 +296,7 @@ describe("a URL that leads to the server itself", () => {
   });
 });
 
-describe("a pool", () => {
+describe("a route pool", () => {
   const route = { poolSize: 3, dedicated: new Set(["$SYS", "ACC2"]) };
   const from = (server: TestServer, info: object) => {
     const peer = server.rawRoute();
@@ -339,7 +339,7 @@ describe("a pool", () => {
     expect(server.logged("set the same cluster.accounts and system_account on both servers")).toHaveLength(1);
   });
 
-  test("the server that dials opens as many connections as the other one has, while the first one lives", () => {
+  test("the dialing server matches the other server's pool size for as long as the first connection is open", () => {
     const urls = [{ host: "b", port: 6222, user: null, password: null }];
     const server = new TestServer({ route: { ...route, urls } });
     server.core.start(server.now);
@@ -366,7 +366,7 @@ describe("a pool", () => {
     expect(server.routeDials.map(({ name }) => name)).toEqual(["b:6222"]);
   });
 
-  test("the accounts' own connections are dialed too if the other server opened the first one", () => {
+  test("the accounts' dedicated routes are dialed even if the other server opened the first connection", () => {
     const urls = [{ host: "b", port: 6222, user: null, password: null }];
     const server = new TestServer({ route: { ...route, urls } });
     server.core.start(server.now);
@@ -382,7 +382,7 @@ describe("a pool", () => {
     expect(server.routeDials.map(({ name }) => name)).toEqual(["b:6222"]);
   });
 
-  test("a server with a pool is told to dial a new one for each of these accounts", () => {
+  test("a server with a pool is told to dial a new server for each account that has a dedicated route", () => {
     const server = new TestServer({ route });
     const one = from(server, {});
     one.received();
@@ -395,7 +395,7 @@ describe("a pool", () => {
     ]);
   });
 
-  test("two servers need one connection", () => {
+  test("two Isthmus servers use a single connection for all accounts", () => {
     const server = new TestServer({ route });
     const peer = from(server, { route_pool_size: undefined, isthmus: true });
     server.client({ user: "b", pass: "b" }).send("SUB s 1");
@@ -403,7 +403,7 @@ describe("a pool", () => {
   });
 });
 
-test("a server that announces others without end makes this one dial a limited number", () => {
+test("only a limited number of servers are dialed, however many a peer announces", () => {
   const server = new TestServer({ route: {} });
   server.core.start(server.now);
   const peer = server.route("B");
@@ -426,14 +426,14 @@ describe("two connections to one server", () => {
     return { server, ours, theirs };
   };
 
-  test("between servers, the one stays that the lesser id opened", () => {
+  test("between Isthmus servers, the connection that the server with the lower id opened is kept", () => {
     const first = two("NA", true);
     expect([first.ours.ended, first.theirs.ended]).toEqual(["Duplicate Route", null]);
     const last = two("NZ", true);
     expect([last.ours.ended, last.theirs.ended]).toEqual([null, "Duplicate Route"]);
   });
 
-  test("between servers, a route that both use is not replaced, whichever id is less", () => {
+  test("between Isthmus servers, a route that both use is not replaced, whichever id is lower", () => {
     for (const id of ["NA", "NZ"]) {
       const server = new TestServer({
         route: { urls: [{ host: "b", port: 6222, user: null, password: null }] },
@@ -454,7 +454,7 @@ describe("two connections to one server", () => {
     }
   });
 
-  test("a nats-server decides: the second one waits and takes over when the first is closed", () => {
+  test("a nats-server chooses which to keep: the second connection takes over when the first is closed", () => {
     const { server, ours, theirs } = two("NA", false);
     expect([ours.ended, theirs.ended]).toEqual([null, null]);
     theirs.send("RS+ ACC a");

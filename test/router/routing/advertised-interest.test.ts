@@ -47,7 +47,7 @@ test("a region gets the queue groups of an account that is added after it connec
   expect(advertised).toContain("RS+ NEW work q 1");
 });
 
-test("optimistic: a subscriber gets what another one with the same wildcard may not receive", () => {
+test("in optimistic mode, a subscriber gets a subject that is denied to another with the same wildcard", () => {
   const server = new TestServer({
     accounts: {
       names: ["$G"],
@@ -74,7 +74,7 @@ test("optimistic: a subscriber gets what another one with the same wildcard may 
   expect(remote.received()).toEqual([]);
 });
 
-test("optimistic: a client that comes back before its old subscriptions are removed gets messages", () => {
+test("in optimistic mode, a client that reconnects before its old subscriptions are removed gets messages", () => {
   const server = new TestServer();
   const remote = server.inbound("B", { gateway_iom: false, version: "2.8.4" });
   const first = server.client();
@@ -97,7 +97,7 @@ test("optimistic: a client that comes back before its old subscriptions are remo
 
 const CROSSES = { in: [], out: [] };
 
-test("rules that a reload brings apply to a region that was about to log in", () => {
+test("reloaded rules apply to a region that was about to log in", () => {
   const server = new TestServer();
   const remote = server.rawInbound();
   const { options } = server.core;
@@ -114,7 +114,7 @@ test("rules that a reload brings apply to a region that was about to log in", ()
   expect([client.received(), remote.ended]).toEqual([[], null]);
 });
 
-test("a new account does not get the rules of one whose id it takes over", () => {
+test("a new account does not inherit the rules of a removed account whose id it reuses", () => {
   const accountsThatCross = new Map([["NEW", CROSSES]]);
   const others = { ...CROSSES, accounts: accountsThatCross, accountsName: "accounts" };
   const server = new TestServer({ route: {}, gateway: { rules: { others, remotes: new Map() } } });
@@ -139,7 +139,7 @@ test("a region that connects gets no queue groups of a leaf node that is disconn
   expect(readable(remote.received())).not.toContain("RS+ $G work q 1");
 });
 
-test("the interest of a closed client is taken back before that of a closed region is removed", () => {
+test("a closed client's interest is withdrawn before a disconnected region's interest is removed", () => {
   const server = new TestServer();
   const region = server.outbound("B");
   const lines = Array.from({ length: 5_000 }, (_, i) => `RS+ $G far.${i}`);

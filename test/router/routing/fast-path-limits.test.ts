@@ -19,7 +19,7 @@ test("a client with many subscriptions to one subject cannot exceed max_pending 
   expect(subscriber.session.egress.pendingBytes).toBeLessThan(pendingMax + 2 * size);
 });
 
-test("the fast path goes on after any number of connections", () => {
+test("the fast path still works after any number of connections", () => {
   const server = new TestServer({ fastPath: true, gateway: null });
   const { fastPath } = server.core.forwarder;
   for (let i = 0; i < 16_400; i++) {

@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
-test("the cache stays within some thousand plans while interest changes, and counters are exact", () => {
+test("the cache stays within a few thousand plans while interest changes, and counters are exact", () => {
   const server = new TestServer({ fastPath: true });
   const remote = server.outbound("B");
   remote.send(start("B", "$G"), "RS+ $G new.>", complete("B", "$G"));
@@ -124,7 +124,7 @@ test.each([7, 8, 9, 16])("subjects of %i bytes that differ at their end are all 
   expect(Array.from({ length: 3 }, () => scene.slowCount(subjects))).toEqual([2_000, 2_000, 0]);
 });
 
-test("a maximum for a subscription reads the plans of its account once, and none of other accounts", () => {
+test("auto-unsubscribe collects the counts of its own account's plans, and leaves other accounts' plans cached", () => {
   const { server, fastPath, subscriber, remote } = new Scene();
   const publisher = server.client();
   publisher.send(...Array<string>(10).fill("PUB new.1 0\r\n"));

@@ -248,7 +248,7 @@ test("requests with an inbox each leave the cached receivers of other subjects v
   expect(matchesOfEvents()).toBe(0);
 });
 
-test("a hub's message reaches the queue group of a region that only its mapped subject has", () => {
+test("a hub's message reaches a region's queue group that matches only the mapped subject", () => {
   const { hub, toB } = sidecar(false);
   toB.send("RS+ $G new.* q 1");
   hub.send("LMSG old.1 1\r\nx");
@@ -282,7 +282,7 @@ test.each(["|  ", "+ r  ", "|   "])("a list of groups without a name, %j, is not
   expect(fast).toEqual(slow!);
 });
 
-test("a peer that names other groups in each message leaves a limited number of plans", () => {
+test("the number of plans stays bounded if a peer names different queue groups in each message", () => {
   const { server, hub, toB, toC } = sidecar(true);
   hub.send(...Array<string>(4).fill("LMSG orders.1 1\r\nx"));
   for (let i = 0; i < 50; i++) {

@@ -260,7 +260,7 @@ describe("import chains", () => {
     expect(server.core.forwarder.importRouter.counts.looped).toBe(1);
   });
 
-  test("that multiply a request pass it on 256 times behind each first import", () => {
+  test("that multiply a request forward at most 256 further copies for each first import", () => {
     // With these 12 separate exports in each account, there are billions of paths.
     const services = (account: string) =>
       Array.from({ length: 12 }, (_, index) => service(account, "x", "x", { exported: `x${index}` }));

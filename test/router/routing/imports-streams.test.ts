@@ -207,7 +207,7 @@ describe("over leaf nodes", () => {
     expect(importer.received()).toEqual(["LMSG im.st.y 1", "z"]);
   });
 
-  test.each(["leaf node", "route"])("a queue group gets what a %s of its cluster has exported", (kind) => {
+  test.each(["leaf node", "route"])("a queue group gets its own cluster's exports over a %s", (kind) => {
     const server = new TestServer({ traffic: [STREAMS], route: {}, leaf: {} });
     const importer = server.spoke("e1", { ...B, cluster: "edge" });
     const exporter = server.spoke("e2", { ...A, cluster: "edge" });
@@ -323,7 +323,7 @@ test("the server's own events reach the subscribers and groups of an importing a
   expect(client.received()).toEqual(["MSG events.CONNECT 2 2", "{}", "MSG events.CONNECT 1 2", "{}"]);
 });
 
-test("a client with many members of a queue group closes: one line tells each account's leaf node", () => {
+test("when a client with many queue subscriptions closes, each account's leaf node receives a single update", () => {
   const server = world();
   const leafs = [server.spoke("s1", A), server.spoke("s2", B)];
   const [first, second] = [server.client(B), server.client(B)];

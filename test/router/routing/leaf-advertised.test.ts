@@ -198,7 +198,7 @@ test("interest is not sent to peers in another account", () => {
   expect([other.received(), w.spoke.received()]).toEqual([["LS+ y"], ["LS+ x"]]);
 });
 
-test("a gateway of before 2.9 receives the interest of an account with leaf nodes", () => {
+test("a gateway older than 2.9 receives the interest of an account with leaf nodes", () => {
   const server = new TestServer({ gateway: { interestOnlyThreshold: 1_000 } });
   const old = server.inbound("B", { gateway_iom: false });
   old.received();

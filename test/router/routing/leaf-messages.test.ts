@@ -95,7 +95,7 @@ describe("a message from", () => {
     expect([one.received(), two.received()]).toEqual([[], ["LMSG foo 2", "hi"]]);
   });
 
-  test("an isolated leaf node reaches others, but gets no message of theirs", () => {
+  test("an isolated leaf node reaches other leaf nodes, whose messages do not reach it", () => {
     const server = new TestServer();
     const [alone, other] = [server.spoke("1", { isolate: true }), server.spoke("2")];
     for (const leaf of [alone, other]) leaf.send("LS+ foo");
@@ -106,7 +106,7 @@ describe("a message from", () => {
     expect([alone.received(), other.received()]).toEqual([[], ["LMSG foo 1", "a"]]);
   });
 
-  test("an isolated spoke gets the messages of a hub", () => {
+  test("a hub reaches an isolated spoke", () => {
     const server = new TestServer({ leaf: { remotes: [{}] } });
     const [alone, hub] = [server.spoke("1", { isolate: true }), server.hub("east")];
     alone.send("LS+ a");
@@ -115,7 +115,7 @@ describe("a message from", () => {
     expect(alone.receivedRaw()).toContain("LMSG a 0");
   });
 
-  test("a leaf node's message for a queue group goes to a member that is not isolated", () => {
+  test("a leaf node to a queue group goes to a member that is not isolated", () => {
     const server = new TestServer();
     const [alone, from, to] = [server.spoke("1", { isolate: true }), server.spoke("2"), server.spoke("3")];
     alone.send("LS+ foo q 100");
@@ -124,7 +124,7 @@ describe("a message from", () => {
     expect([alone, to].map((leaf) => leaf.received().filter((line) => line === "b").length)).toEqual([0, 20]);
   });
 
-  test("an isolated leaf node gets messages of clients behind a route, not of leaf nodes there", () => {
+  test("a client behind a route reaches an isolated leaf node, unlike a message from a leaf node there", () => {
     const server = new TestServer({ route: {}, leaf: {} });
     const [alone, route] = [server.spoke("1", { isolate: true }), server.route("R")];
     alone.send("LS+ foo");

@@ -73,7 +73,7 @@ describe("a request from a gateway", () => {
     expect(lost(server)).toBe(0);
   });
 
-  test("reaches a hub's queue group with the plain reply, also with the $GR prefix of before 2.1.2", () => {
+  test("reaches a hub's queue group with the plain reply, also with the $GR prefix used before 2.1.2", () => {
     const { hub, inbound, outbound } = world();
     hub.send("LS+ svc q 1");
     const old = `$GR.${hash4("B")}.`;

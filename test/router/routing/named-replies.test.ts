@@ -28,7 +28,7 @@ function regions(subject = "orders.new") {
 const messages = (peer: { received(): string[] }): string[] =>
   peer.received().filter((line) => /^[LR]?MSG /.test(line));
 
-test.each(Object.entries(PREFIXES))("a region's reply with a prefix %s stops no subject", (_, prefix) => {
+test.each(Object.entries(PREFIXES))("a region's reply with a prefix %s diverts no subject", (_, prefix) => {
   const { server, hub, toC, toD, fromB, fromC } = regions();
   const client = server.client();
   client.send("SUB orders.new 1");
@@ -52,14 +52,14 @@ test("a prefix that does not name the sender leaves no state, also for an inbox"
   expect([messages(toC), messages(toD)]).toEqual([["RMSG $G _INBOX.c.1 0"], []]);
 });
 
-test("a leaf node's reply with a prefix stops no subject", () => {
+test("a leaf node cannot divert a subject by naming it as a routed reply", () => {
   const { server, hub, toC } = regions();
   server.spoke("edge").send(`LMSG svc ${prefixOf("nobody")}orders.new 0\r\n`);
   hub.send("LMSG orders.new 0\r\n");
   expect(messages(toC)).toEqual(["RMSG $G orders.new 0"]);
 });
 
-test("a route's reply with a prefix stops no subject", () => {
+test("a route cannot divert a subject by naming it as a routed reply", () => {
   const server = new TestServer({ route: {} });
   const [service, watcher] = [server.client(), server.client()];
   service.send("SUB svc 1");

@@ -147,14 +147,14 @@ describe.each(Object.keys(LINKS).flatMap((name) => ["from", "to"].map((way) => [
   (way, name) => {
     const all = [...FORBIDDEN, ...STORED, ...HARMLESS];
 
-    test("names no subject outside an allow list", () => {
+    test("may not name a subject outside an allow list", () => {
       // A region gets no trace of what is behind the list.
       const isHidden = ([, header]: Named) =>
         `${way} ${name}` === "from a region" && header.includes(`${TRACE}: public`);
       expect(crossing(LINKS[name]!, way, ALLOW, all)).toEqual(HARMLESS.filter((each) => !isHidden(each)));
     });
 
-    test("names a denied subject only as that of a stored message", () => {
+    test("may name a denied subject only as the subject of a stored message", () => {
       expect(crossing(LINKS[name]!, way, DENY, all)).toEqual([...STORED, ...HARMLESS]);
     });
 
@@ -191,7 +191,7 @@ describe("a header that makes a stream act on other subjects", () => {
     expect(crossing(region, "from", ALLOW, all)).toEqual(inside);
   });
 
-  test("leaves, and passes a deny list and the permissions of a leaf node", () => {
+  test("is allowed outbound, and is not stopped by a deny list or by a leaf node's permissions", () => {
     expect(crossing(region, "to", ALLOW, all)).toEqual(all);
     expect(crossing(region, "from", DENY, all)).toEqual(all);
     expect(crossing(LINKS["a leaf node"]!, "from", ALLOW, all)).toEqual(all);
@@ -200,7 +200,7 @@ describe("a header that makes a stream act on other subjects", () => {
   test.each([
     [`${ACK}@public.y`, "a: b"],
     ["", "Nats-Stream: S"],
-  ])("enters without its value in a copy with the reply %j and %j", (reply, first) => {
+  ])("is emptied in an inbound stored message with the reply %j and the header %j", (reply, first) => {
     const server = new TestServer(region.options(ALLOW, OPEN));
     const [from] = region.connect(server);
     const open = server.spoke("open", { user: "a", pass: "a" });
@@ -214,7 +214,7 @@ test.each([
   ["NATS/1.0\r\nNats-Rollup:\r\n", "\r\n"],
   ["NATS/1.0\r\nNats-Msg-Id:", "\r\n\r\n"],
   ["\r\n", "\r\n"],
-])("under an allow list, the header block %j enters with the end that it lacks", (header, end) => {
+])("under an allow list, the unterminated header block %j is forwarded with a terminator", (header, end) => {
   const region = LINKS["a region"]!;
   const server = new TestServer({ ...region.options(ALLOW, OPEN), fastPath: true });
   const [from] = region.connect(server);
@@ -226,7 +226,7 @@ test.each([
   expect(open.receivedRaw()).toEndWith(`${line("LMSG", ["", header + end])}\r\n`);
 });
 
-test("a region's message that names a denied subject is counted, and its own subject stays wanted", () => {
+test("a region's message that names a denied subject is counted, and interest in its own subject remains", () => {
   const server = new TestServer(LINKS["a region"]!.options(ALLOW, OPEN));
   const region = server.inbound("B");
   region.received();
@@ -264,7 +264,7 @@ test.each([
   ["2.10.28", 2],
   ["2.11.2", 2],
 ])(
-  "under an allow list, a hub of %s gets %d of the replies that old servers read otherwise",
+  "under an allow list, a hub of %s gets %d of the replies that old servers parse differently",
   (version, count) => {
     const server = new TestServer({ ...LINKS["a region"]!.options(ALLOW, OPEN), leaf: { remotes: [{}] } });
     const [hub, region] = [server.hub("H", { version }, { version }), server.inbound("B")];

@@ -109,7 +109,7 @@ describe.each(["region", "leaf node"] as const)("a disconnected %s", (kind) => {
     expect(send("inbox.a")).toEqual(["LS- inbox.*", "LS- inbox.a", "LS- news"]);
   });
 
-  test("does not take the same subscription from another peer", () => {
+  test("does not affect another peer's subscription to the same subject", () => {
     const { server, send, resume } = outage();
     connect(server, kind, "NEAR", ["inbox.a"]);
     expect(send("inbox.a")).toEqual(["LS- inbox.*"]);

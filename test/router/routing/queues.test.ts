@@ -57,7 +57,7 @@ describe("queue groups", () => {
     expect([only(b.received()), only(c.received())]).toEqual([[], ["RMSG $G foo | q 1"]]);
   });
 
-  test("go to the server of a region that has taken over, until the one before it answers", () => {
+  test("are served by the server that has taken over in a region, until the previous server responds", () => {
     const server = new TestServer();
     const [next, old] = [server.outbound("B/2"), server.outbound("B/1")];
     old.send(start("B/1", "$G"), "RS+ $G foo q 1", complete("B/1", "$G"));

@@ -31,7 +31,7 @@ function cellOf({ messages, interest }: Receivers, column: number): string {
   return (interest & column) === 0 ? "hidden" : "yes";
 }
 
-test("the guide has the table of the code", () => {
+test("the table of receivers in the documentation matches the code", () => {
   const columns = Object.keys(COLUMNS) as (keyof typeof COLUMNS)[];
   const head = ["from ↓ to →", ...columns.map((name) => HEADINGS[name])];
   const rows = Object.entries(RECEIVERS).map(([sender, row]) => [
@@ -45,7 +45,7 @@ test("the guide has the table of the code", () => {
   expect(guide.split("\n\n").find((paragraph) => paragraph.startsWith(`| ${head[0]}`))).toBe(printed);
 });
 
-test("messages of leaf nodes have the receivers of a client's, whose cache they share", () => {
+test("messages from leaf nodes and from clients have the same receivers, so they can share a cache", () => {
   const { client, spoke, isolatedSpoke, hub, isolatedHub } = RECEIVERS;
   for (const { messages } of [spoke, isolatedSpoke, hub, isolatedHub]) expect(messages).toBe(client.messages);
 });
@@ -55,7 +55,7 @@ test.each([
   ["isolatedSpoke", (server: TestServer) => server.spoke("FROM", { isolate: true }), "LMSG"],
   ["route", (server: TestServer) => server.route("FROM"), "RMSG $G"],
   ["region", (server: TestServer) => server.inbound("C", { gateway_iom: true }), "RMSG $G"],
-] as const)("a server sends interest and messages as the row %s says", (sender, connect, verb) => {
+] as const)("interest and messages follow the row %s of the table of receivers", (sender, connect, verb) => {
   const server = new TestServer({ route: {}, leaf: {} });
   const from = connect(server);
   const region = server.outbound("B", { gateway_iom: true });

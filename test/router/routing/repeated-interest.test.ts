@@ -58,7 +58,7 @@ function signs(peer: Peer<Session>, subject: string): string {
 }
 
 for (const by of ["hub", "route"] as const) {
-  test.each(["before", "behind"])(`a ${by} gets a reply once whose interest comes %s its request`, (when) => {
+  test.each(["before", "behind"])(`a ${by} gets reply interest once if it comes %s the request`, (when) => {
     const { server, tell, ask, connect } = world(by);
     const peer = connect();
     peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
@@ -71,7 +71,7 @@ for (const by of ["hub", "route"] as const) {
     expect(signs(peer, "_INBOX.1")).toBe("-");
   });
 
-  test(`a ${by} gets a reply again whose interest ends and begins`, () => {
+  test(`a ${by} is sent interest in a reply subject again if that interest ends and returns`, () => {
     const { tell, ask, connect } = world(by);
     const peer = connect();
     peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
@@ -80,14 +80,14 @@ for (const by of ["hub", "route"] as const) {
     expect(signs(peer, "_INBOX.1")).toBe("+-+");
   });
 
-  test(`a ${by} gets a subject once that has several holders`, () => {
+  test(`a ${by} is sent interest in a subject once, even if several peers have that interest`, () => {
     const { server, tell, connect } = world(by);
     tell("+a");
     server.client(LOGIN).send("SUB a 1", "SUB a q 2");
     expect(signs(connect(), "a")).toBe("+");
   });
 
-  test(`a ${by} gets a subject once that is new while its list is under way`, () => {
+  test(`a ${by} is sent interest once if it is added during the snapshot`, () => {
     const { tell, connect } = world(by);
     tell(...Array.from({ length: 20_000 }, (_, i) => `+subject.${i}`));
     const peer = connect(10_000);
@@ -116,7 +116,7 @@ test("a hub that gives new permissions gets only the subjects that are new to it
   expect(peer.received().filter((line) => /^LS. [a-z]+$/.test(line))).toEqual(["LS+ new", "LS- gone"]);
 });
 
-test("a hub gets no subject again with the loop detection subjects of a region that is back", () => {
+test("when a region reconnects, a hub is sent its loop detection subjects and no duplicate interest", () => {
   const { server, tell, connect } = world("hub");
   tell("+a");
   const peer = connect();

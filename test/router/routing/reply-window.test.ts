@@ -30,14 +30,14 @@ test.each([
   ["a.*.c", ["a.b", "a.bc", "a.b.c", "a.*b"]],
   ["a.b.>", ["a.b.c"]],
   [">", ["a", "a.b", "a.bc", "a.b.c", "a.*b", "ab.c"]],
-])("the pattern %s counts up to its first wildcard", (pattern, covered) => {
+])("a recent subscription to %s is matched up to its first wildcard", (pattern, covered) => {
   const window = new ReplyWindow(SEED);
   subscribed(window, pattern, 0);
   const replies = ["a", "a.b", "a.bc", "a.b.c", "a.*b", "ab.c"];
   expect(replies.filter((reply) => covers(window, reply, 0))).toEqual(covered);
 });
 
-test("each subscription counts for two seconds, and a new one starts them again", () => {
+test("a subscription is recent for two seconds, and subscribing again restarts that time", () => {
   const window = new ReplyWindow(SEED);
   subscribed(window, "a.>", 0);
   subscribed(window, "b.>", 1_500);

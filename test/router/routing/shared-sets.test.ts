@@ -80,7 +80,7 @@ test("a million subjects under one wildcard share one result", () => {
   expect(sets.size).toBe(1);
 });
 
-test("subjects that a region wants one by one share one plan, while other subjects come and go", () => {
+test("subjects that a region subscribes to individually share one plan, while other subjects come and go", () => {
   const server = new TestServer({ fastPath: true });
   const subjects = Array.from({ length: 2_000 }, (_, i) => `orders.${i}`);
   const east = server.outbound("B");

@@ -15,7 +15,7 @@ function regionWith(server: TestServer, name: string, interest: string): Peer<Ga
   return region;
 }
 
-test("requests fail at once after a second, and messages are still written", () => {
+test("requests fail once a region has been unreachable for a second, but messages are still queued", () => {
   const server = new TestServer({ fastPath: true });
   const region = regionWith(server, "B", "service");
   const client = server.client();
@@ -40,7 +40,7 @@ test("requests fail at once after a second, and messages are still written", () 
   expect(answerTo("PUB service inbox")).toBe(true);
 });
 
-test("another region serves a queue group that both have", () => {
+test("another region serves a queue group that also has members in the unreachable region", () => {
   const server = new TestServer({ fastPath: true });
   const far = regionWith(server, "FAR", "jobs workers 1");
   const near = regionWith(server, "NEAR", "jobs workers 1");
@@ -82,7 +82,7 @@ test("a queue group prefers an idle region to a congested one, until the backlog
   expect(servedFar()).toBe(0);
 });
 
-test("a request through a service import fails at once too", () => {
+test("a request to an unreachable region through a service import fails at once", () => {
   const server = new TestServer({
     traffic: [traffic("ACC", { services: [service("$G", "service", "my")] })],
   });

@@ -66,7 +66,7 @@ function sidecar(names = ["ACC", "ACC2"]) {
   return { server, logIn, connect, differing };
 }
 
-test("an account is closed until both identities are known, in either order", () => {
+test("an account does not cross until both regions' identities for it are known, in either order", () => {
   const { logIn, connect } = sidecar();
   const [early, late] = [connect("B"), connect("C")];
   early.inbound.send(says("ACC", RIGHT));
@@ -88,7 +88,7 @@ test("once the account is open, a denied message is counted under the rule that 
   expect([...ruleHits.byRule()]).toEqual([["rule", 1]]);
 });
 
-test("an account without a key crosses by its name, and so does each of another operator", () => {
+test("an account is matched by name if it has no key or belongs to another operator", () => {
   const { logIn, connect } = sidecar();
   logIn(RIGHT);
   const [passwords, foreign] = [connect("B"), connect("foreign")];
@@ -98,7 +98,7 @@ test("an account without a key crosses by its name, and so does each of another 
   expect(foreign.told()).toEqual([]);
 });
 
-test("a region that lies about an account stops it only towards itself", () => {
+test("a region that sends a false identity blocks the account only on its own link", () => {
   const { logIn, connect, differing } = sidecar();
   const hub = logIn(RIGHT);
   const [honest, peer, liar] = [connect("B"), connect("A/2"), connect("us")];
@@ -138,7 +138,7 @@ test.each([
   expect<string>(hub.closing ?? "open").toBe(closing);
 });
 
-test("the identity of the peer counts after the peer has gone, until it has removed the account", () => {
+test("the peer's identity for an account outlasts its connection, until the peer removes the account", () => {
   const { server, logIn, connect } = sidecar(["ACC"]);
   const { inbound } = connect("A/2");
   inbound.send(says("ACC", RIGHT));
@@ -204,7 +204,7 @@ test.each([
   expect(server.core.gateways!.identities.isExpected("ACC", RIGHT)).toBe(may);
 });
 
-test("a login with a corrected file counts before the options have its new content", () => {
+test("a login with a corrected credentials file takes effect before the options are reloaded", () => {
   const { server, logIn } = sidecar(["ACC"]);
   const { remote } = server.leafDials[0]!;
   const credentials = { ...remote.options.credentials!, clusterAccount: WRONG };

@@ -76,7 +76,7 @@ function subjectsIn(lines: readonly string[], at: number): string[] {
   return lines.filter((line) => /^[LR]MSG /.test(line)).map((line) => line.split(" ")[at]!);
 }
 
-test("a connection reports no interest before the first result, and then none that the imports keep", () => {
+test("no interest is advertised before the first inspection, and none in imported subjects afterwards", () => {
   const cluster = new Cluster();
   cluster.server.wait(1_000);
   expect([interestIn(cluster.hub.received()), interestIn(cluster.fromRegion.received())]).toEqual([[], []]);
@@ -163,7 +163,7 @@ test.each([
   ["deep nesting", "[".repeat(100_000), "the response does not describe the account"],
   ["an error", '{"error":{"description":"no such\\naccount"}}', '"no such\\naccount"'],
   ["megabytes", responseOf() + " ".repeat(3_000_000), "the response has more than 2097152 bytes"],
-])("after a response with %s the last result holds, and a problem is listed", (_, body, why) => {
+])("after a response with %s, the last result stays in effect and a problem is listed", (_, body, why) => {
   const cluster = new Cluster();
   cluster.respond(responseOf(SERVICE));
   cluster.respond(body);
@@ -173,7 +173,7 @@ test.each([
   expect(cluster.problems).toEqual([]);
 });
 
-test("messages flow without any response, and a problem is listed", () => {
+test("messages flow even if the inspection is never answered, and a problem is listed", () => {
   const cluster = new Cluster();
   for (let i = 0; i < 151; i++) cluster.server.wait(100);
   expect(cluster.entering).toEqual(["svc.x", "own.x"]);
@@ -182,7 +182,7 @@ test("messages flow without any response, and a problem is listed", () => {
   ]);
 });
 
-test("an account waits for a first result that is late", () => {
+test("an account waits for its first inspection result if that is late", () => {
   const cluster = new Cluster();
   for (let i = 0; i < 100; i++) cluster.server.wait(100);
   expect(cluster.entering).toEqual([]);
@@ -190,7 +190,7 @@ test("an account waits for a first result that is late", () => {
   expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
 });
 
-test("a frozen hub is left after seconds, and the last result holds", () => {
+test("the inspector disconnects from a frozen hub within seconds, and the last result stays in effect", () => {
   const cluster = new Cluster();
   cluster.respond(responseOf(SERVICE));
   cluster.inspector!.answersPings = false;
@@ -199,7 +199,7 @@ test("a frozen hub is left after seconds, and the last result holds", () => {
   expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: Stale Connection"]);
 });
 
-test("a hub whose PONG waits behind other input is kept", () => {
+test("the inspector stays connected to a hub whose PONG is queued behind other input", () => {
   const { inspector, server } = new Cluster();
   inspector!.answersPings = false;
   for (let i = 0; i < 10; i++) {
@@ -218,7 +218,7 @@ test("a remote that has failed is dialed again for a new account, which waits fo
   expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: connection refused"]);
 });
 
-test("megabytes of open requests are left out, and make the next request later", () => {
+test("megabytes of open requests in a response are skipped, and postpone the next inspection", () => {
   const cluster = new Cluster();
   cluster.respond(responseOf(SERVICE).replace(/}}}$/, `,"responses":{"a":"${"x".repeat(3_000_000)}"}}}}`));
   expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
@@ -228,7 +228,7 @@ test("megabytes of open requests are left out, and make the next request later",
   cluster.respond(responseOf());
 });
 
-test("a response over the limit of a message is read in part, and makes the next request later", () => {
+test("a response over the message size limit is read in part, and postpones the next inspection", () => {
   const cluster = new Cluster();
   const { inspector, server } = cluster;
   const reply = inspector!
@@ -252,7 +252,7 @@ test("a response over the limit of a message is read in part, and makes the next
 test.each([
   [[STREAM, { ...STREAM, account: "STAYS", local_subject: "ev.x" }], "imports overlap"],
   [[{ ...STREAM, local_subject: "*.>" }], "import too wide"],
-])("imports that the rule cannot serve are a problem: %j", (imports, kind) => {
+])("imports that a sidecar cannot support are reported as a problem: %j", (imports, kind) => {
   const cluster = new Cluster();
   cluster.respond(responseOf(STREAM, { ...STREAM, account: "STAYS", local_subject: "other.>" }));
   expect(cluster.problems).toEqual([]);

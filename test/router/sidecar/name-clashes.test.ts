@@ -66,7 +66,7 @@ function regions(fastPath = true, listed: readonly string[] = []) {
 }
 
 describe.each([false, true])("with the fast path: %p", (fastPath) => {
-  test.each(SERVED)("%s crosses only to the one region that has it", (pattern, subject) => {
+  test.each(SERVED)("%s crosses only if exactly one region subscribes to it", (pattern, subject) => {
     const { hub, b, c, leaves, enters, pass } = regions(fastPath);
     b.send(`RS+ $G ${pattern}`);
     hub.send("LS+ >", "LS+ $JS.ACK.>", "LS+ $JS.ACK.S.C.>", "LS+ $O.files.>", "LS+ $O.*.C.>");
@@ -106,7 +106,7 @@ describe.each([false, true])("with the fast path: %p", (fastPath) => {
   }
 
   test.each([[["B"]], [["B", "C"]]])(
-    "a claim under an allow list blocks only its region, of %j",
+    "a region under an allow list that claims a local consumer blocks only itself (lists for %j)",
     (listed) => {
       const all = regions(fastPath, listed);
       for (const region of [all.b, all.c]) region.send("RS+ $G push");
@@ -123,7 +123,7 @@ describe.each([false, true])("with the fast path: %p", (fastPath) => {
     },
   );
 
-  test.each([[["B"]], [["B", "C"]]])("nor does it take a third region's consumer, of %j", (listed) => {
+  test.each([[["B"]], [["B", "C"]]])("untrusted regions %j cannot steal a remote consumer", (listed) => {
     const { hub, b, c, fromC, leaves, enters, pass } = regions(fastPath, listed);
     hub.send("LS+ push");
     c.send(`RS+ $G ${WORKER}`);
@@ -173,21 +173,21 @@ test("a clash outlasts a consumer without a leader, and ends a minute after it i
   expect([leaves(ACK), problemsOf(server.core)]).toEqual([true, []]);
 });
 
-test("a clash outlasts any time in which the cluster is down", () => {
+test("a name clash is remembered for as long as the cluster is down", () => {
   const { server, hub, b, pass } = clashing();
   hub.disconnect();
   pass(2 * CLASH_MILLIS);
   expect(arrives(server.hub("east"), `LMSG ${ACK}`, b)).toBe(false);
 });
 
-test("and any time in which the other region is", () => {
+test("a name clash is remembered for as long as the other region is down", () => {
   const { b, enters, pass } = clashing();
   b.disconnect();
   pass(2 * CLASH_MILLIS);
   expect(enters(ACK)).toBe(false);
 });
 
-test("a bucket is a problem at once, and a consumer when it has stopped a message", () => {
+test("a clash of buckets is reported at once, and a clash of consumers when it has blocked a message", () => {
   const { server, hub, b, leaves } = clashing();
   for (const pattern of ["$O.bücher.C.>", "$O.bücher.M.>"]) {
     hub.send(`LS+ ${pattern}`);
@@ -200,7 +200,7 @@ test("a bucket is a problem at once, and a consumer when it has stopped a messag
   expect(listed()).toEqual([`$G: the consumer "S/C" ${where}`, `$G: the object store "bücher" ${where}`]);
 });
 
-test("more clashes than are remembered still stay apart", () => {
+test("clashing names stay separate even if there are more clashes than can be remembered", () => {
   const { server, hub, b, enters } = regions();
   for (let i = 0; i <= ACCOUNT_CLASHES_MAX; i++) {
     hub.send(`LS+ $O.${i}.C.>`);
@@ -213,7 +213,7 @@ test("more clashes than are remembered still stay apart", () => {
 describe("in a pair", () => {
   const ackLeaves = (scene: Scene, more = "") => arrives(scene.hub, `LMSG ${ACK}${more}`, scene.toRegion);
 
-  test("the heartbeats of the active server report all its clashes, a part each second", () => {
+  test("the active server reports all its name clashes, spread over several heartbeats", () => {
     const scene = Scene.active();
     for (let i = 0; i < 200; i++) {
       scene.hub.send(`LS+ $O.${i}.C.>`);
@@ -225,7 +225,7 @@ describe("in a pair", () => {
     expect(readHeartbeat({ ...scene.heartbeat, clashes: [["$G", 1]] })).toBe("clashes");
   });
 
-  test("a standby that takes over knows them, although the consumer has no leader", () => {
+  test("a standby that takes over knows the name clashes, even if the consumer has no leader", () => {
     const scene = Scene.standby();
     scene.toRegion.send(`RS+ $G ${WORKER}`);
     scene.says = { ...scene.says, clashes: [["$G", WORKER, CLASH_MILLIS, "trusted", "A", "B"]] };
@@ -234,7 +234,7 @@ describe("in a pair", () => {
     expect([scene.pass(3_000).role, ackLeaves(scene)]).toEqual(["active", false]);
   });
 
-  test("it also knows which claim counts for less", () => {
+  test("a standby learns which region of a clash is under an allow list, and blocks only that region", () => {
     const scene = Scene.standby();
     const clashes = [
       ["$G", WORKER, CLASH_MILLIS, "trusted", "A"],
@@ -245,7 +245,7 @@ describe("in a pair", () => {
     expect(scene.server.core.clashes.accounts.get("$G")?.get(WORKER)?.blocked).toEqual(["X"]);
   });
 
-  test("a region's consumer that the cluster still has from the failed server is no clash", () => {
+  test("a region's consumer that the cluster still has from the failed server does not count as a clash", () => {
     const scene = Scene.standby([presenceOf(), WORKER]);
     scene.toRegion.send(`RS+ $G ${WORKER}`);
     scene.says = null;

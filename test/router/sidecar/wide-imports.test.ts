@@ -14,7 +14,7 @@ test.each([
   ["stream", "$JS.FC.>", "flow control messages"],
   ["stream", "$JS.S.*", "messages to mirrors and sources"],
   ["service", "$O.*.M.>", "writes to object stores"],
-] as const)("the %s %s keeps the account's own %s", (type, subject, traffic) => {
+] as const)("the %s import %s blocks the account's own %s", (type, subject, traffic) => {
   expect(trafficBlockedBy({ type, subject }, true)).toBe(traffic);
   expect(trafficBlockedBy({ type, subject }, false)).toBe(traffic === "responses" ? traffic : null);
 });
@@ -29,6 +29,6 @@ test.each([
   ["service", "$JS.API.>"],
   ["service", "$JS.*.API.>"],
   ["service", "$O.files.>"],
-] as const)("the %s %s keeps nothing", (type, subject) => {
+] as const)("the %s import %s blocks none of the account's own traffic", (type, subject) => {
   expect(trafficBlockedBy({ type, subject }, true)).toBeNull();
 });

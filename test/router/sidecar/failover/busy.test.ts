@@ -23,23 +23,23 @@ function sendWithoutPong(scene: Scene, millis: Millis, confirms: boolean): Scene
   return scene;
 }
 
-test("the active server stays while input arrives, and the peer confirms that the hub reads", () => {
+test("the active server keeps its role without PONGs while input arrives and its peer confirms that the hub reads", () => {
   const scene = sendWithoutPong(Scene.active(), 30_000, true);
   expect([scene.role, scene.heartbeat?.accountsUp]).toEqual(["active", 1]);
 });
 
-test("it leaves ten seconds after the hub has stopped reading, although input arrives", () => {
+test("the active server stands down ten seconds after the hub has stopped reading, although input arrives", () => {
   const scene = sendWithoutPong(Scene.active(), 9_800, false);
   expect([scene.role, sendWithoutPong(scene, 500, false).role]).toEqual(["active", "candidate"]);
 });
 
-test("a confirmation counts once", () => {
+test("the peer's confirmation that the hub reads counts only once", () => {
   const scene = sendWithoutPong(Scene.active(), 5_000, true);
   expect(sendWithoutPong(scene, 10_300, false).role).toBe("candidate");
 });
 
 test.each([null, { probes: undefined as never }])(
-  "without a peer that could confirm, input alone counts",
+  "without a peer, input from the hub is enough to show that it responds",
   (says) => {
     const scene = Scene.active();
     scene.says = says;
@@ -50,7 +50,7 @@ test.each([null, { probes: undefined as never }])(
 test.each([
   [true, null],
   [false, "Stale Connection"],
-] as const)("a standby keeps a hub that sends, if that reads too: %p", (confirms, ended) => {
+] as const)("a standby keeps a hub without PONGs only if it is known to read: %p", (confirms, ended) => {
   expect(sendWithoutPong(Scene.standby(), 6_000, confirms).hub.ended).toBe(ended);
 });
 
@@ -62,7 +62,7 @@ test("heartbeats confirm the probes that have the peer's MAC", () => {
   expect(Scene.standby([]).pass(300).heartbeat).not.toHaveProperty("probes");
 });
 
-test("a connection that this server does not read responds, for however long", () => {
+test("a connection counts as responsive for as long as this server pauses reading it", () => {
   const scene = Scene.active();
   const { hub } = scene;
   let awaitsRoom = true;
@@ -87,14 +87,14 @@ function behindWithReads(scene: Scene, millis: Millis): Scene {
   return scene.pass(100);
 }
 
-test("a hub is not silent while its PONG waits for this server", () => {
+test("a hub does not count as silent while this server has yet to read its PONG", () => {
   const scene = Scene.active();
   const step = spyOn(scene.pair.election, "step");
   behindWithReads(scene, 3_000);
   expect(new Set(step.mock.calls.map(([{ reach }]) => reach.accountsUp))).toEqual(new Set([1]));
 });
 
-test("heartbeats that have queued up share one step, also those of an earlier role", () => {
+test("queued heartbeats are handled in one election step, including heartbeats from an earlier role", () => {
   const { pair, link, server } = Scene.active();
   const last = pair.election.peer!.heartbeat!;
   const step = spyOn(pair.election, "step");
@@ -114,7 +114,7 @@ function standbyWith(count: number) {
   return { scene: scene.meet({ role: "active", term: 1, accountsUp: count }), hubs };
 }
 
-test("fences that wait for a login are given up when the silent peer turns out to be gone", () => {
+test("fences that wait for a login are cancelled when the silent peer turns out to be gone", () => {
   const { scene, hubs } = standbyWith(50);
   scene.says = null;
   scene.link!.disconnect();
@@ -128,7 +128,7 @@ test("fences that wait for a login are given up when the silent peer turns out t
 test.each([
   ["its gateway connection stays", false, []],
   ["its next process may be there", true, [`LS+ ${presenceOf({ nonce: "next" }, "new key")}`]],
-])("they go on if %s", (_, disconnects, lines) => {
+])("fences that wait for a login are not cancelled for a silent peer if %s", (_, disconnects, lines) => {
   const { scene, hubs } = standbyWith(50);
   scene.says = null;
   if (disconnects) scene.link!.disconnect();
@@ -139,7 +139,7 @@ test.each([
 
 const STOOD_DOWN = { role: "standby", term: 1, cause: "yield", isYielding: true } as const;
 
-test("a server that takes over begins with a hundred connections in a step", () => {
+test("a server that takes over activates a hundred connections per step", () => {
   const { scene, hubs } = standbyWith(250);
   const forwarding = () => hubs.filter(({ session }) => session.ready).length;
   for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
@@ -148,7 +148,7 @@ test("a server that takes over begins with a hundred connections in a step", () 
   expect([forwarding(), scene.pass(1_000).logins(), forwarding()]).toEqual([ACTIVATIONS_MAX, [], 250]);
 });
 
-test("it fences no claim while the other server is still ending them one by one", () => {
+test("a new active server does not fence while its peer is still removing its presence subscriptions", () => {
   const { scene, hubs } = standbyWith(8);
   scene.says = STOOD_DOWN;
   for (const hub of hubs.slice(1)) {

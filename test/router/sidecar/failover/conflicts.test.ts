@@ -10,7 +10,7 @@ test.each([
   ["shop", "shop", "shop"],
   ["A/1", "C/1", "A"],
   ["A/1", "A/1", "A"],
-])("%s forwards nothing beside %s, and says which names to write", (own, other, region) => {
+])("%s forwards nothing beside %s, and reports which names to configure", (own, other, region) => {
   const cluster = `${other}(y)`;
   const scene = new Scene(own, [presenceOf({ cluster })]);
   const { conflicts } = scene.server.core.failover;
@@ -24,7 +24,7 @@ test.each([
   expect([scene.pass(2_000).hub.session.ready, conflicts.problem]).toEqual([true, null]);
 });
 
-test("a server without a slash forwards at once, and a presence subscription that does not answer delays it only briefly", () => {
+test("a server with no slash in its name forwards at once, and an unresponsive presence delays it only briefly", () => {
   expect(new Scene("shop").hub.session.ready).toBeTrue();
   expect(new Scene("shop", [presenceOf({ regions: ["others"] })]).hub.session.ready).toBeTrue();
   const scene = new Scene("shop", [presenceOf()]);
@@ -56,7 +56,7 @@ test("a conflicting server that no fence removes is listed as a loop", () => {
   expect(loops()).toMatchObject([{ account: "$G", about: "east-2" }]);
 });
 
-test("servers that share no region neither ask nor answer each other, however many they are", () => {
+test("servers that share no region neither probe nor answer each other, however many they are", () => {
   const { hub } = new Scene("shop").forget();
   for (let i = 0; i < 40; i++) {
     const other = { cluster: `shop-${i}(y)`, regions: [`region${i}`] };

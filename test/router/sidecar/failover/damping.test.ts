@@ -20,7 +20,7 @@ function damped(cause: string) {
 const dampedIn = ({ server }: Scene) =>
   problemsOf(server.core).filter(({ kind }) => kind === "yields damped");
 
-test("the pause doubles from the second yield on, has a maximum, and is forgotten", () => {
+test("the pause between yields doubles from the second yield on, has a maximum, and is eventually reset", () => {
   const damping = new Damping();
   const seconds = Array.from({ length: 8 }, () => {
     damping.count(REGION, 0);
@@ -32,7 +32,7 @@ test("the pause doubles from the second yield on, has a maximum, and is forgotte
   expect(damping.pauseMillis(REGION, 900_000)).toBe(0);
 });
 
-test("two servers with different clocks agree on the pause, and do not keep each other from forgetting", () => {
+test("two servers with different clocks agree on the pause, and do not keep each other from resetting it", () => {
   const [one, other] = [new Damping(), new Damping()];
   for (const at of [-1_000, 0]) one.count(REGION, at);
   for (let now = 0; now <= 900_000; now += 100) {
@@ -43,7 +43,7 @@ test("two servers with different clocks agree on the pause, and do not keep each
   expect([one.report(900_000), other.report(905_000)]).toEqual([[], []]);
 });
 
-test("a heartbeat has room for few causes, however many accounts are down", () => {
+test("a heartbeat lists only a few causes of yields, however many accounts are down", () => {
   const names = Array.from({ length: 1_000 }, (_, i) => `name${i}`);
   expect(causesOf(["B"], names)).toEqual([REGION, "many accounts"]);
   const damping = new Damping();
@@ -54,7 +54,7 @@ test("a heartbeat has room for few causes, however many accounts are down", () =
 test.each([
   [REGION, "candidate"],
   [ACCOUNT, "standby"],
-])("a yield for %s waits, is a problem meanwhile, and makes the next pause longer", (cause, role) => {
+])("a repeated yield for %s is delayed and reported, and lengthens the next pause", (cause, role) => {
   const { scene, second } = damped(cause);
   (cause === REGION ? scene.fromRegion : second).disconnect();
   expect(scene.pass(14_000).role).toBe("active");
@@ -67,7 +67,7 @@ test.each([
   [ACCOUNT, "a region", "candidate"],
   [REGION, "an account", "standby"],
   ['account "$G"', "an account", "standby"],
-])("the pause for %s does not delay the yield for %s besides", (cause, lost, role) => {
+])("the pause for %s does not delay a yield for a different cause: %s", (cause, lost, role) => {
   const { scene, second } = damped(cause);
   (lost === "a region" ? scene.fromRegion : second).disconnect();
   expect(scene.pass(1_300).role).toBe(role);
@@ -92,7 +92,7 @@ test.each(["yield", "stop", "reload"] as const)("a %s is neither delayed nor cou
   expect(scene.pass(50).heartbeat).toMatchObject({ role: "standby", cause, damping });
 });
 
-test("a standby lists the problem too, and replaces a silent server as soon as ever", () => {
+test("during a pause, a standby reports the problem too, and replaces a silent server without extra delay", () => {
   const scene = Scene.standby([presenceOf()]);
   scene.says = { ...scene.says, damping: [[REGION, 9, scene.server.now + 3_600_000]] };
   expect(dampedIn(scene.pass(200))).toHaveLength(1);

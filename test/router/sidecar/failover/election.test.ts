@@ -25,7 +25,7 @@ describe("a server that starts", () => {
     expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["candidate", "active"]);
   });
 
-  test("stops waiting for an invented server when it hears its peer", () => {
+  test("stops waiting for a forged server when it hears from its peer", () => {
     const scene = new Scene();
     scene.replies = (repliesTo) => presenceOf({ cluster: "A/9(y)", repliesTo }, "guess");
     expect([scene.pass(400).role, scene.meet({}).pass(3_000).role]).toEqual(["standby", "active"]);
@@ -123,7 +123,7 @@ describe("a standby", () => {
     expect([scene.pass(1_600).role, scene.pass(800).role]).toEqual(["standby", "active"]);
   });
 
-  test("rule 11: tells regions of other domains a second after it took over, and never of loop subjects", () => {
+  test("rule 11: advertises other domains to regions a second after it takes over, but never loop subjects", () => {
     const scene = Scene.standby([
       presenceOf(),
       "$LDS.a",
@@ -155,7 +155,7 @@ describe("a standby", () => {
     expect(scene.pass(200).heartbeat?.reaches).toEqual(["B"]);
   });
 
-  test("leaves the active server three seconds to return to a region that both were missing", () => {
+  test("gives the active server three seconds to reconnect to a region that both had lost", () => {
     const scene = Scene.standby();
     scene.says = { role: "active", term: 1, reaches: [], missing: ["B"] };
     scene.fromRegion.disconnect();
@@ -194,7 +194,7 @@ describe("the active server", () => {
     ]);
   });
 
-  test("leaves for a later term, and drops and counts what waits for a region", () => {
+  test("stands down when it sees a later term, and drops and counts the messages queued for a region", () => {
     const scene = Scene.active();
     const client = scene.server.client();
     scene.says = { role: "active", term: 1 };
@@ -206,7 +206,7 @@ describe("the active server", () => {
     expect([scene.hub.ended, scene.toRegion.ended, client.ended]).toEqual([null, "Standby", "Standby"]);
   });
 
-  test("stops forwarding when it wakes, unless it is alone", () => {
+  test("stops forwarding when it resumes after a freeze, unless it is alone", () => {
     const scenes = [Scene.active(), new Scene().pass(1_200)];
     for (const { server } of scenes) {
       server.now += 1_700;
@@ -222,7 +222,7 @@ describe("the active server", () => {
     expect([scene.pass(1_400).role, scene.pass(300).role]).toEqual(["active", "candidate"]);
   });
 
-  test("stays while a slow cluster reads the interest before its PING, and leaves when that stops", () => {
+  test("keeps its role while a slow cluster reads the interest ahead of its PING, and stands down if that stops", () => {
     const scene = Scene.active();
     scene.hub.readableBytes = 0;
     scene.toRegion.send(...Array.from({ length: 4_000 }, (_, i) => `RS+ $G subject.${i}`));
@@ -230,7 +230,7 @@ describe("the active server", () => {
     expect([scene.role, scene.pass(11_000).role]).toEqual(["active", "candidate"]);
   });
 
-  test("answers the PINGs of a nats-server late as soon as the silent server that it replaced is its standby", () => {
+  test("delays its PONGs to a nats-server once the silent server that it replaced becomes its standby", () => {
     const scene = Scene.standby();
     const answersAtOnce = (): boolean => {
       scene.forget().fromRegion.send("PING");
@@ -242,7 +242,7 @@ describe("the active server", () => {
     expect([scene.pass(1_500).role, answersAtOnce()]).toEqual(["active", false]);
   });
 
-  test("rule 3: ignores a heartbeat that was on its way for seconds", () => {
+  test("rule 3: ignores a heartbeat that was in transit for seconds", () => {
     const scene = Scene.active();
     const echo = scene.heartbeat!.time;
     scene.says = null;
@@ -263,14 +263,14 @@ describe("the active server", () => {
     expect(session.ready).toBe(forwards);
   });
 
-  test("rule 8: fences the author of a reply without a MAC, and stays", () => {
+  test("rule 8: fences the sender of a reply without a MAC, and keeps its role", () => {
     const scene = new Scene().pass(1_200).forget();
     scene.replies = (repliesTo) => presenceOf({ term: 9, repliesTo });
     scene.hub.send(`LS+ ${presenceOf({ term: 9 })}`);
     expect([scene.pass(100).role, scene.logins()]).toEqual(["active", [FENCE]]);
   });
 
-  test("keeps few of the presence subscriptions that a client invents, and does not fence its standby for them", () => {
+  test("stores only a few of the presence subscriptions that a client forges, and does not fence its standby", () => {
     const scene = Scene.active().forget();
     for (let i = 0; i < 200; i++) scene.hub.send(`LS+ ${presenceOf({ term: 9, nonce: `n${i}` }, "guess")}`);
     expect([scene.pass(3_000).role, scene.logins(), scene.fromRegion.received()]).toEqual(["active", [], []]);
@@ -284,7 +284,7 @@ describe("the active server", () => {
     expect(scene.forget().pass(3_000).hub.received().length).toBeLessThanOrEqual(6);
   });
 
-  test("rule 9: stays if only its standby has configured a region or an account", () => {
+  test("rule 9: keeps its role if only its standby has configured a region or an account", () => {
     const scene = Scene.active();
     scene.says = { reaches: ["B", "C"], accountsUp: 2 };
     expect(scene.pass(2_000).role).toBe("active");
@@ -300,7 +300,7 @@ describe("the active server", () => {
     ]);
   });
 
-  test("is missing a region of which it reaches only a standby", () => {
+  test("counts a region as missing if it reaches only that region's standby", () => {
     const scene = Scene.active();
     scene.server.inbound("B/2");
     const other = scene.server.outbound("B/2");

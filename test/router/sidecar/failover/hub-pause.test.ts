@@ -24,13 +24,13 @@ test.each([
   expect(scene.hub.received()).toContain("a");
 });
 
-test("it yields after 10 s if the hub of one account stays silent", () => {
+test("the active server yields after 10 s if the hub of one account stays silent", () => {
   const { scene } = withTwoAccounts();
   scene.hub.readableBytes = 0;
   expect([scene.pass(9_800).role, scene.pass(600).role]).toEqual(["active", "standby"]);
 });
 
-test("it yields after a second if a connection closes, although another hub has only paused", () => {
+test("the active server yields after a second if a connection closes, although another hub has only paused", () => {
   const { scene, second } = withTwoAccounts();
   scene.hub.readableBytes = 0;
   scene.pass(3_000);
@@ -41,7 +41,7 @@ test("it yields after a second if a connection closes, although another hub has 
 test.each<[string, (scene: Scene) => Scene["says"], number]>([
   ["stop", () => null, 1_700],
   ["show that it no longer hears ours", ({ heartbeat }) => ({ echo: heartbeat!.time }), 2_100],
-])("it stands down during a pause if the heartbeats of its peer %s", (_, says, millis) => {
+])("the active server stands down during a hub's pause if its peer's heartbeats %s", (_, says, millis) => {
   const scene = Scene.active();
   scene.hub.readableBytes = 0;
   expect(scene.pass(3_000).role).toBe("active");

@@ -25,7 +25,7 @@ function afterFailover(count: number, earlyLogins = 32) {
   return { scene, remove, logIn };
 }
 
-test("the first 32 logins do not wait", () => {
+test("the first 32 leaf node logins after a takeover are not delayed", () => {
   const { logIn } = afterFailover(1_000, 0);
   const leafs = Array.from({ length: 33 }, (_, i) => logIn(`edge${i}`));
   expect(leafs.findIndex(({ session }) => !session.ready)).toBe(32);
@@ -44,7 +44,7 @@ test("a leaf node gets none of the old server's interest, even if its removal ou
   expect(logIn("later").session.ready).toBe(true);
 });
 
-test("clients and the cluster's messages do not wait with the leaf nodes", () => {
+test("clients and the cluster's messages are not delayed while leaf node logins are", () => {
   const { scene, logIn } = afterFailover(1_000);
   const leaf = logIn();
   scene.forget().hub.send("LMSG there 1", "a");

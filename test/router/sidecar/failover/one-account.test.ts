@@ -35,14 +35,14 @@ test("forged replies in one account do not keep a server from starting in the ot
   expect(scene.pair.status.servers).toHaveLength(1);
 });
 
-test("a server stands by for one that answers in two accounts, and replaces it when only one is left", () => {
+test("a server stands by while its peer answers in two accounts, and takes over when it answers in only one", () => {
   const { scene, passAnswering } = starting();
   scene.replies = (repliesTo) => presenceOf({ repliesTo });
   expect(passAnswering(5_000).role).toBe("standby");
   expect(scene.pass(2_600).role).toBe("active");
 });
 
-test("names that one account invents do not displace the answers of the others", () => {
+test("server names that are forged in one account do not displace the answers in other accounts", () => {
   const { scene, passAnswering } = starting();
   scene.replies = (repliesTo) => presenceOf({ repliesTo });
   let count = 0;
@@ -60,7 +60,7 @@ test("probes that one account repeats do not delay a failover", () => {
   expect(scene.role).toBe("active");
 });
 
-test("a conflicting server in one account is a problem of that account, and in all of the server", () => {
+test("a name conflict in one account affects only that account, and a conflict in all makes the server unhealthy", () => {
   const presence = { cluster: "C/1(y)" };
   const conflicts = ({ server: { core } }: Scene) => ({
     accounts: problemsOf(core).flatMap(({ kind, account }) => (kind === "name conflict" ? [account] : [])),

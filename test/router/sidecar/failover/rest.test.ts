@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { heartbeatLine } from "../../../../src/router/sidecar/failover/heartbeat.ts";
 import { Scene } from "./scene.ts";
 
-test("a heartbeat causes a step only if it says something new", () => {
+test("a heartbeat triggers an election step only if its content has changed", () => {
   const { pair, link, heartbeat, server } = Scene.active().pass(1_000);
   const last = pair.election.peer!.heartbeat!;
   link!.sendRaw(heartbeatLine({ ...last, time: last.time + 1, echo: heartbeat!.time }));
@@ -13,7 +13,7 @@ test("a heartbeat causes a step only if it says something new", () => {
   expect(pair.deadline).toBe(server.now);
 });
 
-test("the first heartbeat after a silence causes a step, although it says the same", () => {
+test("the first heartbeat after a silence triggers an election step even if its content is unchanged", () => {
   const scene = Scene.active().pass(1_000);
   const last = scene.pair.election.peer!.heartbeat!;
   scene.says = null;

@@ -31,7 +31,7 @@ function takeOver(scene: Scene): Scene {
   return scene.pass(200);
 }
 
-test("it withdraws all its interest, and its presence subscription last", () => {
+test("a server that stands down withdraws all its interest, and its presence subscription last", () => {
   const scene = Scene.active();
   scene.toRegion.send("RS+ $G $LDS.west");
   scene.fromRegion.send(`RMSG $G here _GR_.${hash6("B")}.abcdef.reply 1`, "?");
@@ -43,7 +43,7 @@ test("it withdraws all its interest, and its presence subscription last", () => 
   expect(scene.heartbeat?.accountsUp).toBe(1);
 });
 
-test("it forwards nothing, and later the interest that the hub has by then", () => {
+test("a server that stands down forwards nothing, and advertises the hub's current interest when it is active again", () => {
   const scene = Scene.active();
   scene.hub.send("LS+ gone", "LS+ work w 2");
   supersede(scene.forget());
@@ -57,20 +57,20 @@ test("it forwards nothing, and later the interest that the hub has by then", () 
   expect(scene.server.core.leafs!.remotes.all[0]!.reconnects).toBe(0);
 });
 
-test("it does not forward again before the hub has confirmed, since old messages may be on their way", () => {
+test("a server that stood down does not forward until the hub confirms, because old messages may be in flight", () => {
   const scene = Scene.active();
   scene.hub.answersPings = false;
   expect([takeOver(supersede(scene)).role, scene.hub.session.ready]).toEqual(["standby", false]);
 });
 
-test("it resets a connection on which the hub does not confirm", () => {
+test("a server that stands down resets a connection on which the hub does not confirm", () => {
   const scene = Scene.active();
   scene.hub.answersPings = false;
   const { hub } = supersede(scene).pass(1_000);
   expect([hub.ended, hub.session.abort]).toEqual(["Stale Connection", true]);
 });
 
-test("it resets a connection in which messages wait, and logs in again", () => {
+test("a server that stands down resets a connection that has queued messages, and logs in again", () => {
   const scene = Scene.active();
   scene.hub.readableBytes = 0;
   scene.fromRegion.send("RMSG $G here 1", "a");
@@ -78,13 +78,13 @@ test("it resets a connection in which messages wait, and logs in again", () => {
   expect([hub.ended, hub.session.abort, scene.logins()]).toEqual(["Standby", true, ["one A/1(x)"]]);
 });
 
-test("it closes a connection whose interest it cannot withdraw at once", () => {
+test("a server that stands down closes a connection whose interest it cannot withdraw at once", () => {
   const scene = Scene.active();
   scene.toRegion.send(...Array.from({ length: 2_000 }, (_, i) => `RS+ $G subject.${i}`));
   expect([supersede(scene).hub.ended, scene.logins()]).toEqual(["Standby", ["one A/1(x)"]]);
 });
 
-test("a standby that is ahead in its logins is no better, until ours make no progress", () => {
+test("the active server yields to a standby with more connected accounts only when its own logins stall", () => {
   const scene = new Scene("A/1", [], ["$G", ...Array.from({ length: 60 }, () => "$SYS")]).meet({});
   scene.says = { accountsUp: 61 };
   for (let i = 0; i < 20; i++) scene.pass(200).accept();

@@ -24,7 +24,7 @@ function withBacklog(): Scene {
   return scene.pass(100);
 }
 
-test("the server forwards nothing from then on, and keeps its connections", () => {
+test("a server that yields stops forwarding and keeps its connections", () => {
   const { hub, fromRegion, toRegion, heartbeat } = yielded(Scene.active()).pass(100).forget();
   hub.send("LMSG there 1", "a");
   fromRegion.send("RMSG $G here 1", "b");
@@ -39,7 +39,7 @@ test("no account is reported as down between the yield and the next step", () =>
   expect(problemsOf(server.core).map(({ kind }) => kind)).not.toContain("account down");
 });
 
-test("the standby is told only when the region has read the backlog", () => {
+test("the standby is told to take over only when the region has read the backlog", () => {
   const scene = yielded(withBacklog()).pass(150);
   expect(scene.heartbeat?.role).toBe("active");
   scene.toRegion.resumeReading();
@@ -66,7 +66,7 @@ test("the rest of a backlog is dropped as soon as the region has confirmed what 
   expect([toRegion.ended, toRegion.session.counters[Count.Dropped]]).toEqual(["Standby", 1_000 - delivered]);
 });
 
-test("a link whose backlog was cut off is reset if the server becomes active again", () => {
+test("a link whose backlog was dropped is reset if the server becomes active again", () => {
   const scene = yielded(withBacklog()).pass(500);
   scene.says = { accountsUp: 0, accountsDown: 1 };
   expect([scene.pass(200).role, scene.toRegion.ended]).toEqual(["active", "Standby"]);
@@ -77,7 +77,7 @@ test.each([
   ["a distant region", 300, false, 2_550],
   ["an untrusted region", 300, true, 550],
   ["an untrusted region that seems very distant", 60_000, true, 1_250],
-])("%s that does not confirm is reset, according to its round trip", (_, rttMillis, isUntrusted, millis) => {
+])("%s is reset if it does not confirm the drain in time", (_, rttMillis, isUntrusted, millis) => {
   const scene = Scene.active();
   const { session } = scene.toRegion;
   Object.defineProperty(session.keepalive, "rttMillis", { value: rttMillis });
@@ -156,7 +156,7 @@ test.each([
   expect(scene.toRegion.session.abort).toBe(isReset);
 });
 
-test("the standby takes over at once and without a fence, although it is missing more", () => {
+test("after a yield, the standby takes over at once and without a fence, even if it lacks more connections", () => {
   const scene = Scene.standby();
   scene.fromRegion.disconnect();
   scene.hub.send(`LS- ${presenceOf()}`);
