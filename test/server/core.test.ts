@@ -38,7 +38,7 @@ describe("shutdown", () => {
 });
 
 describe("closed connections", () => {
-  test("are kept with their reasons, up to a number", () => {
+  test("are kept with their reasons, up to a maximum number", () => {
     const server = new TestServer();
     const client = server.client({ name: "first" });
     server.wait(50);

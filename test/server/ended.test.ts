@@ -34,7 +34,7 @@ describe("a closed connection", () => {
     }
   });
 
-  test("leaves the caches of receivers, where the entries of open connections stay", () => {
+  test("is removed from the receiver caches, which keep the entries of open connections", () => {
     const server = new TestServer({ fastPath: true });
     const { forwarder } = server.core;
     const login = { user: "a", pass: "a" };
