@@ -36,7 +36,7 @@ class Link {
 
 const full = () => ({ isBlocked: true });
 
-test("auto leaves near links alone unless they have a price, and a setting applies to every link", () => {
+test("auto does not compress low-latency links unless they have a price, and a fixed setting applies to every link", () => {
   const levelsOf = (state: Partial<LinkState>) => new Link().run(5, 0.01, () => state);
   expect(levelsOf({ rttMillis: 0.3 })).toEqual([0]);
   expect(levelsOf({ rttMillis: 0.3, isMetered: true })).toEqual([9]);
@@ -53,7 +53,7 @@ test("a link that keeps up stays at level 1, also if it is blocked for moments",
   expect(link.run(200, 0.4)).toEqual([1]);
 });
 
-test("a congested link gets level 9 until it has had room for a minute", () => {
+test("a congested link gets level 9 until it has been uncongested for a minute", () => {
   const link = new Link();
   expect(link.run(5, 0.05, full)).toEqual([1, 9]);
   expect(link.run(55, 0.05)).toEqual([9]);
@@ -78,14 +78,14 @@ test("a metered link with repeated bursts stays at level 1 in the pauses between
     expect([link.run(20, 0, metered), link.run(5, 0.6, metered)]).toEqual([[1], [1]]);
 });
 
-test("compression stops while the thread is the limit, but not for a burst", () => {
+test("compression stops while the CPU is the bottleneck, but not during a short burst", () => {
   const link = new Link();
   expect(link.run(2, 1)).toEqual([1]);
   expect(link.run(200, 0.6)).toEqual([1, 0]);
   expect(link.run(5, 0.2)).toEqual([0, 1]);
 });
 
-test("a link that is congested without compression gets it back, although the thread is the limit then", () => {
+test("compression resumes on a link that is congested without it, even if the CPU becomes the bottleneck", () => {
   const link = new Link();
   expect(link.run(50, 0.6, (level) => ({ isBlocked: level === 0 }))).toEqual([1, 0, 1]);
 });

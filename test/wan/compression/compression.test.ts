@@ -31,7 +31,7 @@ test.each([1, 50])("single messages of %d accounts become several times smaller"
   expect(sent / plain).toBeLessThan(0.4);
 });
 
-test("lines arrive unchanged, however they are cut, and whatever the levels and contexts", () => {
+test("lines arrive unchanged, however they are split, and whatever the levels and contexts", () => {
   const line = fc.oneof(
     fc.constantFrom("PING\r\n", "A- A\r\n", "RS+ B some.subject.of.some.length\r\n"),
     fc

@@ -68,7 +68,7 @@ test.each([
   expect(reveals(victim, attacker)).toEqual(new Set([false]));
 });
 
-test("nor do they on a leaf node connection of the system account", () => {
+test("frame sizes reveal no secret of another account on a leaf node connection of the system account", () => {
   expect(reveals(from(""), from(""), "system account")).toEqual(new Set([false]));
 });
 
@@ -78,6 +78,6 @@ test.each([
   ["a Raft group", from("$SYS", "$NRG.AE.S-R3F-a"), from("$SYS", "$NRG.AE.S-R3F-a"), GATEWAY],
   ["a catch-up", from("$SYS", "$JSC.R.x"), from("$SYS", "$JSC.R.x"), GATEWAY],
   ["a leaf node", from(""), from(""), "one account" as const],
-])("the lines of %s share a context, so the attack works among them", (_what, victim, attacker, carries) => {
+])("the lines of %s share a context, so frame sizes leak secrets", (_what, victim, attacker, carries) => {
   expect(reveals(victim, attacker, carries)).toEqual(new Set([true]));
 });

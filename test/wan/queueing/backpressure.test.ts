@@ -128,7 +128,7 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
     expect(idsOf(service.receivedRaw()).length).toBe(20);
   });
 
-  test("what a sender had for others before the backlog began does not cost it its upload", () => {
+  test("an upload loses nothing if its sender had messages for other receivers only before the backlog began", () => {
     const link = congestedLink([], { fastPath });
     const [sender, service] = [link.client(), link.client()];
     link.us.send("RS+ ACC feed", "RS- ACC >");
@@ -340,7 +340,7 @@ test("another account with a small backlog is not paused, and neither is a clien
   expect(ids.indexOf(9)).toBeLessThan(30);
 });
 
-test("a route keeps one order, whatever its subjects look like", () => {
+test("a route keeps all messages in order, whatever their subjects", () => {
   const { server, client } = congestedLink([], { route: {} });
   const route = server.route("other");
   route.send("RS+ ACC >");
@@ -409,7 +409,7 @@ test("the account with the flood loses messages to make room for another account
   expect(ids.filter((id) => id < 5_000)).toEqual(range(1_000 - dropped(us)));
 });
 
-test("the pause ends when the link closes", () => {
+test("a sender's pause ends when the link closes", () => {
   const { us, client } = congestedLink();
   const sender = client();
   sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
@@ -417,7 +417,7 @@ test("the pause ends when the link closes", () => {
   expect(sender.session.awaitsRoom).toBe(false);
 });
 
-test("a reload keeps the pause, and the messages in their order", () => {
+test("a reload keeps a sender paused and its messages in order", () => {
   const { us, client, drain } = congestedLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
@@ -536,7 +536,7 @@ describe("a congested link to a leaf node", () => {
     },
   );
 
-  test("loses before a link with a small backlog does, when several have used up max_backlog", () => {
+  test("drops messages before a link with a small backlog does, when several have used up max_backlog", () => {
     const { server, inbound } = fullLeaf();
     const slowLeaf = (name: string, account: keyof typeof LOGINS) => {
       const leaf = server.spoke(name, LOGINS[account]);
@@ -563,12 +563,12 @@ describe("a congested link to a leaf node", () => {
   });
 });
 
-describe("the keys of a traffic class apply to requests too", () => {
+describe("the settings of a traffic class apply to requests too", () => {
   const trafficClass = (keys: Partial<TrafficClassOptions>) => [
     { ...DEFAULT_TRAFFIC_CLASS, name: "calls", subjects: ["call"], ...keys },
   ];
 
-  test("max_age, also while the link takes nothing", () => {
+  test("max_age drops requests, even while the link is stalled", () => {
     const { server, us, client, drain } = congestedLink(trafficClass({ maxAgeMillis: 5_000 }));
     const sender = client();
     sender.send("PUB other 100000", ".".repeat(100_000));
@@ -581,7 +581,7 @@ describe("the keys of a traffic class apply to requests too", () => {
     expect(drain(LIMIT)).toEqual([7, 8, 9, 10]);
   });
 
-  test("max_pending, so that the sender is never paused", () => {
+  test("max_pending drops requests, so that the sender is never paused", () => {
     const { us, client } = congestedLink(trafficClass({ pendingMax: 100_000 }));
     expect(sendUntilPaused(client(), "PUB call _INBOX.1", 1_000)).toBe(1_000);
     expect(dropped(us)).toBeGreaterThan(700);

@@ -238,7 +238,7 @@ describe("a message does not wait for another publisher's backlog", () => {
     }
   });
 
-  test("a large message is in fragments from its start, also on a link without a backlog", () => {
+  test("a large message is fragmented from the start, even on a link without a backlog", () => {
     const link = slowLink();
     link.send("ONE", "large", 1, 8 * MB);
     link.takeBytes(SOON);
@@ -265,7 +265,7 @@ function partOfHighIds(link: Link): number {
   return ids.filter((id) => id >= 100_000).length / ids.length;
 }
 
-describe("an account has one share", () => {
+describe("an account gets only one share of the link", () => {
   test.each<[string, (at: number) => Form]>([
     ["with many consumers", (at) => ["TWO", `inbox.${at % 50} ${ack(`c${at % 50}`)}`]],
     ["with calls of the API", (at) => (at % 2 ? ["TWO", "a"] : ["SYS", API_CALL[1], caller("TWO")])],
@@ -292,7 +292,7 @@ describe("an account has one share", () => {
     expect(partOfHighIds(link)).toBeWithin(0.45, 0.53);
   });
 
-  test("and no priority of a traffic class takes that of the system account, or drops its messages", () => {
+  test("no traffic class priority takes the system account's share or drops its messages", () => {
     const trafficClasses = [
       { ...DEFAULT_TRAFFIC_CLASS, name: "first", accounts: ["ONE"], priority: 1_000 },
       { ...DEFAULT_TRAFFIC_CLASS, name: "rest", priority: -1, maxAgeMillis: 1, pendingMax: 64 * KB },
@@ -378,7 +378,7 @@ describe("live traffic goes before catch-up traffic", () => {
     expect(partOf(consumers("TWO"), OLD_DELIVERY, options)).toBeWithin(0.72, 0.78);
   });
 
-  test("the priority of a traffic class comes before the band", () => {
+  test("a traffic class's priority takes precedence over the distinction between live and catch-up traffic", () => {
     const trafficClasses = [
       { ...DEFAULT_TRAFFIC_CLASS, name: "first", accounts: ["ONE"], priority: 1 },
       DEFAULT_TRAFFIC_CLASS,
@@ -398,7 +398,7 @@ describe("live traffic goes before catch-up traffic", () => {
   });
 });
 
-describe("a consumer that repeats deliveries which still wait", () => {
+describe("a consumer that redelivers messages which are still queued", () => {
   const DEADLINE = 10_000;
 
   /** Delivers stored messages. The id of each copy is 1,000 times its attempt, plus its stream sequence. */
@@ -688,7 +688,7 @@ test.each<[Form, string, string]>([
   [DELIVERY, "ONE", "consumer worker of stream ORDERS"],
   [["ONE", `$JS.M.abc ${ack("mirror-x")}`], "ONE", "a mirror of stream ORDERS"],
   [["SYS", "$JSC.R.abc"], "SYS", "a replica's catch-up on $JSC.R.abc"],
-])("the flow that fills a link has a name: %j", (form, account, flow) => {
+])("the top talker on a congested link is named: %j", (form, account, flow) => {
   const link = slowLink();
   send(link, ["TWO", "a"], range(10));
   send(link, ["ONE", `inbox.2 ${ack("other")}`], range(10));

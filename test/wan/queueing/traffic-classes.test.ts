@@ -133,7 +133,7 @@ for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as cons
   });
 }
 
-describe("behind a slow link", () => {
+describe("on a slow link", () => {
   test("protocol lines come first, then traffic classes by priority", () => {
     const link = blocked(TRAFFIC_CLASSES);
     link.send("ONE", "logs.a", 1);
@@ -212,7 +212,7 @@ describe("behind a slow link", () => {
     expect([ids.at(-1), ids.length + loss!.messages]).toEqual([100, 102]);
   });
 
-  test("without a traffic class that says so, no message is dropped for its age or for max_pending", () => {
+  test("no message is dropped for its age or for max_pending unless its traffic class sets that limit", () => {
     const link = blocked(ONE_TRAFFIC_CLASS, 100_000);
     for (let i = 0; i < 100; i++, link.now += 60_000) {
       link.send("ONE", "orders", i, 9_000);
@@ -222,7 +222,7 @@ describe("behind a slow link", () => {
     expect(link.ids).toEqual([...Array(100).keys()]);
   });
 
-  test("other traffic classes apply to what waits already", () => {
+  test("changed traffic classes apply to messages that are already queued", () => {
     const link = blocked(ONE_TRAFFIC_CLASS);
     link.send("ONE", "orders", 1);
     link.send("ONE", "alarms.fire", 2);
@@ -239,7 +239,7 @@ describe("behind a slow link", () => {
     expect(queue.trafficClasses).toBe(before);
   });
 
-  test("messages that wait when the connection ends are counted", () => {
+  test("messages that are still queued when the connection ends are counted", () => {
     const link = blocked(TRAFFIC_CLASSES);
     for (let i = 0; i < 10; i++) link.send("ONE", "orders", i, 10_000);
     link.take(0);

@@ -5,7 +5,7 @@ import { acknowledgeFrame, FrameType, OPEN_BYTES, openFrame } from "../../../src
 import { ResumableLink } from "../../../src/wan/resumption/resumable-link.ts";
 import { ID, KEPT_MAX, Pair, runSeed } from "./pair.ts";
 
-test("nothing is lost or duplicated when the connection is cut at any byte", () => {
+test("nothing is lost or duplicated when the connection is interrupted at any byte", () => {
   for (let cutAt = 0; cutAt < 120; cutAt++) {
     const pair = new Pair();
     pair.connect();
@@ -23,7 +23,7 @@ test("nothing is lost or duplicated when the connection is cut at any byte", () 
   }
 });
 
-test("nothing is lost or duplicated by any order of writes, cuts and resumptions", () => {
+test("nothing is lost or duplicated by any order of writes, disconnects and resumptions", () => {
   for (let seed = 1; seed <= 300; seed++) runSeed(seed);
 });
 
@@ -79,7 +79,7 @@ test("an unknown frame, a second Open and a chunk before the answer end the conn
   expect(sender().feed(chunk, () => "chunk")).toBe("chunk");
 });
 
-test("a link is congested while the peer has not acknowledged as much as it may keep", () => {
+test("a link is full while its unacknowledged bytes are at the limit", () => {
   const resumable = new ResumableLink(ID, 200);
   resumable.dialed();
   for (let i = 0; i < 2; i++) resumable.write(FrameType.Plain, new Uint8Array(100));
