@@ -104,7 +104,7 @@ describeUnless(whyNoFleet, "with default timers,", () => {
 
   afterEach(restore, 600_000);
 
-  test("one host has its gateways back within 40 s, after 20 s of patience from the first failure", async () => {
+  test("a host waits 20 s from its tunnel's first failure, and has its gateways back within 40 s", async () => {
     // The watch runs for a minute after the tunnel's start, and that time must not count.
     await at(LAST, `systemctl restart ${WATCH}; sleep 15`);
     const { stopped, back } = await fallbackOf(LAST, await fail([LAST], BREAK));
