@@ -92,7 +92,7 @@ acrossLeafs(
     for (const compression of ["s2_auto", "s2_best", "accept", "off"]) {
       const block = { compression };
       const own = pair.hub === "isthmus" ? { hub: { leafnodes: block } } : { link: { remote: block } };
-      test(`Isthmus with ${compression} and a server without compression`, async () => {
+      test(`Isthmus with ${compression} works with a server that does not support compression`, async () => {
         const world = await startPair(pair, own);
         try {
           await carriesBothWays(await world.client("HUB"), await world.client("SPOKE"), loadFor(pair));

@@ -14,7 +14,7 @@ for (const kind of ["2.15", "isthmus"] as const) {
   describeWith(`${describeKind(kind)} as a hub that dials its spokes`, [kind, "2.15"], () => {
     const world = useWorld("each");
 
-    test("keeps them apart with isolate_leafnode_interest", async () => {
+    test("isolates the spokes from each other with isolate_leafnode_interest", async () => {
       const addresses = [loopback(), loopback()];
       for (const [at, listen] of addresses.entries())
         await world.run(`spoke-${at}`, "2.15", { leafnodes: { listen } });

@@ -106,7 +106,7 @@ const AFTER: readonly Script[] = [
 ];
 
 for (const kind of ["isthmus", "2.15"] as const) {
-  describeWith(`a spoke moved by hand and a ${kind} as hub`, [kind], () => {
+  describeWith(`a scripted spoke and a ${kind} as hub`, [kind], () => {
     let world: World;
     let links: RawLink[] = [];
     beforeAll(async () => {

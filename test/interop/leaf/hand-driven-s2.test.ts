@@ -41,7 +41,7 @@ const BROKEN: readonly (readonly [string, Buffer])[] = [
 ];
 
 for (const kind of ["isthmus", "2.15"] as const) {
-  describeWith(`a spoke moved by hand and a ${kind} as hub with compression`, [kind], () => {
+  describeWith(`a scripted spoke and a ${kind} as hub with compression`, [kind], () => {
     let world: World;
     let links: RawLink[] = [];
     beforeAll(async () => {
@@ -119,7 +119,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
     });
   });
 
-  describeWith(`a hub moved by hand and a ${kind} as spoke with compression`, [kind], () => {
+  describeWith(`a scripted hub and a ${kind} as spoke with compression`, [kind], () => {
     let world: World;
     const hubs = new Map<string, RawListener>();
     beforeAll(async () => {

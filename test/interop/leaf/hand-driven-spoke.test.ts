@@ -35,7 +35,7 @@ const DISMISSALS = [
 ] as const;
 
 for (const kind of ["isthmus", "2.15"] as const) {
-  describeWith(`hubs moved by hand and a ${kind} as spoke`, [kind], () => {
+  describeWith(`scripted hubs and a ${kind} as spoke`, [kind], () => {
     let world: World;
     const hubs = new Map<string, RawListener>();
     beforeAll(async () => {

@@ -19,7 +19,7 @@ const NUMBERS = Array.from({ length: COUNT }, (_, i) => String(i));
 
 for (const isSidecar of [false, true]) {
   const title = isSidecar ? "Isthmus as sidecar of a 2.15" : "Isthmus as hub of a 2.15";
-  describeWith(`${title}, with a gateway to a 2.8`, ["isthmus", "2.15", "2.8"], () => {
+  describeWith(`${title}, with a gateway to nats-server 2.8`, ["isthmus", "2.15", "2.8"], () => {
     let world: World;
     beforeAll(async () => {
       world = await World.start({

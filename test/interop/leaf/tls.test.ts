@@ -23,7 +23,7 @@ guardProcesses();
 const BODIES = bodiesOf(300);
 const noCertificates = whyNoCertificates();
 
-describeUnless(noCertificates, "leafs with TLS", () => {
+describeUnless(noCertificates, "leaf nodes with TLS", () => {
   let dir: string;
   let ours: Authority;
   let theirs: Authority;
