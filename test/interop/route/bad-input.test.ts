@@ -69,14 +69,14 @@ describeWith(
       expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(Array(POOL).fill("M2"));
     });
 
-    test("it does not connect to itself", async () => {
+    test("a server does not open a route to itself", async () => {
       const own = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
       await until("it knows itself", async () =>
         (await routez()).remotes.some(({ url, state }) => url === own && state === "itself"),
       );
     });
 
-    test("it reports a client port in its list, and refuses clients on its route port", async () => {
+    test("a server reports a client port in its list of routes, and refuses clients on its route port", async () => {
       const url = `nats-route://127.0.0.1:${world.member("M", RIGHT).ports.client}`;
       await world.member("M", OWN).reload((config) => {
         const cluster = config["cluster"] as JsonObject;
@@ -92,7 +92,7 @@ describeWith(
       await rightOnesReach();
     });
 
-    test("a server that takes its client port for a route port gives up, and disturbs nobody", async () => {
+    test("a server that dials the client port as a route gives up, and does not affect other connections", async () => {
       const address = `127.0.0.1:${world.member("M", OWN).ports.client}`;
       await world.member("M", FOREIGN).reload((config) => {
         const routes = [`nats-route://${address}`];
@@ -103,7 +103,7 @@ describeWith(
       await rightOnesReach();
     });
 
-    test("a server that falls silent is given up, and found again", async () => {
+    test("a server that goes silent is disconnected, and reconnects later", async () => {
       await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
       const log = world.member("M", OWN).logFromNow();
       const thaw = freeze(world.member("M", RIGHT));

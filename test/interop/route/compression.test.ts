@@ -102,8 +102,8 @@ for (const [acceptor, dialer] of PAIRS) {
   });
 }
 
-describeWith("2.15 dials isthmus again", ["isthmus", "2.15"], () => {
-  test("and both have all interest of the other one", async () => {
+describeWith("after nats-server 2.15 reconnects to Isthmus", ["isthmus", "2.15"], () => {
+  test("each server receives all of the other's interest", async () => {
     const fast = { compression: "s2_fast" };
     const { tap, clients, close } = await pair("isthmus", "2.15", fast, fast);
     try {
@@ -141,7 +141,7 @@ describeWith("three servers that dial each other", ["isthmus", "2.15"], () => {
   });
 });
 
-describeWith("two servers with the default", ["isthmus", "2.15"], () => {
+describeWith("two servers with the default compression mode", ["isthmus", "2.15"], () => {
   test("do not compress until a reload changes the mode of one", async () => {
     const { world, clients, close } = await pair("isthmus", "2.15", {}, {});
     try {

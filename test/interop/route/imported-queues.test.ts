@@ -59,7 +59,7 @@ describeWith("a queue group in an importing account", ["isthmus", "2.15"], () =>
     ["2.15", "2.15"],
     ["2.15", "isthmus"],
     ["isthmus", "isthmus"],
-  ] as const)("gets what its own cluster sends to %s, if it is a leaf node of %s", async (first, second) => {
+  ] as const)("gets its own cluster's messages via %s, behind a leaf node of %s", async (first, second) => {
     const edgeAccounts = accountsOf(["A", "B"]);
     await using world = await World.up({
       clusters: [

@@ -13,7 +13,7 @@ guardProcesses();
 const CLIENTS = 4;
 
 describeWith("a nats-server beside Isthmus in lame duck mode", ["isthmus", "2.15"], () => {
-  test("takes a client that moves, even before it has heard that the client has left", async () => {
+  test("accepts a reconnecting client even before it learns that the client has left Isthmus", async () => {
     const { APP, SYS } = accountsOf(["APP", "SYS"]) as Record<string, object>;
     const accounts = { SYS: { ...SYS }, APP: { ...APP, limits: { max_connections: CLIENTS } } };
     const top = { accounts, system_account: "SYS", lame_duck_grace_period: "100s" };

@@ -41,7 +41,7 @@ describeWith("a cluster of three servers", ["isthmus", "2.15"], () => {
     for (const count of counts) expect(Math.abs(count - COUNT / 2)).toBeLessThan(60);
   });
 
-  test("a server that was disconnected hears of all interest again", async () => {
+  test("a server that was disconnected receives all interest again", async () => {
     const [one, two] = await clients("ONE", [0, 1]);
     const subject = unique("again");
     const heard = await Promise.all([one!, two!].map((client) => collect(client, subject)));

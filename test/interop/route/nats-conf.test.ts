@@ -75,7 +75,7 @@ type Clusters = Readonly<Record<string, readonly Ports[]>>;
 
 const portsOf = (): Ports => ({ client: freePort(), route: freePort(), gateway: freePort() });
 
-describeWith("the files of three nats-servers", ["isthmus", "2.15"], () => {
+describeWith("the configuration files of three nats-servers", ["isthmus", "2.15"], () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-"));
   const clusters: Clusters = { east: [portsOf(), portsOf(), portsOf()], west: [portsOf()] };
   const processes: ServerProcess[] = [];

@@ -78,7 +78,7 @@ for (const kind of KINDS) {
       for (const link of links) link.close();
     });
 
-    test("an account that gets a route of its own by reloads has each message once, and the log has advice", async () => {
+    test("an account that gets a dedicated route by a reload receives each message once, and the log gives advice", async () => {
       const own = (config: JsonObject): JsonObject => ({
         ...config,
         cluster: { ...(config["cluster"] as JsonObject), accounts: [DEDICATED, ACCOUNT] },
