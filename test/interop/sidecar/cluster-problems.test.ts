@@ -69,7 +69,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
   });
   afterAll(() => world?.close());
 
-  test("are listed, counted and logged, until they are changed", async () => {
+  test("are listed as problems, counted and logged, until they are changed", async () => {
     const server = world.member("east/1");
     const expected = [
       "mapping applied twice APP canary",

@@ -162,7 +162,7 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     await reaches(west, east);
   });
 
-  test("neither does one that the active server and the other region have first, nor its removal", async () => {
+  test("nothing is interrupted if the active server and the other region get an account first, or when it is removed", async () => {
     const { active, standby } = await roles();
     const brief = await operator.account("BRIEF");
     const log = await losesNothing(async () => {
@@ -201,7 +201,7 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     expect(await problemsAt(standby)).toEqual([]);
   });
 
-  test("renewed credentials are in use before the old ones expire, by one yield", async () => {
+  test("renewed credentials are in use before the old ones expire, after a single yield", async () => {
     const { active, standby } = await roles();
     const expires = Math.floor(Date.now() / 1_000) + 50;
     await give(standby, main, { expires });

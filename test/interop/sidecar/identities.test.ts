@@ -222,7 +222,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     expect(await crossed()).toEqual([]);
   });
 
-  test("one that is removed first gets its new tenant, which does not cross under the old name", async () => {
+  test("an account that is removed first can get a new tenant, which does not cross under the old name", async () => {
     const crossed = await tenants(await clientOf("EAST", "SHOP"), await clientOf("WEST", "OTHER"));
     rmSync(fileOf("west/1", "SHOP"));
     await hasState("west/1", "SHOP", undefined);
@@ -232,7 +232,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     rmSync(fileOf("west/1", "SHOP"));
   });
 
-  test("a standby with a wrong file stays out, and the active server goes on because west agrees", async () => {
+  test("a standby with a wrong file does not join the account, and the active server continues because west agrees", async () => {
     const { active, standby } = await roles();
     for (const server of [active, "west/1"]) await give(server, "LATE");
     for (const server of [active, "west/1"]) await hasState(server, "LATE", "connected");
@@ -247,7 +247,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
       expect(each).toMatchObject({ lost: 0, duplicated: 0 });
   });
 
-  test("if no region can decide, both servers stay out, also after a failover", async () => {
+  test("if no region can decide which file is right, neither server joins the account, even after a failover", async () => {
     const { active, standby } = await roles();
     const north = await world.client("NORTH", { account: "ALONE" });
     await give(active, "ALONE");

@@ -102,14 +102,14 @@ describeWith("the sidecar", ["isthmus", "2.15"], () => {
     expect(log.match(/(?<=Listening for )\w+(?= connections)/g)).toEqual(["gateway"]);
   });
 
-  test("does not take a server of another region for its cluster", async () => {
+  test("does not mistake a server of another region for its cluster", async () => {
     const east = await imported("");
     await east.hub("2.15", WEST);
     const sidecar = await east.sidecar();
     await until("it refuses the hub", () => /issuer|self.signed/i.test(sidecar.log));
   });
 
-  test.each(["east/2", "east/3"])("does not take a server of another region for %s", async (name) => {
+  test.each(["east/2", "east/3"])("does not mistake a server of another region for %s", async (name) => {
     const east = await imported("");
     const sidecar = await east.sidecar();
     const gateway = `gateway:

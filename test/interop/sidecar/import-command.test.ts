@@ -111,7 +111,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     await until("the leaf node logs in as before", async () => (await linked()).length > accounts.length);
   });
 
-  test("it writes nothing if one of its files exists, or if a sidecar would do harm", async () => {
+  test("import writes nothing if one of its files exists, or if a sidecar would do harm", async () => {
     for (const [conf, reason] of [
       ["", "nats.conf.new: already exists"],
       [`${GATEWAY}\njetstream {}`, "isthmus tunnel enable"],

@@ -231,7 +231,7 @@ describeWith("two clusters with sidecars", ["2.15"], () => {
     await listed([]);
   });
 
-  test("a service is called from another region only if that has the exporter and the import", async () => {
+  test("a service is called from another region only if that region has the exporter and the import", async () => {
     const [sidecar, other] = [world.member("east/1"), world.member("west/1")];
     const [ours, theirs] = [sidecar.config, other.config];
     const withoutShop = (config: JsonObject): JsonObject => {

@@ -17,7 +17,7 @@ const LAYOUTS: Readonly<Record<string, Partial<Layout>>> = {
   "sidecars beside nats-server 2.10": { kind: "2.10" },
 };
 
-test("at least 31 of the 38 shapes are as with gateways", () => {
+test("31 of the 38 import scenarios are expected to behave as they do with gateways", () => {
   expect([SHAPES.length, SHAPES.filter(({ sidecars }) => sidecars === undefined).length]).toEqual([38, 31]);
 });
 

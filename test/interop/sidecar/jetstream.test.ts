@@ -102,7 +102,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     ["EAST", "WEST"],
     ["NORTH", "EAST"],
     ["EAST", "NORTH"],
-  ] as const)("acknowledgements in %s remove no job of an equal work queue in %s", async (busy, idle) => {
+  ] as const)("acknowledgements in %s do not affect a same-named work queue in %s", async (busy, idle) => {
     const name = `ORDERS_${busy}_${idle}`;
     const [own, other] = [
       await (await workQueue(busy, name)).fill(),
@@ -117,7 +117,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
   });
 
   test.each(["EAST", "NORTH"] as const)(
-    "a worker in %s loses no job of two equal work queues",
+    "a worker in %s loses no message if two work queues have the same name",
     async (at) => {
       const name = `TASKS_${at}`;
       const [east, west] = [
@@ -138,7 +138,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     },
   );
 
-  test("a consumer with a name of its own works from other regions, whoever subscribes to what", async () => {
+  test("a consumer with a unique name works from other regions, whoever subscribes to what", async () => {
     for (const region of REGIONS) await collect(await client(region), ">");
     await collect(await client("EAST"), "$JS.ACK.>");
     await (await DistantStream.create(await client("WEST"), undefined, "ONLY")).publish(JOBS);
@@ -182,7 +182,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     expect((await get("EAST", "far", "--js-domain=west")) === large).toBe(true);
   });
 
-  test("a yield keeps a deliver group of another region, and equal names apart", async () => {
+  test("after a yield, a remote deliver group still works and consumers of the same name stay separate", async () => {
     const name = "TWINS";
     const [east, north] = [await workQueue("EAST", name), await (await workQueue("NORTH", name)).fill()];
     await fetched(north.connection, name, JOBS);
@@ -235,7 +235,7 @@ describeWith("two domains with js_ack_fc_v2", ["isthmus", "2.15"], () => {
     except: { EAST: { ...domainOf("EAST"), top }, WEST: { ...domainOf("WEST"), top } },
   });
 
-  test("use each other's consumers of equal names, and have no problem", async () => {
+  test("can use each other's consumers of the same name, and report no problem", async () => {
     const east = await pair().world.client("EAST", { account: "APP" });
     const west = await pair().world.client("WEST", { account: "APP" });
     await allReach(east, west);

@@ -139,7 +139,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     await until("it is listed", async () => (await problemsAt(beside)).includes("message too large APP"));
   });
 
-  test("a message is dropped for an account whose limit the sidecar's file has too", async () => {
+  test("a message over an account's limit is dropped if the sidecar's configuration has that limit too", async () => {
     const [east, west] = await clients("SMALL");
     const sizes = await arriving(east, west, (subject) => {
       for (const size of [10_000, 10_000, 10_001, 10_000]) east.publish(subject, new Uint8Array(size));

@@ -174,7 +174,7 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     return error || text.trim().split("\n").at(-1)!;
   }
 
-  test.each([false, true])("client certificates; handshake first: %p", async (isFirst) => {
+  test.each([false, true])("logs in with a client certificate (handshake first: %p)", async (isFirst) => {
     const tls = authority.tls("server");
     const config = { tls: { ...tls, verify: true, handshake_first: isFirst } };
     const flags = [
@@ -188,7 +188,7 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     expect(await outcome(config, flags)).toMatch(/TLS with .* failed .* check --tlsca/);
   });
 
-  test("a token, over WebSocket", async () => {
+  test("logs in with a token over WebSocket", async () => {
     const listen = `127.0.0.1:${freePort()}`;
     const config = { authorization: { token: "t0ken" }, websocket: { listen, no_tls: true } };
     expect(await outcome(config, ["--token", "t0ken"], `ws://${listen}`)).toStartWith("OK");
@@ -207,7 +207,7 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     expect(error).not.toContain("secret");
   });
 
-  test("it goes on after all messages in flight were lost", async () => {
+  test("it continues after all messages in flight were lost", async () => {
     // 17 messages of this size fill the window. Only each 19th message arrives.
     const deny = Array.from({ length: 18 }, (_, i) => `isthmus.bench.*.${i + 1}`);
     const users = [{ user: "a", password: "b", permissions: { subscribe: { deny } } }];
@@ -229,14 +229,14 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     expect(run.json().messages.received).toBeGreaterThan(1);
   });
 
-  test("an NKey", async () => {
+  test("logs in with an NKey", async () => {
     const keys = createUser();
     writeFileSync(join(dir, "seed"), `${Buffer.from(keys.getSeed())}\n`);
     const config = { authorization: { users: [{ nkey: keys.getPublicKey() }] } };
     expect(await outcome(config, ["--nkey", join(dir, "seed")])).toStartWith("OK");
   });
 
-  test("credentials of an operator", async () => {
+  test("logs in with a credentials file in operator mode", async () => {
     const operator = await Operator.create(dir);
     const file = await operator.credentialsFile(await operator.account("APP"), "user");
     expect(await outcome(operator.config(), ["--creds", file])).toStartWith("OK");

@@ -20,7 +20,7 @@ describeWith("a region that may exchange only public.>", ["isthmus", "2.15"], ()
     except: { EAST: { jetstream: true, domain: "east" }, WEST: { jetstream: true, domain: "west" } },
   });
 
-  test("gets no other subject into a stream, and cannot name one as the second destination of a trace", async () => {
+  test("cannot store another subject in a stream, or name it as the second destination of a trace", async () => {
     const allow = ["public.>", "probe.>", "$JS.ACK.>"];
     const change = withGateways((entries) => [...entries, { name: "*", allow }]);
     await inTurn(pair(), (server) => server.reload(change));

@@ -175,7 +175,7 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
     for (const flow of flows) expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
   });
 
-  test("a sidecar with another division is reported until both agree", async () => {
+  test("a sidecar that divides the accounts among pairs differently is reported until both agree", async () => {
     await world.run("second", "isthmus", JSON.stringify(configOf("east/2", SECOND, { b: [app] })));
     await reports("a", "east/1 divides the accounts differently");
     await a.reload(() => configOf("east/1", FIRST, { b: [app] }));

@@ -106,12 +106,12 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
     await expectShared(east, vendor, ["east", "ORDERS", "vendor"], MIRROR);
   });
 
-  test("we read its stream, and copy it as a source", async () => {
+  test("the local region reads the other region's stream and uses it as a source", async () => {
     const [east, vendor] = await regions(READING, {});
     await expectShared(vendor, east, ["vendor", "PRICES", "east"], SOURCE);
   });
 
-  test("both at once, between clusters of three with js_ack_fc_v2", async () => {
+  test("both directions work at once between clusters of three servers with js_ack_fc_v2", async () => {
     const rules = JSON.stringify(BOTH)
       .replaceAll(/(?<=(?:ACK|FC)\.)ORDERS/g, "east.*.$&")
       .replaceAll(/(?<=(?:ACK|FC)\.)PRICES/g, "vendor.*.$&");
