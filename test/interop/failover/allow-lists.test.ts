@@ -76,7 +76,7 @@ describeWith("a pair under an allow list", ["2.15"], () => {
     rmSync(dir, { recursive: true });
   });
 
-  test("goes on after a yield, and repeats no message, job or response", async () => {
+  test("keeps forwarding after a yield, and duplicates no message, queue message or response", async () => {
     const clients = await start();
     const activeServer = async () => {
       const { active, servers } = await regionAt(world!.member("east/1"));

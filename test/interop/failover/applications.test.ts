@@ -85,7 +85,7 @@ describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () =
   };
 
   test.each(["stop", "kill", "freeze"] as const)(
-    "%s: everything goes on, and nothing arrives twice",
+    "%s: all applications keep working, and nothing arrives twice",
     async (how) => {
       await pair().settled();
       const { active } = pair();

@@ -105,7 +105,7 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
     await expectKept(pair(), { ...UNNOTICED, act });
   });
 
-  test("keeps its roles when a client invents active servers", async () => {
+  test("keeps its roles when a client forges active servers", async () => {
     const { world, servers } = pair();
     const client = await world.client("EAST");
     const first = await presenceIn(pair());
@@ -130,7 +130,7 @@ describeWith("a pair that logs in to its cluster without a password", ["2.15"], 
   // The invented presence subscriptions stay.
   testSteps(pair, [YIELD, KILL_WITH_COPIED_PRESENCE, STOP]);
 
-  test("a server that starts alone becomes active in spite of them", async () => {
+  test("a server that starts alone becomes active in spite of forged active servers", async () => {
     await expectKept(pair(), { changes: 1, act: async ({ active }) => void (await active.restart()) });
   });
 });

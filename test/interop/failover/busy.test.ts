@@ -58,7 +58,7 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
     expect(sequences).toEqual(Array.from({ length: 500 }, (_, i) => i + 1));
   });
 
-  test("a hub that sends but does not read is left", () => expectKept(pair(), oneWayCut("forth")));
+  test("a hub that sends but does not read is disconnected", () => expectKept(pair(), oneWayCut("forth")));
 });
 
 describeUnless(

@@ -26,7 +26,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
   test.each([
     ["two names for their region", "orient/2"],
     ["the same name", "east/1"],
-  ])("with %s: the later one forwards nothing, and says what to write", async (_, name) => {
+  ])("with %s: the later one forwards nothing, and reports what to configure", async (_, name) => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const { standby: later } = pair;
     const advice = /so this server forwards none: set gateway.name/;
@@ -43,7 +43,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
   });
 
-  test("with names without a slash: the later one replaces the other when that freezes", async () => {
+  test("with names without a slash: the later one replaces the other if it freezes", async () => {
     // With a gateway between the two, it can take 30 s longer: see the limits in decision 16.
     const apart = { gateways: ["WEST"], gateway: { reject_unknown: true } };
     const except = { "gw-1": apart, "gw-2": { ...apart, stopped: true } };
@@ -64,7 +64,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     await active.process.logged(staysOut);
   });
 
-  test("and a third: it changes nothing, all three warn, and it does not take over", async () => {
+  test("are not affected by a third server, which does not take over, and all three warn", async () => {
     const gateways = ["east", "WEST"];
     const listed = {
       "east/1": { gateways },

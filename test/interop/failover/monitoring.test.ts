@@ -115,7 +115,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     );
   });
 
-  test("a yield causes no problem, and a notice only if it closes a stalled connection", async () => {
+  test("a yield reports no problem, and logs a notice only if it closes a stalled connection", async () => {
     const seen = new Set<string>();
     // If the nats-server stalls for 150 ms, the new active server closes its peer's connection to be safe.
     // If west's standby stalls for 250 ms, the yielding server resets its connection to that server.
@@ -141,13 +141,13 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     expect([...seen]).toEqual([]);
   });
 
-  test("a tap on a region has the connections of both its servers", async () => {
+  test("a tap on a region shows the connections of both its servers", async () => {
     const { out } = await isthmus("tap", "west", "--seconds", "1", "--admin", socketOf("east/1"));
     const tapped = out.split("\n")[0]!.match(/west\/\d/g);
     expect(tapped?.sort()).toEqual(["west/1", "west/1", "west/2", "west/2"]);
   });
 
-  test("a killed standby is a missing server, and no lost region", async () => {
+  test("a killed standby is reported as a missing server, not as a lost region", async () => {
     await world.member("east/1").process.logged(/Region "west" can be reached/, 20_000);
     await world.member("west/2").kill();
     await shows("west/1", 'isthmus_region_standbys{region="west"} 0');
@@ -158,7 +158,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
   });
 
-  test("a region without a server cannot be reached", async () => {
+  test("a region without a running server is reported as unreachable", async () => {
     await world.member("west/1").kill();
     await world.member("east/1").process.logged(/Region "west" cannot be reached/, 20_000);
     await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');

@@ -81,7 +81,7 @@ async function startPair({ except = {}, ...more }: Partial<Layout> = {}) {
 }
 
 describeWith("a new server", ["isthmus", "2.15"], () => {
-  test("is not ready while it is missing what its peer has, and says why", async () => {
+  test("is not ready while it lacks connections that its peer has, and says why", async () => {
     await using pair = await startPair();
     const { standby, upgrade } = pair;
     await upgrade(wrongLogin("APP"), wrongLogin("BILLING"));
@@ -250,7 +250,7 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     expect(now).toMatchObject({ code: 1, out: expect.stringContaining("not connected to the cluster") });
   });
 
-  test("is never ready beside a server whose name makes it no peer", async () => {
+  test("is never ready beside a server whose name does not belong to its pair", async () => {
     const layout = { ...LAYOUT, east: ["east-1", "east-2"], except: { "east-2": { stopped: true } } };
     await using world = await World.start(descriptionOf(layout));
     await isReady(world.member("east-1"));

@@ -134,7 +134,7 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     expect(await connectionIds(active)).toEqual(ids);
   });
 
-  test("follow for many subscriptions, although the region sends nothing more", async () => {
+  test("are applied to thousands of subscriptions even if the region sends nothing more", async () => {
     const { active } = pair();
     const ends = await clients();
     for (let i = 0; i < 5_000; i++) ends[1].subscribe(`many.${i}`);
@@ -151,7 +151,7 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     await ends[1].close();
   });
 
-  test("deny what waits for a slow link", async () => {
+  test("apply to messages that are already queued for a slow link", async () => {
     const { active } = pair();
     const ends = await clients();
     const got = await collect(ends[1], "bulk");
@@ -174,7 +174,7 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     expect(got.count + denied).toBe(1_000);
   });
 
-  test("make a standby with other ones not ready, and a yield to it is refused", async () => {
+  test("must match, or the standby is not ready and a yield to it is refused", async () => {
     const { active, standby } = pair();
     const readiness = async (query = "") => (await fetch(`${standby.monitorUrl}/readyz${query}`)).text();
     await setRules(active, { deny: ["new"] });

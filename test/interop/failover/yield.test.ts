@@ -128,7 +128,7 @@ describeWith("a pair whose servers get a new configuration one after the other",
     );
   });
 
-  test("loses nothing of the other regions when that region is removed", async () => {
+  test("loses no messages of the other regions when a region is removed", async () => {
     const removed = withGateways((entries) => entries.filter(({ name }) => name !== "north"));
     await expectKept(pair(), {
       isLossless: true,
@@ -136,7 +136,7 @@ describeWith("a pair whose servers get a new configuration one after the other",
     });
   });
 
-  test("loses nothing of the other accounts when an account is removed", async () => {
+  test("loses no messages of the other accounts when an account is removed", async () => {
     const removed = withRemotes((remotes) => remotes.filter(({ account }) => account !== "OLD"));
     await expectKept(pair(), {
       isLossless: true,
@@ -181,7 +181,7 @@ describeWith("a pair with two accounts", ["2.15"], () => {
 
   testSteps(pair, [STOP]);
 
-  test("the last one reports that it has no standby", async () => {
+  test("the only remaining server reports that it has no standby", async () => {
     const metrics = await metricsAt(pair().active);
     expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
     expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
