@@ -83,7 +83,7 @@ describeWith("a leaf node that is denied only the exporter's name of a stream", 
   test.each([
     ["isthmus", ["before", "after", "last"]],
     ["2.15", ["before", "last"]],
-  ] as const)("gets from %s, around an unrelated subscription: %j", async (kind, expected) => {
+  ] as const)("receives from %s, before and after an unrelated subscription: %j", async (kind, expected) => {
     const leaf = {
       user: "leaf",
       password: "leaf",

@@ -26,7 +26,7 @@ const CASES: readonly (readonly [key: string, config: (name: string) => JsonObje
   ["websocket.no_auth_user", (user) => ({ websocket: { listen, no_tls: true, no_auth_user: user } })],
 ];
 
-describeWith("a name that is not defined", ["2.15"], () => {
+describeWith("an account name that is not defined", ["2.15"], () => {
   const world = useWorld("each");
 
   async function natsServerAccepts(config: JsonObject): Promise<boolean> {
