@@ -92,7 +92,7 @@ describeUnless(why, "a refused server", () => {
   });
 
   test.concurrent.each(Object.entries(WAYS))(
-    "nats-server as %s goes on dialing with a foreign, missing, expired or unpinned certificate",
+    "nats-server as %s keeps dialing with a foreign, missing, expired or unpinned certificate",
     async (name, { listens, dials, path }) => {
       const address = at();
       const hub = await start("isthmus", listens(address, strict));
@@ -148,7 +148,7 @@ describeUnless(why, "a refused server", () => {
     expect(edge.log.match(/(?<=connection closed: )\w+ \w+/)?.[0]).toBe("Loop Detected");
   });
 
-  test.concurrent("nats-servers over the limits of connections and handshakes get in one after the other", async () => {
+  test.concurrent("nats-servers over the limits of connections and handshakes connect one after the other", async () => {
     const { listens, dials } = WAYS["leaf node"];
     const address = at();
     const edges = await Promise.all([1, 2, 3, 4].map(() => start("2.15", dials(address, good))));
