@@ -102,7 +102,7 @@ for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
     test.each([
       ["longer", SHORT_MAX_TIME],
       ["shorter", "2m"],
-    ])("skip no message in an outage that is %s than a link can wait", async (_, maxTime) => {
+    ])("skip no message in an outage that is %s than the time limit for resumption", async (_, maxTime) => {
       const deployed = await deploy(maxTime);
       await using world = deployed.world;
       await consumersSkipNothing(await orders(world), deployed.wan);

@@ -33,7 +33,7 @@ const LEAFS: Description = {
 test.concurrent.each([
   ["gateway", GATEWAYS],
   ["leaf", LEAFS],
-])("after a silent cut of a %s link, sent = delivered + dropped", async (kind, description) => {
+])("a silent outage of a %s link loses no message without counting it", async (kind, description) => {
   await using world = await World.up(description);
   const [near, far] = [await world.client("EAST"), await world.client("WEST")];
   let delivered = 0;

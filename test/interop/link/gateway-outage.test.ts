@@ -49,7 +49,7 @@ test("messages in both directions arrive once and in order although all connecti
   await carriesAll(await linked());
 });
 
-testUnless(whyNoCertificates(), "the same with TLS and compression", async () => {
+testUnless(whyNoCertificates(), "no message is lost with TLS and compression", async () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-away-"));
   try {
     const authority = new Authority(dir, "authority");

@@ -71,7 +71,7 @@ test("messages in both directions arrive once and in order although the link is 
   expect(await remoteOf(all)).toMatchObject({ state: "connected", resumptions: 1, reconnects: 0 });
 });
 
-testUnless(whyNoCertificates(), "the same with TLS and compression", async () => {
+testUnless(whyNoCertificates(), "no message is lost with TLS and compression", async () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-leaf-away-"));
   try {
     const authority = new Authority(dir, "authority");
@@ -120,7 +120,7 @@ test("while a leaf node is disconnected, other members of its queue groups get a
   await there.has(before + 10);
 });
 
-test("requests to an away leaf node fail after a second, and other messages wait for it", async () => {
+test("requests to a disconnected leaf node fail after a second, and other messages wait for it", async () => {
   const { all, hub, edge } = await linked();
   const subject = unique("service");
   const there = await collect(edge, subject);
@@ -138,7 +138,7 @@ test("requests to an away leaf node fail after a second, and other messages wait
   expect(there.texts).not.toContain("late");
 });
 
-test("a leaf node that is started again while its link is disconnected gets a new session at once", async () => {
+test("a leaf node that restarts while its link is disconnected gets a new session at once", async () => {
   const { all, hub } = await linked();
   await away(all);
   await all.member("EDGE").kill();
@@ -150,7 +150,7 @@ test("a leaf node that is started again while its link is disconnected gets a ne
   expect(await remoteOf(all)).toMatchObject({ state: "connected", reconnects: 0 });
 });
 
-test("a hub that is started again gets a new session", async () => {
+test("a hub that restarts gets a new session", async () => {
   const { all, edge } = await linked();
   await all.member("HUB").kill();
   await all.member("HUB").start();
@@ -173,7 +173,7 @@ test("a leaf node with a wrong password learns why it is refused", async () => {
   expect(await remoteOf(all)).toMatchObject(expected);
 });
 
-test("a leaf node that reaches only another server of the hub's cluster goes on there, without a loop", async () => {
+test("a leaf node that reaches only another server of the hub's cluster continues there, without a loop", async () => {
   const ports = [freePort(), freePort()];
   const routes = ports.map((port) => `nats-route://127.0.0.1:${port}`);
   const [first, second] = ports.map((port) => ({

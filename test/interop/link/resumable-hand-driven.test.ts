@@ -51,7 +51,7 @@ function chunk(content: string | Uint8Array, frame: ChunkFrame = FrameType.Plain
   return Buffer.concat([Uint8Array.of(frame, length >> 8, length & 0xff), Buffer.from(content as string)]);
 }
 
-test("a resumable link goes on over the next connection, and tells nothing again", async () => {
+test("a resumable link continues on the next connection, and does not send its interest again", async () => {
   const id = newId();
   const info = chunk(infoLine(RAW));
   const first = await resumableOf(RAW, openFrame({ id, exists: false, received: 0 }), info);
@@ -72,7 +72,7 @@ test("a resumable link goes on over the next connection, and tells nothing again
   second.close();
 });
 
-test("nobody else can continue a resumable link, and its owner still can", async () => {
+test("only its owner can resume a resumable link, even after others have tried", async () => {
   const id = newId();
   const opening = openFrame({ id, exists: false, received: 0 });
   const resuming = openFrame({ id, exists: true, received: 0 });
@@ -109,7 +109,7 @@ test.each([
   expect(region.member("ISTHMUS").running).toBe(true);
 });
 
-test("a new resumable link of which the dialer has bytes already is refused", async () => {
+test("a new resumable link is refused if the dialer claims to have received bytes on it", async () => {
   const link = await resumableOf(RAW, openFrame({ id: newId(), exists: false, received: 5 }));
   await answers(link, Uint8Array.of(FrameType.End, End.Unknown));
   await until("the connection closes", () => link.closed);

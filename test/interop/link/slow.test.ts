@@ -66,7 +66,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     await outlasts(regions, "PEER", "forth");
   }
 
-  test("a gateway is not stale", () => gateways(() => ({})));
+  test("a gateway is not closed as stale", () => gateways(() => ({})));
 
   describeUnless(whyNoCertificates(), "with TLS", () => {
     let dir: string;
@@ -75,13 +75,13 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     });
     afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-    test("a gateway is not stale", () => {
+    test("a gateway is not closed as stale", () => {
       const authority = new Authority(dir, "authority");
       return gateways((name) => ({ tls: authority.tls(name) }));
     });
   });
 
-  test.each(["off", "s2_fast"])("a leaf node with the compression %s is not stale", async (compression) => {
+  test.each(["off", "s2_fast"])("a leaf node with compression %s stays connected", async (compression) => {
     world = await World.up({
       clusters: [
         { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression }, tapped: true },

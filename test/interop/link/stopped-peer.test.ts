@@ -20,7 +20,7 @@ test.each<[Kind, "gateway" | "leafnodes"]>([
   ["2.15", "leafnodes"],
   ["isthmus", "leafnodes"],
 ])(
-  "with %s at both ends of a %s link, requests get no responders once the far end is killed",
+  "with %s at both ends of a %s link, requests get no responders once the remote end is killed",
   async (kind, block) => {
     const middle = (name: string, other: string) => ({
       name,

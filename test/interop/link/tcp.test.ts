@@ -159,7 +159,7 @@ describeUnless(missing, "on a packet network", () => {
   test.concurrent.each([
     ["send buffer", "east", "tcp_wmem"],
     ["receive window", "west", "tcp_rmem"],
-  ] as const)("a link that waits for its %s is named until it keeps up", async (kind, site, sysctl) => {
+  ] as const)("a link that waits for its %s is reported until it keeps up", async (kind, site, sysctl) => {
     // The round trip is long, so that the buffer limits the link also if its processes wait for a core.
     await using link = await regions(400, (sites) => {
       sites[site].run("sh", "-c", `echo 4096 16384 131072 > /proc/sys/net/ipv4/${sysctl}`);
@@ -187,7 +187,7 @@ describeUnless(missing, "on a packet network", () => {
   });
 
   test.concurrent.each(["isthmus", "2.15"] as const)(
-    "a link to %s in an MTU black hole is named and not up, until large packets pass",
+    "a link to %s in an MTU black hole is reported, and counts as down until large packets pass",
     async (kind) => {
       await using link = await regions(20, gateways(kind, { resume: { max_time: "5s" } }));
       const { east } = link;

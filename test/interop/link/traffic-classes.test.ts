@@ -51,7 +51,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     for (let i = 0; i < times; i++) near.publish(subject, BODY);
   }
 
-  test("an urgent message overtakes the bulk that was sent before it", async () => {
+  test("an urgent message overtakes the bulk traffic that was sent before it", async () => {
     const bulk = await flow("ONE", "bulk");
     const alarms = await flow("ONE", "alarms.>");
     publish(bulk, "bulk", 1_500);
@@ -71,7 +71,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     await until("the rest arrives", () => much.count() === 1_500, 60_000);
   });
 
-  test("what does not fit into its traffic class is dropped, counted and shown", async () => {
+  test("messages over their traffic class's limit are dropped, counted and reported", async () => {
     const { monitorUrl } = regions.member("ISTHMUS");
     const logs = await flow("TWO", "logs.>");
     publish(logs, "logs.a", 1_500);

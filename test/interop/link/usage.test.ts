@@ -26,7 +26,7 @@ afterEach(async () => {
   world = undefined;
 });
 
-test("each account has the bytes that it sent to a nats-server, and their cost", async () => {
+test("usage shows the bytes that each account sent to a nats-server, and their cost", async () => {
   world = await meshRegions(
     {
       name: "ISTHMUS",
