@@ -60,7 +60,7 @@ const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, strin
   ["what is for gateways only", QUIET, "PUB _GR_.abcdef.abcdef.x 1\r\nx\r\n"],
 ];
 
-describeWith("Isthmus and nats-server 2.15, told the same", ["isthmus", "2.15"], () => {
+describeWith("Isthmus and nats-server 2.15, given the same input", ["isthmus", "2.15"], () => {
   let world: World;
   beforeAll(async () => {
     world = await startRegions(
