@@ -52,7 +52,7 @@ export class ConfiguredUsers {
     return !this.isOpen && this.#noAuthUser(webSocket) === null;
   }
 
-  /** Whether some user logs in by signature, so that INFO must have a nonce to sign. */
+  /** Whether any user logs in with a signature, in which case INFO must include a nonce. */
   get asksSignatures(): boolean {
     return this.#keys.size > 0 || this.#isOperated;
   }

@@ -9,7 +9,7 @@ export const EXPIRY_WARNING_MILLIS: Millis = 14 * 24 * 60 * 60 * 1_000;
 /** A credentials file or folder, as it was last read. */
 export interface CredentialsStatus {
   readonly file: string;
-  /** null for a folder, and for a remote that has no account. */
+  /** The remote's account. It is null for a folder, and for a remote that has no account. */
   readonly account: string | null;
   /** A sentence that names the file and says why its content is not used; null if it is used. */
   readonly fault: string | null;
@@ -18,7 +18,8 @@ export interface CredentialsStatus {
   readonly expiresAt: Millis;
 }
 
-/** `date`: the current time, in milliseconds since 1970. */
+/** Yields a problem for each unusable or expiring credentials file. `date` is the current time, in
+ *  milliseconds since 1970. */
 export function* credentialsProblems(statuses: readonly CredentialsStatus[], date: Millis) {
   for (const { file, account, fault, expiresAt } of statuses) {
     const where = account === null ? { about: file } : { account, about: file };

@@ -9,16 +9,16 @@ import type { AllowedResponses } from "../../access/permissions/response-permiss
 import type { Millis } from "../../lib/clock.ts";
 
 export interface UserOptions {
-  /** null for a user with an nkey. */
+  /** The user name, or null for a user with an nkey. */
   readonly user: string | null;
-  /** null: this user logs in only by nkey or certificate. */
+  /** The password, or null if this user logs in only by nkey or certificate. */
   readonly password: string | null;
   /** Public key of a user that has no name. */
   readonly nkey?: string | null;
   readonly account: string;
-  /** The only connection types that this user may use; absent or empty: all. */
+  /** The connection types that this user may use. If the list is absent or empty, all are allowed. */
   readonly connectionTypes?: readonly ConnectionType[];
-  /** Absent: everything is allowed. */
+  /** If this is absent, the user may publish and subscribe to every subject. */
   readonly permissions?: {
     readonly publish: Permission;
     readonly subscribe: Permission;
@@ -47,7 +47,7 @@ export interface AccountsOptions {
   readonly mapsCertificates?: boolean;
   /** Like `mapsCertificates`, for WebSocket clients. */
   readonly webSocketMapsCertificates?: boolean;
-  /** Operator mode: JWTs decide about logins, and there are no configured users. */
+  /** This is set in operator mode, where JWTs decide who may log in and there are no configured users. */
   readonly operator?: OperatorOptions | null;
 }
 
@@ -55,9 +55,9 @@ export interface OperatorOptions {
   readonly trust: TrustOptions;
   /** JWTs of accounts that are known from the start. */
   readonly preload: readonly string[];
-  /** The user JWT for connections without one; absent or null: they are refused. */
+  /** The user JWT for connections that present none. If it is not set, such connections are refused. */
   readonly sentinel?: string | null;
-  /** Options of the directory that holds account JWTs; absent or null: they are kept in memory only. */
+  /** The options of the directory that holds account JWTs. Without it, JWTs are kept only in memory. */
   readonly directory?: ResolverOptions | null;
 }
 
@@ -68,11 +68,11 @@ export interface ResolverOptions {
   readonly type: "full" | "cache";
   /** Whether a request signed by an operator may delete accounts. */
   readonly allowDelete: boolean;
-  /** Maximum number of accounts; null: as many as fit. */
+  /** The maximum number of accounts, or null to keep as many as fit. */
   readonly limit: number | null;
   /** Time between two synchronizations with other resolvers. */
   readonly intervalMillis: Millis;
-  /** How long the cache keeps an account; null: as long as there is room. */
+  /** How long the cache keeps an account, or null to keep it as long as there is room. */
   readonly ttlMillis: Millis | null;
   /** Maximum time to wait for other resolvers to answer a lookup. */
   readonly timeoutMillis: Millis;
