@@ -45,8 +45,8 @@ export interface ClientOptions {
   readonly pendingMax: number;
 }
 
-/** The options that the configuration gives to all clients. The others depend on the listener, the users and
- *  the cluster. */
+/** The options that the configuration gives to all clients. The remaining options depend on the listener, the
+ *  users and the cluster. */
 export interface SharedClientOptions
   extends Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls"> {
   readonly maxConnections: number;
