@@ -46,7 +46,7 @@ export class OwnedRows {
     return true;
   }
 
-  /** `index` must be below `count`. */
+  /** Returns the row at `index`, which must be below `count`. */
   at(index: number): number {
     return this.#rows[index]!;
   }

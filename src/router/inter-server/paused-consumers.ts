@@ -66,7 +66,7 @@ export class PausedConsumers {
   }
 
   /** Call it when the peer's acknowledgement becomes overdue, and when it no longer is. A silent outage
-   *  begins in this way, long before the connection is given up. */
+   *  begins in this way, long before the connection is closed. */
   linkOverdue(isOverdue: boolean): void {
     this.session.egress.queue?.noteOutage(isOverdue || this.#closesAt !== NEVER);
   }
@@ -83,7 +83,8 @@ export class PausedConsumers {
     for (const restore of this.#restores.splice(0)) restore();
   }
 
-  /** Makes the queue discard the pull requests that it got before `until`, if they expire while they wait. */
+  /** Makes the queue discard the pull requests that were queued before `until`, if they expire while they
+   *  wait. */
   #discardExpiredPulls(until: Millis): void {
     const { queue } = this.session.egress;
     if (queue !== null) queue.unreachableUntil = until;
