@@ -80,7 +80,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     if (fields === null) return;
     const asked = leafConnect(fields);
     if (!session.host.delaysLogin(session)) return this.#authorize(asked, now);
-    // The delay is ours, so it does not count towards the leaf node's timeout.
+    // This server causes the delay, so it does not count towards the leaf node's login timeout.
     this.deadline = NEVER;
     session.postpone((later) => {
       this.deadline = later + session.options.authTimeoutMillis;

@@ -50,7 +50,7 @@ export interface LeafHost {
   leafReady(session: LeafSession, now: Millis): void;
   /** The connection no longer sends or receives messages, but stays open. */
   leafWithdrawn(session: LeafSession): void;
-  /** The peer closes the connection because a message was larger than it accepts. */
+  /** Called when the peer is about to close the connection because a message exceeded its size limit. */
   payloadRefused(session: LeafSession): void;
   /** Calls `change` repeatedly until it returns false, spread over this turn and later ones. Each call
    *  changes one row of interest. */

@@ -185,7 +185,7 @@ export abstract class HubSession extends LeafSession {
     this.#storeWithheld();
     let at = this.rows.count;
     this.host.inSlices(() => {
-      // Backwards, because a removal fills its gap with the last row.
+      // Iterate backwards, because a removal fills its gap with the last row.
       at = Math.min(at, this.rows.count) - 1;
       if (at < 0 || this.closing !== null) return false;
       const line = storedLine(this, this.rows.at(at));

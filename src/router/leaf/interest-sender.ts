@@ -23,7 +23,7 @@ const SKIPPED_MAX = 32;
 
 interface LeafSnapshot {
   readonly account: number;
-  /** What happens to the subjects that the peer is allowed to know of. */
+  /** What the snapshot does with the subjects that the peer is permitted to see. */
   readonly allowed: "add" | "keep" | "withdraw";
   /** Returns whether the peer already has a subject's plain line, which must not be sent twice. Only a
    *  repeated snapshot has this test; see again(). */

@@ -36,8 +36,9 @@ export class LoginQueue {
     this.end(request);
   }
 
-  /** The login has succeeded or failed; further calls do nothing. If the hub could not be dialed, all waiting
-   *  logins are started at once, so that they fail quickly and move on to their next URL. */
+  /** Call it when the login has succeeded or failed. Further calls do nothing. If the hub could not be
+   *  dialed, all waiting logins are started at once, so that they fail quickly and move on to their next
+   *  URL. */
   end(request: LeafDialRequest, isUnreachable = false): void {
     const key = leafUrlKey(request.url);
     const hub = this.#hubs.get(key);

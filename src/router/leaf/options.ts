@@ -72,7 +72,7 @@ export interface LeafListenOptions {
   readonly handshakeFirst: boolean | Millis;
   /** The user is taken from the leaf node's TLS certificate. */
   readonly verifyAndMap: boolean;
-  /** If it is null, leaf nodes log in like clients. */
+  /** The logins that leaf nodes may use. If it is null, they log in like clients. */
   readonly authorization: LeafAuthorization | null;
 }
 
@@ -102,7 +102,7 @@ export interface LeafRemoteOptions extends LeafDialOptions {
   readonly denyExports: readonly string[];
   /** The connection only reads the cluster's imports, and belongs to no account. The default is false. */
   readonly inspect?: boolean;
-  /** This server is the hub although it connects to the remote. */
+  /** Whether this server acts as the hub, even though it dials the remote. */
   readonly hub: boolean;
   /** Does not send the interest of other leaf nodes over this connection. */
   readonly isolate: boolean;
@@ -122,7 +122,7 @@ export interface LeafOptions {
   readonly limits: LeafLimits;
   /** The options of resumable links with other Isthmus servers. */
   readonly resumable: ResumableOptions;
-  /** It is null if this server accepts no leaf nodes. */
+  /** The options of the leaf node listener, or null if this server accepts no leaf nodes. */
   readonly listen: LeafListenOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
   /** The configuration declares that the cluster has no imports. A sidecar without an `inspect` remote is

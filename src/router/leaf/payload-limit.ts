@@ -10,7 +10,7 @@ import type { LeafSession } from "./session.ts";
 
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
 
-/** A size that the peer does not accept, and until when we assume that. */
+/** A message size that the peer has refused, and the time at which this record expires. */
 interface Refusal {
   readonly size: number;
   readonly until: Millis;

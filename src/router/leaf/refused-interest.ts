@@ -70,7 +70,7 @@ export class RefusedInterest {
     if (end >= BATCH_BYTES) this.#confirm();
   }
 
-  /** The hub has refused a line. */
+  /** Call it when the hub reports that it has refused a line. */
   refused(): void {
     this.#errors++;
     this.#sealAfterPing();

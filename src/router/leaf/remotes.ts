@@ -134,14 +134,15 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     return [...byAccount.values()].flat();
   }
 
-  /** The hub announced the URLs of its cluster: in leafnode_urls or, over WebSocket, in ws_connect_urls. */
+  /** Call it when the hub announces its cluster's URLs, in leafnode_urls or, over WebSocket, in
+   *  ws_connect_urls. */
   discovered(session: Session, urls: readonly string[]): void {
     const remote = this.remoteOf(session);
     if (remote?.urls.announced(urls) !== true) return;
     this.log.debug(`Leaf remote "${remote.name}" announced ${remote.urls.discovered.length} other URLs`);
   }
 
-  /** The handshake is done. */
+  /** Call it when the session has completed its handshake. */
   ready(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;

@@ -205,7 +205,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.requestResumable({ side: "dialer", id, earlier, options, carries, reserve });
   }
 
-  /** Each INFO after CONNECT may bring permissions and URLs. */
+  /** Applies an INFO that follows CONNECT, which may contain new permissions and URLs. */
   update(now: Millis): void {
     const info = this.#readInfo();
     if (info === null) return;

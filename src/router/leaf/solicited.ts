@@ -142,7 +142,7 @@ export class LeafSolicited extends HubSession {
   permit(info: LeafInfo): void {
     const { denyImports, denyExports } = this.options;
     const hasPermissions = info.import !== null || info.export !== null;
-    // Later INFOs without permissions only bring URLs.
+    // A later INFO without permissions only updates the URLs.
     if (this.handshake.isDone && !hasPermissions) return;
     this.hasPermissions = hasPermissions;
     this.#permitted = {
