@@ -25,9 +25,9 @@ const NO_ACCOUNT_HASH = "the account-hash functions are not supported";
 
 export interface AccountTraffic {
   readonly options: ImportOptions;
-  /** Earliest expiry of an import, in seconds since 1970; 0: none expires. */
+  /** When the first import expires, in seconds since 1970, or 0 if none expires. */
   readonly until: number;
-  /** Names what was left out, and says why, for the log. */
+  /** Log messages that say which settings were left out, and why. */
   readonly refused: readonly string[];
 }
 
@@ -95,7 +95,7 @@ function usesAccountHash(...subjects: readonly string[]): boolean {
 
 interface Grant {
   readonly exported: ExportClaim;
-  /** When the import expires, in seconds since 1970; 0: never. */
+  /** When the import expires, in seconds since 1970, or 0 if it never does. */
   readonly until: number;
 }
 

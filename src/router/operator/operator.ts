@@ -56,7 +56,7 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
-  /** Public keys of the accounts that the start or the last reload has stored. */
+  /** The public keys of the accounts that were preloaded at startup or by the last reload. */
   #preloaded: ReadonlySet<string>;
   /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
@@ -323,8 +323,8 @@ export class Operator {
     this.#review(key);
   }
 
-  /** Ends the responses of an account whose JWT may have withdrawn an export or an activation. nats-server
-   *  does this for every change of the JWT too. */
+  /** Drops the requests that await responses from an account whose JWT may have withdrawn an export or an
+   *  activation. nats-server does this for every change of the JWT too. */
   #closeResponses(key: string): void {
     this.core.forwarder.importRouter.answers.closeAllOf(this.core.accounts.idOf(key));
   }

@@ -25,9 +25,9 @@ export type AccountFile =
 
 /** The resolvers of other servers. */
 export interface ResolverPeers {
-  /** Whether any of them has a subscription to this subject. */
+  /** Whether any other resolver has a subscription to this subject. */
   reaches(subject: string): boolean;
-  /** Sends a request to all of them; `onReply` is called for each response. */
+  /** Sends a request to all other resolvers. `onReply` is called for each response. */
   request(subject: string, payload: Uint8Array, onReply: (payload: Uint8Array) => void): void;
 }
 
@@ -40,7 +40,7 @@ const MILLIS_PER_SECOND = 1_000;
 
 export class AccountResolver {
   readonly store: ResolverStore;
-  /** It is null if other resolvers cannot be reached. */
+  /** The other servers' resolvers, or null if they cannot be reached. */
   peers: ResolverPeers | null = null;
   /** Called with the public keys of accounts whose claims are new, and of deleted accounts. */
   onChange: (changed: readonly string[], deleted: readonly string[]) => void = () => {};
