@@ -44,5 +44,5 @@ export interface PeerWorld {
   readUntil?(): Millis;
 }
 
-/** What the network code knows of a new connection. */
+/** The properties of a new connection that the network driver supplies. */
 export type OpenSocket = Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport };

@@ -8,7 +8,7 @@ import { dedicatedAccounts } from "../../protocol/route-documents.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { RoutesContext } from "./routes-context.ts";
 
-/** Time for the rest of a pool to follow its first connection. */
+/** How long the rest of a pool may take to connect after its first connection. */
 const SETTLE_MILLIS: Millis = 5_000;
 
 export class PoolCheck {
@@ -16,7 +16,7 @@ export class PoolCheck {
   readonly #due = new Map<RouteSession, Millis>();
   /** The first pool connection to each server whose ROUTEZ response is still outstanding. */
   readonly #asked = new WeakSet<RouteSession>();
-  /** null until the first request. */
+  /** The inbox for ROUTEZ responses, or null until the first request is sent. */
   #inbox: string | null = null;
 
   constructor(

@@ -39,7 +39,7 @@ export class Routes implements RouteHost, RouteTable {
 
   constructor(
     private readonly core: RoutesContext,
-    /** It is null if this server is alone in its cluster. */
+    /** The options of routes, or null if this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {
     this.remotes = new RouteRemotes(core.world, options);
