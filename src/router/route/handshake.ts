@@ -57,7 +57,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     else egress.text(routeConnectLine(options.identity, ...loginFor(solicited.url, options)));
   }
 
-  /** Source: nats-server 2.15, processRouteConnect. */
+  /** Checks the other server's CONNECT. Source: nats-server 2.15, processRouteConnect. */
   checkLogin(now: Millis): void {
     const { session } = this;
     const fields = session.readDocument(readConnect);

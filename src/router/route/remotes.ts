@@ -20,7 +20,7 @@ export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> imple
   isExplicit: boolean;
   readonly gossipMode: GossipMode;
   readonly slot: PoolSlot;
-  /** `host:port`. */
+  /** The server's address, as `host:port`. */
   readonly server: string;
   /** Like `server`, with `/slot` appended for the additional connections of a pool. */
   readonly name: string;
@@ -83,7 +83,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     this.tick(now);
   }
 
-  /** The handshake of a route is done, whichever end opened it. */
+  /** Call it when a route has completed its handshake, whichever end opened it. */
   ready(session: RouteSession, now: Millis): void {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
