@@ -223,7 +223,8 @@ export class Forwarder {
     // Do not queue a request for disconnected links: it would arrive after the client has given up.
     const isDisconnected = wantsStatus(from, frame) && set.imports === null && gateways.every(isUnreachable);
     if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return 0;
-    // If a mapping hides the queue groups, nats-server delivers to all in this region, but to none elsewhere.
+    // If a mapping hides the queue groups, nats-server delivers to every group in this region, but to no
+    // group in another region.
     const isListedHere = listed && !this.#mapper.hidesGroups(frame);
     let reached = this.delivery.fanOut(frame, set, views, origin, isListedHere, now);
     if (gateways.length > 0 && (!isDisconnected || reached > 0)) {

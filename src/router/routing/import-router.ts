@@ -48,7 +48,8 @@ const NOTHING = new Uint8Array(0);
 export class ImportRouter {
   readonly answers: ServiceResponses;
   readonly counts: ImportCounts = { looped: 0 };
-  /** The passages of the current message, outermost first. It is empty for a message as it has arrived. */
+  /** The passages that the current message has taken, outermost first. The list is empty for a message that
+   *  has just arrived on a connection. */
   readonly #passages: Passage[] = [];
   /** How often the copies of the current request have passed a further import. Each first import starts a new
    *  count, so that one exporter's imports cannot use up the limit for the other exporters. */
@@ -194,7 +195,7 @@ export class ImportRouter {
       const all = forwarder.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo);
       const set =
         passage === "own" ? all : resolver.withoutStreamImports(all, account, buf, subjectFrom, subjectTo);
-      // The views are new, because this server may publish an event in the middle of another delivery.
+      // Use new views, because this server may publish an event in the middle of another delivery.
       const views = viewsOf(newViews(), frame, subjectFrom);
       return forwarder.deliver(frame, set, views, from, originBehindService(from), false, now);
     } finally {

@@ -20,7 +20,8 @@ const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
  *  counted, because routes get a line for each. */
 const ENOUGH_ORIGINS = 3;
 
-/** An origin that routes get as a leaf node without a cluster name; see RouteSession.originFor(). */
+/** The origin that is advertised to routes for a leaf node without a cluster name; see
+ *  RouteSession.originFor(). */
 const NO_CLUSTER = "#";
 
 export class SubscriberCount {

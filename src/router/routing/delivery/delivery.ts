@@ -280,7 +280,7 @@ export class Deliverer {
   /** @hot Copies each queue group name in `names` to #listed if the frame's line also lists it. Names are
    *  separated by spaces. Returns the length of the result in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
-    // Allocates only if no list was this long before.
+    // Allocates only for a list that is longer than all earlier lists.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
     const listed = this.#listed;
     let to = 0;

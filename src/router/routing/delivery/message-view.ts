@@ -20,7 +20,7 @@ export interface MessageView {
   gateway: string;
 }
 
-/** A message as its receivers get it. */
+/** The views of one message for each kind of receiver. */
 export interface MessageViews {
   /** The view for regions, routes and leaf nodes. */
   readonly forServers: MessageView;

@@ -46,7 +46,7 @@ export class MessageWriter {
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }
 
-  /** `origin` is the cluster of the leaf node that sent the message, or "" for other senders. */
+  /** Writes the message to a route. `origin` is the sending leaf node's cluster, or "" for other senders. */
   toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const { session, account, chosenBy, chosenBytes } = target;
     const { counters } = session;
@@ -81,7 +81,8 @@ export class MessageWriter {
     this.host.backpressure.written(session);
   }
 
-  /** `prefix` goes before the reply. The line names the groups queues[0, queuesBytes). */
+  /** Writes the message to a gateway, with `prefix` before its reply. The line names the queue groups in
+   *  queues[0, queuesBytes). */
   toGateway(
     frame: Frame,
     view: MessageView,

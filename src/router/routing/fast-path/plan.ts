@@ -265,7 +265,8 @@ function byWeight(able: readonly ServerMember[], name: Uint8Array, origin: strin
   });
 }
 
-/** Returns nothing if the gateway serves none of the named groups and has no plain interest. */
+/** Returns the gateway's target, or nothing if the gateway serves none of the named groups and has no plain
+ *  interest. */
 function toGateway(
   { session, state, account, plain, queues }: GatewayTarget,
   isNamed: (name: Uint8Array) => boolean,

@@ -7,7 +7,7 @@ const REQUESTS = "$JS.API.>";
 
 /** The subjects below `$JS.<domain>.API.` that stand for the same subjects below `$JS.API.`. */
 const API_SUBJECTS = ["INFO", "STREAM.>", "CONSUMER.>", "DIRECT.>", "META.>", "SERVER.>", "ACCOUNT.>"];
-/** The subjects below `$JS.<domain>.API.` that stand for themselves. */
+/** The subjects below `$JS.<domain>.API.` that only lose this prefix. */
 const STORE_SUBJECTS = ["$KV.>", "$OBJ.>"];
 
 export interface JetStreamAccess {

@@ -10,7 +10,7 @@ import { type MessageView, newView, viewOf } from "../delivery/message-view.ts";
 import { rewrite } from "../delivery/rewrite.ts";
 import { requestInfo, withRequestInfo } from "./request-info.ts";
 
-/** The fields that survive when nats-server writes the header anew. Source: ClientInfo in events.go. */
+/** The fields that nats-server keeps when it rewrites the header. Source: ClientInfo in events.go. */
 const FIELDS: ReadonlySet<string> = new Set([
   ...["start", "host", "id", "acc", "svc", "user", "name", "lang", "ver", "rtt", "server", "cluster", "alts"],
   ...["stop", "jwt", "issuer_key", "name_tag", "tags", "kind", "client_type", "client_id", "nonce", "reply"],

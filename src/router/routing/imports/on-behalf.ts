@@ -29,7 +29,7 @@ export function isJetStreamCallOnBehalf(
   const { buf, subjectFrom, subjectTo, replyFrom, replyTo } = published;
   if (makesJetStreamAct(buf, subjectFrom, subjectTo)) return false;
   if (isServiceReply(buf, subjectFrom, subjectTo)) return true;
-  // Only allow_responses can have permitted a client's message that its permissions deny.
+  // If the client's permissions deny the subject, the message must be a response under allow_responses.
   if (from.kind === Kind.Client) return !from.in.allows(mapped.buf, mapped.subjectFrom, mapped.subjectTo);
   // A leaf node's own request has an ordinary reply. Anything else may be a response or a consumer's message.
   return replyTo === replyFrom || isJetStreamSubject(buf, afterPrefixes(buf, replyFrom, replyTo), replyTo);

@@ -63,11 +63,9 @@ export interface ImportStep {
 
 type Host = Pick<RoutingHost, "accounts" | "isSystem" | "options" | "outbounds" | "traffic">;
 
-/**
- * Returns what the exporting account learns about the requester. The first import decides whether a client's
- * details are shared. A leaf node is described anew at each step, by the `share` of the import before it.
- * The system account always learns where the requester is, because it places streams accordingly.
- */
+/** Returns what the exporting account learns about the requester. The first import decides whether a client's
+ *  details are shared. For a leaf node, the previous import's `share` setting decides at each step. The
+ *  system account always learns where the requester is, because it places streams accordingly. */
 export function requestInfoFor(step: ImportStep, host: Host): RequestInfo {
   const { from, service, previous } = step;
   const isShared = (previous?.service ?? service).share;
@@ -90,7 +88,7 @@ export function requestInfo(headers: Uint8Array): string | undefined {
 }
 
 function describe(from: Requester, isShared: boolean, host: Host): RequestInfo {
-  // The next server would omit a round-trip time of 0, which is ours until the first PONG.
+  // The round-trip time is 0 until the first PONG. Avoid that value, because the next server would omit it.
   const info = { acc: host.accounts.text(from.account), rtt: Math.max(1, nanosOf(from.keepalive.rttMillis)) };
   if (!isShared) return info;
   const connection = { start: timeText(from.log.clock, from.startedAt), host: from.remote.ip, id: from.id };

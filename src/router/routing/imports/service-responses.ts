@@ -13,7 +13,7 @@ import { base62 } from "../../../lib/random.ts";
 import { internalInterest, RESPONSES_TAG } from "./internal-interest.ts";
 import type { ResponseType } from "./options.ts";
 
-/** The way back for the responses to a request. */
+/** The return path for a request's responses. */
 export interface ResponsePath {
   /** The account that responds, and the account that sent the request. */
   readonly exporter: number;

@@ -23,7 +23,7 @@ export interface RoutingHost extends SessionCore {
   /** Outbound gateways, nearest first. */
   readonly outbounds: readonly GatewayOutbound[];
   readonly traffic: ImportTable;
-  /** It is null if no leaf nodes are configured. */
+  /** The server's leaf node connections, or null if none are configured. */
   readonly leafs: Pick<LeafHost, "hubAccounts"> | null;
   readonly system: SystemSubscriptions;
   readonly clashes: Clashes;

@@ -330,7 +330,7 @@ export class Resolver {
     else this.#addLeafToGroup(work, there, imported.target, queue, weight);
   }
 
-  /** Returns null if the leaf node has disconnected or may not get this subject. */
+  /** Returns the leaf node's target, or null if it has disconnected or may not receive this subject. */
   #leafTarget(work: Work, id: number, isImported: boolean): LeafTarget | null {
     const session = this.host.leaf(id);
     if (session?.ready !== true || session.closing !== null) return null;
