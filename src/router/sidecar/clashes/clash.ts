@@ -17,7 +17,7 @@ const LASTING_MILLIS: Millis = 2_000;
 export const STANDINGS = ["trusted", "listed", "absent"] as const;
 export type Standing = (typeof STANDINGS)[number];
 
-/** The regions that have the subscription for a name now, the earliest first. */
+/** The regions that currently subscribe to a name, in the order in which they subscribed. */
 export type Serving = ReadonlyMap<string, Standing>;
 
 interface Claim {
@@ -33,7 +33,7 @@ export class Clash {
   /** The regions for which the name's messages are blocked: all that have a claim, except a region whose
    *  claim has precedence over all others. */
   blocked: readonly string[] = [];
-  /** When a message last used the name; null: never. */
+  /** When a message last used the name, or null if none has. */
   usedAt: Millis | null = null;
   reviewAt: Millis = 0;
 

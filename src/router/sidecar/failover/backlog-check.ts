@@ -11,19 +11,19 @@ export interface CheckedLink {
   readonly session: Session;
   /** Names the connection for an operator, such as `the link to "west"`. */
   readonly name: string;
-  /** How long the link may take to deliver what it holds. */
+  /** How long the link may take to deliver its pending data. */
   readonly limitMillis: Millis;
 }
 
 export interface LinkBacklog extends CheckedLink {
-  /** What waits in this process, and for how long the oldest byte has waited. Both are 0 if the backlog is
+  /** The bytes that are queued in this process, and the age of the oldest. Both are 0 if the backlog is
    *  elsewhere. */
   readonly pendingBytes: number;
   readonly ageMillis: Millis;
 }
 
 export class BacklogCheck {
-  /** The links that have not yet delivered what they held when the check began. */
+  /** The links that have not yet delivered the data that was pending when the check began. */
   #links: readonly CheckedLink[];
   /** The number of the PING that this check sent on each link. `Session.isSynced` would not do, because it
    *  waits for the latest PING, so two checks at a time could keep each other from ever succeeding. */

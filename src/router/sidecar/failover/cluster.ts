@@ -119,9 +119,9 @@ export class Cluster {
     return this.count - [...this.#pending].filter((check) => !responds(check)).length;
   }
 
-  /** The forwarding connections whose hub does not respond, but may only have paused (rule 15). They are no
-   *  reason to give up the role. There are none unless a heartbeat has just shown that the peer hears us,
-   *  because a peer that hears neither our heartbeats nor our replies to its probes takes over. */
+  /** The forwarding connections whose hub does not respond, but may only have paused (rule 15). The active
+   *  server does not stand down because of them. The list is empty unless a heartbeat has just shown that the
+   *  peer hears us, because a peer that receives neither our heartbeats nor our probe replies takes over. */
   pausedHubs(now: Millis): Hub[] {
     if (this.election.peer?.idleHeartbeat(now, SUSPECT_MILLIS) == null) return [];
     return [...this.#pending].filter(mayBePaused).map(({ hub }) => hub);
@@ -201,7 +201,8 @@ export class Cluster {
     for (const checks of byServer(late)) probeLate(checks, fresh, now);
   }
 
-  /** Whether to give up a connection that does not forward. During a yield, the drain decides that. */
+  /** Whether to close an unresponsive connection that does not forward. During a yield, the drain decides
+   *  instead. */
   #isStale(check: Check): boolean {
     const { session, isWithdrawing, waitedMillis } = check;
     if (isWithdrawing) return !this.election.isYielding && !isAlive(check);

@@ -12,7 +12,7 @@ import { type Millis, NEVER } from "../../../lib/clock.ts";
 /** A connection to which no further messages are forwarded, and its two time limits. */
 export interface DrainedLink {
   readonly session: Session;
-  /** How long the queued messages may take to leave. The rest is dropped. */
+  /** The time limit for sending the queued messages. Any that remain are dropped. */
   readonly sendMillis: Millis;
   /** How much longer to wait for the confirmation, because the receiver may be busy. The result can change
    *  during the drain. */

@@ -76,8 +76,8 @@ export class Election {
   /** Why the role last changed. The cause says what happened to the previously active server, which may be
    *  this one. */
   cause: ChangeCause = "start";
-  /** The number of the election term. A server that becomes active takes the highest that it knows, plus
-   *  one. */
+  /** The number of the election term. A server that becomes active takes the highest term that it has seen,
+   *  plus one. */
   term = 0;
   /** The other server of the region; null until they have met. */
   peer: Peer | null = null;
@@ -114,7 +114,8 @@ export class Election {
   /** The cause of a yield that was requested for the next step. */
   #planned: PlannedCause | null = null;
 
-  /** `name`: the gateway name of this server. Without a slash it has no peer, and is always active. */
+  /** `name` is this server's gateway name. If it has no slash, the server has no peer and is always
+   *  active. */
   constructor(
     readonly name: string,
     now: Millis,

@@ -56,7 +56,7 @@ const REVIEW_MILLIS: Millis = 50;
 export class Failover implements HubEvents, MacKeys {
   /** The connections to the cluster that have logged in. */
   readonly hubs = new Map<HubSession, Hub>();
-  /** null unless the gateway name has the form `region/server`. */
+  /** Runs the election with the peer. It is null unless the gateway name has the form `region/server`. */
   readonly pair: Pair | null;
   readonly conflicts: Conflicts;
   readonly #election: Election;

@@ -124,7 +124,7 @@ export class Fencing {
       hasReplied && !isAuthentic && hub.session.loginCluster < presence.cluster;
     const isDue = now - rivalSince >= SUSPECT_MILLIS || rivals.some(goesFirst);
     if (!isDue || latest.running > 0 || now - latest.at < SUSPECT_MILLIS) return;
-    // Clients can invent claims without end, so a claim without a valid MAC must reply to a probe first.
+    // Clients can forge any number of claims, so a claim without a valid MAC must reply to a probe first.
     const credible = rivals.filter(isCredible);
     if (credible.length > 0) this.#fence(hub, credible, now);
     else if (now - hub.probedAt >= SUSPECT_MILLIS) hub.probe(now);

@@ -72,7 +72,8 @@ export class LeafLogins {
   #expectsRemovals(now: Millis): boolean {
     const hubs = this.#hubs.filter(hasMany);
     const count = hubs.reduce((sum, { interestCount }) => sum + interestCount, 0);
-    // A connection that does not forward yet may be waiting for its fence, with which the removals begin.
+    // A connection that does not forward yet may be waiting for its fence, and the removals begin only after
+    // that.
     if (count <= this.#count - MANY_SUBSCRIPTIONS || hubs.some(({ ready }) => !ready)) {
       this.#count = count;
       this.#shrankAt = now;

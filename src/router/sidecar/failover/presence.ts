@@ -22,7 +22,7 @@ const SUBJECT_CHARACTERS_MAX = 2_048;
 const NONCE = /^\w{1,32}$/;
 
 export interface Presence extends HubIdentity {
-  /** null in a probe. */
+  /** The author's election term, or null in a probe. */
   readonly term: number | null;
   /** hash6() of the author's region, and of the regions with which it exchanges messages of the account. */
   readonly regions: readonly string[];

@@ -25,7 +25,8 @@ export interface Reach {
   readonly accountsDown: number;
 }
 
-/** Positive if `one` is missing more than `other`, negative if it is missing less. */
+/** Returns a positive number if `one` lacks more regions and accounts than `other`, and a negative number if
+ *  it lacks fewer. */
 export function compareReach(one: Reach, other: Reach): number {
   return shortfall(one, other) - shortfall(other, one);
 }

@@ -78,12 +78,12 @@ export const DEFER_MILLIS: Millis = 3_000;
  *  place in the pair. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
-/** How long a server that yields goes on sending its queued messages to a region, in addition to one round
+/** How long a server that yields keeps sending its queued messages to a region, in addition to one round
  *  trip. The time is short, because no server forwards meanwhile. */
 export const DRAIN_MILLIS: Millis = 250;
 
-/** A longer round trip counts as this much during a yield, because the region can make it as long as it
- *  likes. */
+/** The longest round-trip time that a yield allows for. It is capped because a region can inflate its
+ *  round-trip time at will. */
 export const ROUND_TRIP_MILLIS_MAX: Millis = 1_000;
 
 /** The time that a cluster needs to remove the interest of a closed connection. */

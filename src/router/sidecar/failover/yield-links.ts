@@ -18,8 +18,9 @@ import {
   SUSPECT_MILLIS,
 } from "./times.ts";
 
-/** `hubs`: the connections to the cluster that forward. Only an operator's yield, which can be forced, waits
- *  for an untrusted region. Such a region could otherwise keep every reload from yielding. */
+/** Returns the links to check before a yield. `hubs` are the forwarding connections to the cluster. Only an
+ *  operator's yield, which can be forced, waits for an untrusted region. Such a region could otherwise keep
+ *  every reload from yielding. */
 export function linksToCheck(
   host: FailoverHost,
   hubs: readonly HubSession[],
@@ -46,9 +47,9 @@ export function linksToCheck(
   ];
 }
 
-/** No server forwards during a drain, for any region or account. So only the active server of a trusted
- *  region may prolong it by being busy, and only if it has not been silent for long already. That ends when
- *  its standby replaces it. Our own cluster gets as long as at any other time (rule 15). */
+/** Returns the links to drain during a yield. No server forwards during a drain, so a busy remote server gets
+ *  extra time only if it is a trusted region's active server and has not been silent for long. The extra time
+ *  ends if its standby replaces it. Our own cluster gets its usual time limit (rule 15). */
 export function linksToDrain(host: FailoverHost, hubs: readonly HubSession[]): DrainedLink[] {
   const ofRegion = (session: GatewayOutbound): DrainedLink => {
     const mayBeBusy = !session.isUntrusted && !session.isOverdue;
@@ -61,8 +62,8 @@ export function linksToDrain(host: FailoverHost, hubs: readonly HubSession[]): D
   ];
 }
 
-/** The time within which a link to a region delivers what it holds and confirms that, unless it has a
- *  backlog. */
+/** How long a link to a region may take to deliver its pending data and confirm it. A link that takes longer
+ *  has a backlog. */
 function promptMillisOf({ keepalive }: Session): Millis {
   return DRAIN_MILLIS + Math.min(keepalive.rttMillis, ROUND_TRIP_MILLIS_MAX);
 }

@@ -36,8 +36,8 @@ export interface AccountDetails {
   readonly repeatedMapping: string | null;
   /** A service that the account exports with latency tracking; null if there is none. */
   readonly trackedService: string | null;
-  /** The max_payload in the account's JWT, in bytes; 0 or less: no limit. The hub does not announce it in any
-   *  INFO. */
+  /** The max_payload in the account's JWT, in bytes. A value of 0 or less means no limit. The hub does not
+   *  announce it in any INFO. */
   readonly payloadMax: number;
 }
 
