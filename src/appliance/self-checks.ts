@@ -1,15 +1,13 @@
 // Runs the periodic checks with which a server finds its own problems. They cover its state, its files on
-// disk, its next logins, its traffic after a reload, and the routes of a tunnel's nats-server.
+// disk, and its next logins.
 
 import type { Change } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { SocketDiag } from "../connection/linux/socket-diag.ts";
 import type { Driver } from "../connection/net/driver.ts";
 import type { Problem } from "../monitoring/api/shapes/servers.ts";
 import type { History } from "../monitoring/history/history.ts";
 import type { MonitorSource } from "../monitoring/query/source.ts";
 import { TimeBudget } from "../monitoring/query/time-budget.ts";
-import { type RouteFault, RouteWatch } from "../monitoring/status/delivery/route-watch.ts";
 import { ProblemLosses } from "../monitoring/status/incidents/problem-losses.ts";
 import { LoginProbes, type RefusedLogin } from "../monitoring/status/login-probes.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../monitoring/status/problems/log.ts";
@@ -17,7 +15,6 @@ import { type ProblemSource, problemsOfServer } from "../monitoring/status/probl
 import type { SelfCheckResults } from "../monitoring/status/problems/process.ts";
 import { learnIncidents } from "../monitoring/status/problems/region-losses.ts";
 import { REPORT_MILLIS, ReportSender } from "../monitoring/status/problems/report-sender.ts";
-import { StoppedTraffic, type TrafficStop } from "../monitoring/status/stopped-traffic.ts";
 import { type Load, publicError } from "./control.ts";
 import { FileCheck } from "./file-check.ts";
 import { probeTargets } from "./probe-targets.ts";
@@ -40,10 +37,8 @@ interface InUse {
 
 export class SelfChecks implements SelfCheckResults {
   certificateChanges = 0;
-  stoppedTraffic: readonly TrafficStop[] = [];
   readonly #files: FileCheck;
   #logins: LoginProbes | null = null;
-  #routes: RouteWatch | null = null;
   /** The texts of all certificates and CAs in use, at the last check. */
   #certificates: ReadonlySet<string | null>;
   #timers: Timer[] = [];
@@ -61,19 +56,15 @@ export class SelfChecks implements SelfCheckResults {
 
   start(source: MonitorSource, history: History): void {
     const { core } = source;
-    const traffic = new StoppedTraffic(core);
     const losses = new ProblemLosses(source.incidents);
     const slices = new TimeBudget();
     const targets = () => probeTargets(core, this.driver, this.inUse().loaded.configuration);
     this.#logins = new LoginProbes(targets, core.now());
-    this.#routes = watchRoutes(core, this.inUse().loaded.configuration.gateway?.tunnel?.routePorts ?? []);
     const problems = watchProblems(
       source,
       () => this.driver.planTurn(),
       (found) => {
         losses.check(core.pair?.isForwarding === false ? [] : found, core.now());
-        traffic.sample();
-        this.stoppedTraffic = traffic.all;
         slices.run(() => history.sample(found));
       },
     );
@@ -103,28 +94,15 @@ export class SelfChecks implements SelfCheckResults {
     return this.#logins?.refused ?? [];
   }
 
-  get routeFaults(): readonly RouteFault[] {
-    return this.#routes?.faults ?? [];
-  }
-
   #check(): void {
     const { loaded, tls } = this.inUse();
     const now = this.driver.clock.now();
     const certificates = certificatesOf(tls);
     if (certificates.symmetricDifference(this.#certificates).size > 0) this.certificateChanges++;
     this.#certificates = certificates;
-    this.#routes?.check();
     void this.#files.check(loaded, now);
     void this.#logins!.check(this.certificateChanges, now);
   }
-}
-
-function watchRoutes(core: MonitorSource["core"], ports: readonly number[]): RouteWatch | null {
-  const diag = ports.length > 0 ? SocketDiag.open() : null;
-  if (diag === null || !core.isTunnel) return null;
-  const pendingBytes = () =>
-    Math.max(0, ...core.tunnel.serverProbe!.routes.map((route) => route.pendingBytes));
-  return new RouteWatch(() => diag.list(ports), pendingBytes, core.world.clock);
 }
 
 function certificatesOf({ uses }: TlsContexts): Set<string | null> {

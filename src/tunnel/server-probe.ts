@@ -93,14 +93,9 @@ export class ServerProbe {
     this.tick(now);
   }
 
-  /** The nats-server's routes, according to its last STATSZ message. */
-  get routes(): RouteStatistics[] {
-    return routesIn(this.#statsz);
-  }
-
   /** The sorted names of the servers to which the nats-server has routes. */
   get clusterPeers(): readonly string[] {
-    return [...new Set(this.routes.map(({ peer }) => peer))].sort();
+    return [...new Set(routePeersIn(this.#statsz))].sort();
   }
 
   /** @hot Call it for each message that the server sends in the system account. */
@@ -206,16 +201,9 @@ export class ServerProbe {
  *  one route per pinned account. */
 const ROUTES_MAX = 1_024;
 
-export interface RouteStatistics {
-  /** The name of the server at the other end of the route. */
-  readonly peer: string;
-  /** Bytes that the nats-server has not yet written to the socket. */
-  readonly pendingBytes: number;
-}
-
-/** Reads the routes from the JSON of a `$SYS.SERVER.<id>.STATSZ` message. It never throws, and skips whatever
- *  is malformed. */
-export function routesIn(statsz: string): RouteStatistics[] {
+/** Reads the name of each route's peer from the JSON of a `$SYS.SERVER.<id>.STATSZ` message. It never
+ *  throws, and skips whatever is malformed. */
+export function routePeersIn(statsz: string): string[] {
   let routes: unknown;
   try {
     routes = JSON.parse(statsz).statsz.routes;
@@ -223,8 +211,8 @@ export function routesIn(statsz: string): RouteStatistics[] {
     return [];
   }
   return (Array.isArray(routes) ? routes.slice(0, ROUTES_MAX) : []).flatMap((route) => {
-    const { name, pending } = Object(route);
+    const { name } = Object(route);
     if (typeof name !== "string" || name === "") return [];
-    return { peer: printableName(name), pendingBytes: Number.isSafeInteger(pending) ? pending : 0 };
+    return printableName(name);
   });
 }

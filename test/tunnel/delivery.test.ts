@@ -4,7 +4,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { deliveriesOf } from "../../src/monitoring/status/delivery/delivery.ts";
 import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
-import { routesIn } from "../../src/tunnel/server-probe.ts";
+import { routePeersIn } from "../../src/tunnel/server-probe.ts";
 import type { Layout } from "../simulation/tunnel/failover/regions.ts";
 import { Failing } from "./failing.ts";
 import { message, Tunneled } from "./tunneled.ts";
@@ -223,13 +223,7 @@ test.each([
   ["{", []],
   ["null", []],
   ['{"statsz":{"routes":7}}', []],
-  [
-    '{"statsz":{"routes":[null,{"name":3},{"name":"a\\u001b","pending":"x"},{"name":"b","pending":9}]}}',
-    [
-      { peer: "a\\u001b", pendingBytes: 0 },
-      { peer: "b", pendingBytes: 9 },
-    ],
-  ],
+  ['{"statsz":{"routes":[null,{"name":3},{"name":"a\\u001b"},{"name":"b"}]}}', ["a\\u001b", "b"]],
 ])("the routes in the statistics %s", (statsz, routes) => {
-  expect(routesIn(statsz)).toEqual(routes);
+  expect(routePeersIn(statsz)).toEqual(routes);
 });

@@ -236,7 +236,5 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
     /** The addresses and TLS of the loopback hop to the nats-server. Only `isthmus tunnel run` sets them. */
     hop: null as LoopbackHop | null,
     hopTls: null as TlsConfiguration | null,
-    /** The ports that the nats-server uses for routes. Only `isthmus tunnel run` sets them. */
-    routePorts: [] as readonly number[],
   };
 }

@@ -10,7 +10,6 @@ export interface ServerSettings {
   readonly serverName: string;
   readonly writeDeadline: ConfValue | undefined;
   readonly systemAccount: string;
-  readonly routePorts: readonly number[];
   /** The ports on which the nats-server listens, except for its gateway port. */
   readonly serverPorts: readonly number[];
   readonly accountNames: readonly string[] | null;

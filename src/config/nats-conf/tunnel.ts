@@ -57,9 +57,6 @@ export interface TunnelFiles {
   readonly loopbackPort: number;
 }
 
-/** A generous limit, since a cluster's servers usually share one route port. */
-const ROUTE_PORTS_MAX = 64;
-
 /** nats-server's default. */
 const CLIENT_PORT = 4222;
 
@@ -151,7 +148,7 @@ function readWithSettings(
       severity: "warning",
     });
   }
-  const tunnel = { ...built.tunnel!, hop, accountNames, routePorts: settings.routePorts };
+  const tunnel = { ...built.tunnel!, hop, accountNames };
   return {
     ...loaded,
     configuration: { ...loaded.configuration, gateway: { ...built, tunnel } },
@@ -181,7 +178,7 @@ export function serverSettingsOf(file: ClusterFile): ServerSettings {
   };
   file.requireNoError();
   // These are read after the last check for errors, because they may contain unset variables.
-  return { ...settings, routePorts: routePortsOf(root.get("cluster")), accountNames: accountNamesOf(root) };
+  return { ...settings, accountNames: accountNamesOf(root) };
 }
 
 /** The block has been checked, so reading it records no diagnostics. */
@@ -333,13 +330,6 @@ function check(root: ConfKey): void {
 function readAll(key: ConfKey): void {
   const inner = key.value?.is === "list" ? key.items : key.keys;
   for (const each of inner) readAll(each);
-}
-
-/** Returns the port on which the server accepts routes, and the ports in its configured route URLs. */
-function routePortsOf(cluster: ConfKey): number[] {
-  const dialed = cluster.get("routes").items.map(({ text }) => Number(/:(\d+)\/?$/.exec(text)?.[1]));
-  const ports = [listenOf(cluster).port, ...dialed].filter((port) => port > 0 && port < 2 ** 16);
-  return [...new Set(ports)].slice(0, ROUTE_PORTS_MAX);
 }
 
 function serverPortsOf({ value, location }: ConfKey): number[] {

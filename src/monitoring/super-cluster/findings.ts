@@ -49,11 +49,7 @@ export function findingsOfSuperCluster(
       ),
     ]);
   });
-  // The routes to a server stall whenever that server stalls, so route problems are listed after the other
-  // problems of the same severity.
-  const rankOf = ({ severity, kind }: (typeof entries)[number]): number =>
-    2 * SEVERITIES.indexOf(severity) + Number(kind.startsWith("route "));
-  entries.sort((one, other) => rankOf(one) - rankOf(other));
+  entries.sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
   const listOf = (isNotice: boolean): RegionProblem[] =>
     entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
   const losses = regions.flatMap(({ region, responses }) => {

@@ -10,10 +10,9 @@ import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { SMALLEST, securedDescriptionOf, tlsBlocksOf, withGateways } from "../../lab/topology/sidecars.ts";
+import { SMALLEST, securedDescriptionOf, tlsBlocksOf } from "../../lab/topology/sidecars.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { World } from "../../lab/topology/world.ts";
-import { Flow } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -31,7 +30,6 @@ let tunnels: SuperCluster;
 let foreign: Authority;
 /** The Isthmus servers of east and west. */
 let servers: Record<(typeof MODES)[number], readonly [east: Member, west: Member]>;
-const flows: Flow[] = [];
 /** Two tests write the file of the tunnel in west. */
 const tunnelReloaded = Promise.withResolvers<void>();
 
@@ -56,12 +54,6 @@ async function connectionIds(server: Member): Promise<string[]> {
   return [...new Set(JSON.stringify(all).match(/"(cid|id)":\d+/g))].sort();
 }
 
-async function hasSamples(server: Member, count: number): Promise<void> {
-  const samples = async () => (await monitor<{ at: number[] }>(server, "historyz")).at.length;
-  const before = await samples();
-  await until("the traffic is sampled", async () => (await samples()) >= before + count, WAIT_MILLIS);
-}
-
 describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isthmus status names", () => {
   beforeAll(async () => {
     [world, tunnels] = await Promise.all([
@@ -81,11 +73,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
         .clients([east, west], { account: "PAY" })
         .then((all) => [all[0]!, all.at(-1)!]);
       await reaches(from!, to!, WAIT_MILLIS);
-      flows.push(new Flow(from!, [to!], { subject: "orders.new", everyMillis: 50 }).start());
     }
   });
   afterAll(async () => {
-    for (const flow of flows) flow.stopPublishing();
     await Promise.all([world?.close(), tunnels?.[Symbol.asyncDispose]()]);
   });
 
@@ -172,22 +162,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     await until("west is refused twice", async () => (await refusedAt(west)) === "east,west", WAIT_MILLIS);
     await until("east refuses west", async () => (await refusedAt(east)) === "west", WAIT_MILLIS);
     expect(await connectionIds(west)).toEqual(before);
-  });
-
-  test.concurrent.each([...MODES])("a typo in a rule that stops most messages of a %s", async (mode) => {
-    const [east] = servers[mode];
-    await hasSamples(east, 3);
-    // A tunnel has no allow lists.
-    const rule = mode === "tunnel" ? { deny: ["orders.>"] } : { allow: ["order.>"] };
-    const accounts = { APP: {}, PAY: { export: rule } };
-    await east.reload(
-      withGateways((all) => all.map((each) => (each["name"] === "west" ? { ...each, accounts } : each))),
-    );
-    expect(await untilProblem(east, "rule stops traffic")).toMatchObject({
-      accounts: ["PAY"],
-      reason: expect.stringMatching(/^its messages to west have fallen from .* to 0\.0 per second/),
-      remedy: expect.stringContaining("isthmus traffic --period hour"),
-    });
   });
 
   test.concurrent("a remedy of its own for a closed port, a login and certificates, and a broken certificate file", async () => {

@@ -3,8 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { during, freeze } from "../../lab/faults/faults.ts";
-import { blackHole, narrowPorts } from "../../lab/faults/packet-faults.ts";
-import type { Ports } from "../../lab/ports.ts";
+import { blackHole } from "../../lab/faults/packet-faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { DeliveryScenario } from "../../lab/scenarios/delivery/scenario.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -27,7 +26,7 @@ describeUnless(whyNoTunnels() ?? whyNoWan(), "the hop at fault", () => {
   test.concurrent("a cut WAN, a frozen local server, and a local tunnel that was frozen", async () => {
     await using scenario = await DeliveryScenario.up();
     expect((await scenario.view()).delivery).toMatchObject({ to: "west", to_server: "west-1" });
-    scenario.publish("far", 10_000);
+    scenario.publish(10_000);
     await during(blackHole(scenario.sites.west), stoppedAt(scenario, "WAN", "no progress"));
     await during(freeze(scenario.near.server), stoppedAt(scenario, "local server", "server not responding"));
     await during(freeze(scenario.near.tunnel), 5_500);
@@ -37,18 +36,9 @@ describeUnless(whyNoTunnels() ?? whyNoWan(), "the hop at fault", () => {
   test.concurrent("a frozen remote server, and a frozen remote tunnel", async () => {
     await using scenario = await DeliveryScenario.up();
     const far = await scenario.far();
-    scenario.publish("far", 10_000);
+    scenario.publish(10_000);
     await during(freeze(far.server), stoppedAt(scenario, "remote server", "server not responding"));
     await scenario.untilCalm();
     await during(freeze(far.tunnel), stoppedAt(scenario, "remote tunnel", "tunnel not responding"));
-  });
-
-  test.concurrent("routes that pass no packet, before the nats-server closes them", async () => {
-    await using scenario = await DeliveryScenario.up({ servers: (region) => (region === "east" ? 2 : 1) });
-    const ports = scenario.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
-    scenario.publish("near", 100_000);
-    const shown = scenario.untilShown({}, { hop: "routes", kind: "route stalled", about: "127.0.0.1" });
-    await during(narrowPorts(scenario.sites.east, ports, 0), shown);
-    expect(scenario.near.server.log).not.toContain("Stale");
   });
 });

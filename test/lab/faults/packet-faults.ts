@@ -32,19 +32,6 @@ export function lengthen(site: Site, millis: number): Repair {
   return changed(site, { delayMillis: millis / 2 });
 }
 
-/** Inside the site, packets from and to these ports pass at this rate. With 0, none arrives. */
-export function narrowPorts(site: Site, ports: readonly number[], bytesPerSecond: number): Repair {
-  const tc = (command: string): string => site.run("tc", ...command.split(" "));
-  tc("qdisc add dev lo root handle 1: htb");
-  tc(`class add dev lo parent 1: classid 1:1 htb rate ${bytesPerSecond || 1}bps quantum 65536`);
-  // TCP learns of a drop in its own host, as it would not in a network.
-  tc("qdisc add dev lo parent 1:1 pfifo limit 100000");
-  for (const port of ports)
-    for (const end of ["sport", "dport"])
-      tc(`filter add dev lo parent 1: protocol ip u32 match ip ${end} ${port} 0xffff flowid 1:1`);
-  return () => tc("qdisc del dev lo root");
-}
-
 /** Packets over this size vanish, as in a tunnel whose ICMP is filtered. The sites have an MTU of 1,500. */
 export function mtuBlackHole(site: Site, mtuBytes = 1_400): Repair {
   return changed(site, { mtuBytes });

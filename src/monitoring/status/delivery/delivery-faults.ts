@@ -52,7 +52,7 @@ function overloadedInSilence(connection: AdmittedOutbound, since: Millis, now: M
   return isExplained ? ownOverload(connection, now - since, now) : null;
 }
 
-export function secondsText(millis: Millis): string {
+function secondsText(millis: Millis): string {
   return `${(millis / 1_000).toFixed(millis < 10_000 ? 1 : 0)} s`;
 }
 

@@ -42,10 +42,6 @@ export const REMEDIES = {
   "no failover":
     "raise gateway.budget.memory if it is named above, and restart this tunnel; fewer remote subscriptions may also help",
   "old remote server": "upgrade the nats-servers of that region to 2.9 or later",
-  "route stalled":
-    "check that the other nats-server responds, and check the network and firewalls inside the cluster",
-  "route too slow":
-    "check the bandwidth and the packet loss inside the cluster, and the load of the other nats-server",
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "reduce that account's traffic, give the link more bandwidth, or raise max_backlog",
   "server missing":
@@ -108,8 +104,6 @@ export const REMEDIES = {
     "if the sidecars reach the same clusters under other names, messages arrive twice: remove one of the two paths",
   "equal JetStream domains":
     "give the nats-servers of each region a jetstream.domain of their own, and restart them",
-  "rule stops traffic":
-    "compare the rule with the subjects in isthmus traffic --period hour; if the rule is intended, this entry clears after 15 minutes",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
   "message too large":

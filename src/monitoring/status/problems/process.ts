@@ -6,11 +6,8 @@ import { dayText, type Millis } from "../../../lib/clock.ts";
 import { timeText } from "../../../lib/go-time.ts";
 import { EXPIRY_WARNING_MILLIS } from "../../../router/auth/credentials-problems.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
-import type { RouteFault } from "../delivery/route-watch.ts";
 import type { RefusedLogin } from "../login-probes.ts";
-import type { TrafficStop } from "../stopped-traffic.ts";
 import type { Found } from "./kinds.ts";
-import { routeProblems } from "./tunnel.ts";
 
 /** The results of the server's background checks; see appliance/self-checks.ts. */
 export interface SelfCheckResults {
@@ -22,8 +19,6 @@ export interface SelfCheckResults {
   /** The edited keys of a tunnel's nats.conf that only a restart of the nats-server applies. */
   readonly waitingKeys: readonly string[];
   readonly refusedLogins: readonly RefusedLogin[];
-  readonly routeFaults: readonly RouteFault[];
-  readonly stoppedTraffic: readonly TrafficStop[];
   /** How often this server's certificates or CAs have changed since its start. */
   readonly certificateChanges: number;
 }
@@ -40,27 +35,13 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
 }
 
 export function* selfCheckProblems(
-  {
-    unusableFiles,
-    pendingChanges,
-    waitingKeys,
-    refusedLogins,
-    stoppedTraffic,
-    routeFaults,
-  }: SelfCheckResults,
+  { unusableFiles, pendingChanges, waitingKeys, refusedLogins }: SelfCheckResults,
   { core, running }: { readonly core: AnyCore; running(): Running },
 ): Iterable<Found> {
   const { clock } = core.world;
-  yield* routeProblems(routeFaults);
   for (const { peer: about, code, why, since } of refusedLogins) {
     const reason = `the connection to ${about} works, but a new one is refused: ${why}`;
     yield { kind: "next login fails", about, code, reason, since: timeText(clock, since) };
-  }
-  for (const { region: about, direction, account, before, after, since } of stoppedTraffic) {
-    const which = `its messages ${direction === "outbound" ? "to" : "from"} ${about}`;
-    const rates = `from ${before.toFixed(1)} to ${after.toFixed(1)} per second`;
-    const reason = `${which} have fallen ${rates} since a reload tightened the rules`;
-    yield { kind: "rule stops traffic", account, about, reason, since: timeText(clock, since) };
   }
   if (waitingKeys.length > 0) {
     const reason = `the changes to ${waitingKeys.join(", ")} in nats.conf are not in use yet`;

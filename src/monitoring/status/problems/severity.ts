@@ -24,7 +24,6 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "no progress",
   "server not responding",
   "tunnel not responding",
-  "route stalled",
 ]);
 
 /** Kinds that are always notices, because a healthy system can have them permanently. */

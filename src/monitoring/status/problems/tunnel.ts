@@ -9,9 +9,8 @@ import type { TunnelCore } from "../../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../../tunnel/dialing/outages.ts";
 import { namesText } from "../../api/format.ts";
 import { assessmentsOf } from "../delivery/delivery.ts";
-import { failoverFault, freezeFault, secondsText } from "../delivery/delivery-faults.ts";
+import { failoverFault, freezeFault } from "../delivery/delivery-faults.ts";
 import { faultOfCluster } from "../delivery/outage-faults.ts";
-import type { RouteFault } from "../delivery/route-watch.ts";
 import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
 
@@ -80,21 +79,6 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
     const reason = outageText(`a server of ${about}`, outage);
     const hop = isCluster ? "local server" : "remote server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
-  }
-}
-
-/** Yields one entry for each remote address, which describes the worst route to that address. */
-export function* routeProblems(faults: readonly RouteFault[]): Iterable<Found> {
-  for (const [about, [worst]] of Map.groupBy(faults, ({ remoteIp }) => remoteIp)) {
-    const { delayMillis, waitingBytes } = worst!;
-    const waiting = `${Math.ceil(waitingBytes / 1_000)} kB wait`;
-    if (delayMillis === null) {
-      const reason = `a route of the nats-server to ${about} is open, but delivers nothing: ${waiting}`;
-      yield { kind: "route stalled", hop: "routes", about, reason };
-    } else {
-      const reason = `messages on a route of the nats-server to ${about} take ${secondsText(delayMillis)}: ${waiting}`;
-      yield { kind: "route too slow", hop: "routes", about, reason };
-    }
   }
 }
 

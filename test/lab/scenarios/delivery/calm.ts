@@ -16,7 +16,7 @@ export async function calmCommand([minutes = "60"]: string[]): Promise<boolean> 
   if (why !== undefined) throw new Error(why);
   if (!(Number(minutes) > 0)) throw new Error(`calm takes a number of minutes, not "${minutes}"`);
   await using scenario = await DeliveryScenario.up({ servers: 3, jetstream: true });
-  scenario.publish("far", 10_000);
+  scenario.publish(10_000);
   const tunnels = scenario.cluster.tunnels();
   const { now: start } = await untilSuperCluster(
     tunnels[0]!,

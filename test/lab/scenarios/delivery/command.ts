@@ -39,7 +39,7 @@ function failed({ title }: DeliveryCase): (error: Error) => false {
 
 async function tried({ title, hop, layout, isIdle, cause }: DeliveryCase): Promise<boolean> {
   await using scenario = await DeliveryScenario.up(layout);
-  if (!isIdle) scenario.publish("far", 10_000);
+  if (!isIdle) scenario.publish(10_000);
   const startedAt = performance.now();
   const repair = await cause(scenario);
   /** What was shown, each from its time on. */

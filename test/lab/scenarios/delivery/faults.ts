@@ -5,7 +5,6 @@ import { limitCpu } from "../../faults/cpu-limit.ts";
 import { during, freeze, type Repair } from "../../faults/faults.ts";
 import * as packets from "../../faults/packet-faults.ts";
 import type { JsonObject, Member } from "../../member.ts";
-import type { Ports } from "../../ports.ts";
 import type { SuperClusterLayout } from "../../topology/super-cluster.ts";
 import type { DeliveryScenario } from "./scenario.ts";
 
@@ -41,19 +40,13 @@ function stutter(member: Member): Repair {
 }
 
 function starve(scenario: DeliveryScenario, member: Member): Repair {
-  scenario.publish("far", 2 * MB, 1_000);
+  scenario.publish(2 * MB, 1_000);
   return limitCpu(member, 0.01);
 }
 
 function fill(scenario: DeliveryScenario, bytesPerSecond: number): void {
   packets.narrow(scenario.sites.west, MB, 50);
-  scenario.publish("far", bytesPerSecond, 2_000);
-}
-
-function narrowRoutes(scenario: DeliveryScenario, bytesPerSecond: number): Repair {
-  scenario.publish("near", bytesPerSecond * 2 || 10_000, 2_000);
-  const ports = scenario.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
-  return packets.narrowPorts(scenario.sites.east, ports, bytesPerSecond);
+  scenario.publish(bytesPerSecond, 2_000);
 }
 
 /** Changes the remote server's gateway block, and restarts it with its tunnel. */
@@ -82,7 +75,7 @@ const OF_WAN: readonly Omit<DeliveryCase, "hop">[] = [
   {
     title: "an MTU black hole",
     cause(scenario) {
-      scenario.publish("far", 20_000, 4_000);
+      scenario.publish(20_000, 4_000);
       return packets.mtuBlackHole(scenario.sites.west);
     },
   },
@@ -126,7 +119,7 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
     title: "max_rate is too low",
     hop: "local tunnel",
     layout: { gateway: { link: { max_rate: "100KB" } } },
-    cause: (scenario) => scenario.publish("far", 300_000, 2_000),
+    cause: (scenario) => scenario.publish(300_000, 2_000),
   },
   ...OF_WAN.map((each) => ({ ...each, hop: "WAN" as const })),
   {
@@ -188,18 +181,6 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
     title: "the remote server stutters",
     hop: "remote server",
     cause: async (e) => stutter((await e.far()).server),
-  },
-  {
-    title: "the routes drop all packets",
-    hop: "routes",
-    layout: TWO,
-    cause: (scenario) => narrowRoutes(scenario, 0),
-  },
-  {
-    title: "the routes are congested",
-    hop: "routes",
-    layout: TWO,
-    cause: (scenario) => narrowRoutes(scenario, 500_000),
   },
   { title: "nothing happens", hop: null, layout: TWO, cause() {} },
   {

@@ -33,11 +33,7 @@ export class DeliveryScenario {
     await using stack = new AsyncDisposableStack();
     const { sites } = stack.use(await Wan.open(ROUND_TRIP_MILLIS, "east", "west"));
     const cluster = stack.use(await SuperCluster.up({ tunnels: "beside", isSecure: true, sites, ...layout }));
-    for (const [region, index, subject] of [
-      ["west", 0, "far"],
-      ["east", cluster.servers("east").length - 1, "near"],
-    ] as const)
-      (await cluster.client(region, { index })).subscribe(subject, { callback() {} });
+    (await cluster.client("west", { index: 0 })).subscribe("far", { callback() {} });
     const publisher = await cluster.client("east");
     const scenario = new DeliveryScenario(stack.move(), cluster, sites, publisher);
     try {
@@ -59,9 +55,8 @@ export class DeliveryScenario {
     return this.cluster.hosts("west").find(({ server }) => server.name === name)!;
   }
 
-  /** Publishes bytes that do not compress, until the returned function is called or the scenario ends. far:
-   *  to west. near: over a route of east. */
-  publish(subject: "far" | "near", bytesPerSecond: number, messageBytes = 200): () => void {
+  /** Publishes incompressible data to west, until the returned function is called or the scenario ends. */
+  publish(bytesPerSecond: number, messageBytes = 200): () => void {
     const { publisher } = this;
     const noise = seededBytes(1 << 23);
     let [at, dueBytes, publishedAt] = [0, 0, performance.now()];
@@ -71,7 +66,7 @@ export class DeliveryScenario {
       publishedAt = now;
       for (; dueBytes >= messageBytes && !publisher.isClosed(); dueBytes -= messageBytes) {
         at = (at + messageBytes) % (noise.length - messageBytes);
-        publisher.publish(subject, noise.subarray(at, at + messageBytes));
+        publisher.publish("far", noise.subarray(at, at + messageBytes));
       }
     }, PUBLISH_MILLIS);
     this.stack.defer(() => clearInterval(timer));

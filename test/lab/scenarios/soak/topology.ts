@@ -44,9 +44,8 @@ const TRAFFIC_CLASSES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, ma
 const SOUTH_LOGIN = { user: "south", password: "south-pass" };
 const START_MILLIS = 90_000;
 /** Problems that do not count against a recovery. A link is listed as too slow for ten seconds after its last
- *  loss. The soak pauses its traffic between rounds, which after a new rule looks like that rule's effect;
- *  messages that a rule really stops are found as lost. */
-const IGNORED_PROBLEMS = ["link too slow", "rule stops traffic"];
+ *  loss. */
+const IGNORED_PROBLEMS = ["link too slow"];
 
 export class Topology {
   readonly east: Pair;
