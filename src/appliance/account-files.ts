@@ -8,6 +8,7 @@ import { isPublicKey } from "../access/jwt/nkey.ts";
 import type { OperatorConfiguration } from "../config/blocks/operator.ts";
 import { fetchAccount } from "../connection/net/account-fetch.ts";
 import type { Log } from "../lib/log.ts";
+import { withResolvedPath } from "../lib/system-error.ts";
 import type { AccountDisk, AccountFile } from "../router/operator/resolver.ts";
 import type { Environment } from "../server/options.ts";
 import { resolverTls } from "./secrets/tls-contexts.ts";
@@ -29,7 +30,7 @@ export class AccountFiles implements AccountDisk {
       mkdirSync(dir, { recursive: true, mode: DIRECTORY_MODE });
       readdirSync(dir);
     } catch (error) {
-      throw new Error(`cannot use resolver.dir ${dir}: ${(error as Error).message}`);
+      throw new Error(withResolvedPath(`cannot use resolver.dir ${dir}: ${(error as Error).message}`, dir));
     }
   }
 
@@ -49,7 +50,9 @@ export class AccountFiles implements AccountDisk {
     try {
       return readdirSync(this.dir);
     } catch (error) {
-      throw new Error(`cannot read resolver.dir ${this.dir}: ${(error as Error).message}`);
+      throw new Error(
+        withResolvedPath(`cannot read resolver.dir ${this.dir}: ${(error as Error).message}`, this.dir),
+      );
     }
   }
 

@@ -1,7 +1,7 @@
 // Reads a NATS client's login from flags, environment variables and contexts, as the `nats` command does.
 
 import { existsSync, readFileSync } from "node:fs";
-import { causeOf } from "../lib/system-error.ts";
+import { causeOf, withResolvedPath } from "../lib/system-error.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { ClientLogin } from "./load/endpoint.ts";
 
@@ -73,7 +73,8 @@ export function readContext(name: string, environment: Environment): NatsContext
     saved = { ...JSON.parse(readFileSync(file, "utf8")) };
   } catch (error) {
     // The message of a syntax error may quote a password.
-    const cause = error instanceof SyntaxError ? "invalid JSON" : causeOf(error as Error);
+    const cause =
+      error instanceof SyntaxError ? "invalid JSON" : withResolvedPath(causeOf(error as Error), file);
     throw new Error(
       `cannot read the context ${name} in ${file}: ${cause}; run nats context ls to list the contexts`,
     );

@@ -2,6 +2,7 @@
 // server/signal.go.
 
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { withResolvedPath } from "../lib/system-error.ts";
 
 /** The signal of each command. `stop` kills the process immediately, as in nats-server. */
 export const SIGNALS: Readonly<Record<string, NodeJS.Signals>> = {
@@ -40,6 +41,8 @@ export function sendSignal(written: string): void {
  * `*`, or "" for the only running server. Returns an error message if there is none.
  */
 export function pidsOf(target: string, processes: () => readonly LocalProcess[]): number[] | string {
+  const isPath = target.includes("/") || target.endsWith(".pid");
+  if (isPath && !existsSync(target)) return withResolvedPath(`${target}: no such file`, target);
   const written = existsSync(target) ? readFileSync(target, "utf8").trim() : target;
   const isGlob = written.endsWith("*");
   const digits = isGlob ? written.slice(0, -1) : written;

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { textOf } from "../lib/bytes.ts";
+import { withResolvedPath } from "../lib/system-error.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { readAdditions, readTunnel, type TunnelFiles } from "./nats-conf/tunnel.ts";
@@ -190,9 +191,10 @@ export function readText(file: string): string {
   }
 }
 
-function readBytes(file: string): Uint8Array {
+/** Throws ConfigurationError, with the resolved path, if the file cannot be read or is too large. */
+export function readBytes(file: string): Uint8Array {
   const outcome = readBounded(file, FILE_BYTES_MAX);
-  if (typeof outcome === "string") throw unusable(file, outcome);
+  if (typeof outcome === "string") throw unusable(file, withResolvedPath(outcome, file));
   return outcome;
 }
 
@@ -248,7 +250,7 @@ function unreadable(file: string): string | null {
     if (!isDirectory || file.endsWith("/")) return null;
     return `${file} is a directory, not a file; only credentials can be a folder, written with a / at its end`;
   } catch (error) {
-    return `${file}: ${reason(error)}`;
+    return withResolvedPath(`${file}: ${reason(error)}`, file);
   }
 }
 

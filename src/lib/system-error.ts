@@ -1,6 +1,7 @@
-// Error messages for failures to listen or dial, with both the address and the cause. The runtime's own
-// messages lack one or the other.
+// Error messages for failures to listen, dial or read a file, with both the place and the cause. The
+// runtime's own messages lack one or the other.
 
+import { isAbsolute, resolve } from "node:path";
 import { getSystemErrorMap } from "node:util";
 
 export interface SystemError {
@@ -34,4 +35,10 @@ export function causeOf({ name, code, message }: SystemError): string {
   if (code === "ENOTFOUND" || code === "DNS_ENOTFOUND") return "no such host";
   if (code === "Malformed_HTTP_Response") return "the answer is not HTTP";
   return [...getSystemErrorMap().values()].find(([name]) => name === code)?.[1] ?? message;
+}
+
+/** Appends the absolute path to an error message about a file whose name is relative, because the reader may
+ *  not know the working directory. An absolute name leaves the message unchanged. */
+export function withResolvedPath(message: string, file: string): string {
+  return isAbsolute(file) ? message : `${message} (resolved to ${resolve(file)})`;
 }

@@ -127,8 +127,8 @@ describe("-c with a file that ends in .conf", () => {
       exitCode: 1,
       lines: [
         expect.stringMatching(/^cannot\.conf:2:1 jetstream: not supported yet: JetStream; /),
-        "cannot.conf:3:51 leafnodes.tls.cert_file: no.pem: no such file",
-        "cannot.conf:3:69 leafnodes.tls.key_file: no.pem: no such file",
+        `cannot.conf:3:51 leafnodes.tls.cert_file: no.pem: no such file (resolved to ${process.cwd()}/no.pem)`,
+        `cannot.conf:3:69 leafnodes.tls.key_file: no.pem: no such file (resolved to ${process.cwd()}/no.pem)`,
         "isthmus: 3 errors in the configuration",
       ],
     });

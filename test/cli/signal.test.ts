@@ -48,7 +48,8 @@ describe("the target of a signal", () => {
   test("that is invalid, missing or ambiguous is an error", () => {
     expect(pidsOf("", none)).toBe("no isthmus processes running");
     expect(pidsOf("", () => [isthmus(5), isthmus(6)])).toBe("multiple isthmus processes running:\n5\n6");
-    for (const wrong of ["x", "-1", "0", "1.5", join(dir, "absent.pid"), "99999999999999"]) {
+    expect(pidsOf(join(dir, "absent.pid"), none)).toBe(`${dir}/absent.pid: no such file`);
+    for (const wrong of ["x", "-1", "0", "1.5", "99999999999999"]) {
       expect(pidsOf(wrong, none)).toBe(`invalid pid: ${wrong}`);
     }
   });

@@ -7,6 +7,7 @@ import type { Configuration } from "../../config/blocks/config.ts";
 import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import { nameProblem } from "../../config/schema/kinds.ts";
 import { FIRST_PAIR } from "../../lib/pair-name.ts";
+import { withResolvedPath } from "../../lib/system-error.ts";
 import type { Sliced } from "../../monitoring/query/slices.ts";
 import type { CredentialsStatus } from "../../router/auth/credentials-problems.ts";
 import type { LeafCredentials, LeafRemoteOptions } from "../../router/leaf/options.ts";
@@ -137,10 +138,8 @@ function accountsIn(folder: string, statuses: CredentialsStatus[]): string[] | n
       return problem === null;
     });
   } catch (error) {
-    refuse(
-      folder,
-      `cannot be read (${(error as NodeJS.ErrnoException).code}); its accounts stay as they are`,
-    );
+    const why = withResolvedPath(`cannot be read (${(error as NodeJS.ErrnoException).code})`, folder);
+    refuse(folder, `${why}; its accounts stay as they are`);
     return null;
   }
 }

@@ -1,15 +1,16 @@
 // Creates the TLS contexts for the configuration's tls blocks, and reads their certificate files.
 
-import { readFileSync } from "node:fs";
 import type { Configuration } from "../../config/blocks/config.ts";
 import type { LeafConfiguration } from "../../config/blocks/leafnodes.ts";
 import type { CallerTlsConfiguration } from "../../config/blocks/resolver.ts";
 import type { ListenerTlsConfiguration, TlsConfiguration } from "../../config/blocks/tls.ts";
+import { readBytes } from "../../config/load.ts";
 import type { Running } from "../../config/running.ts";
 import type { ResolverTls } from "../../connection/net/account-fetch.ts";
 import { TlsContext } from "../../connection/tls/context.ts";
 import { checkOptions, type TlsFiles, type TlsOptions } from "../../connection/tls/options.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../connection/tls/settings.ts";
+import { textOf } from "../../lib/bytes.ts";
 import { checkSupported } from "./certificate-checks.ts";
 
 /** A tls block and its context. */
@@ -130,7 +131,7 @@ export class TlsContexts implements TlsSettings {
   }
 }
 
-/** Reads the files of a tls block. Throws the system's error if a file cannot be read. */
+/** Reads the files of a tls block. Throws ConfigurationError if a file cannot be read. */
 export function tlsOptions(tls: TlsConfiguration | ListenerTlsConfiguration): TlsOptions {
   return {
     ...readFiles(tls),
@@ -157,7 +158,7 @@ export function resolverTls(who: string, tls: CallerTlsConfiguration): ResolverT
 type FileNames = Pick<TlsConfiguration, "certFile" | "keyFile" | "caFile">;
 
 function readFiles({ certFile, keyFile, caFile }: FileNames): TlsFiles {
-  const read = (file: string | null): string | null => (file === null ? null : readFileSync(file, "utf8"));
+  const read = (file: string | null): string | null => (file === null ? null : textOf(readBytes(file)));
   return { cert: read(certFile), key: read(keyFile), ca: read(caFile) };
 }
 

@@ -1,6 +1,6 @@
 // Runs real nats-servers for the demo, as child processes that never outlive it.
 
-import { causeOf } from "../../lib/system-error.ts";
+import { causeOf, withResolvedPath } from "../../lib/system-error.ts";
 import type { DemoSettings, Server, ServerKind } from "./server.ts";
 import { until } from "./wait.ts";
 
@@ -27,8 +27,10 @@ export class NatsServers implements ServerKind {
    *  that says why. */
   static find(program: string): NatsServers | string {
     const path = Bun.which(program);
-    if (path === null)
-      return `there is no executable ${program}${program.includes("/") ? "" : " on the PATH"}`;
+    if (path === null) {
+      const missing = `there is no executable ${program}`;
+      return program.includes("/") ? withResolvedPath(missing, program) : `${missing} on the PATH`;
+    }
     let output: string;
     try {
       const limits = { timeout: VERSION_MILLIS, killSignal: "SIGKILL", maxBuffer: 4_096 };

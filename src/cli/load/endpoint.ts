@@ -1,6 +1,5 @@
 // Opens a client connection to any NATS server, with the login and TLS settings of the `nats` command.
 
-import { readFileSync } from "node:fs";
 import {
   type Authenticator,
   connect,
@@ -14,6 +13,9 @@ import {
   usernamePasswordAuthenticator,
   wsconnect,
 } from "@nats-io/transport-node";
+import { readBytes } from "../../config/load.ts";
+import { ConfigurationError } from "../../config/schema/diagnostic.ts";
+import { textOf } from "../../lib/bytes.ts";
 
 /** The keys are the flags of the `nats` command. `creds`, `nkey` and the TLS keys name files. */
 export interface ClientLogin {
@@ -103,9 +105,9 @@ export function rawHeaderOf(message: Msg): Uint8Array {
 
 function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: ClientLogin): Authenticator[] {
   const seedOf = (text: string): Uint8Array => Buffer.from(/SU[A-Z2-7]{56}/.exec(text)?.[0] ?? text);
-  const key = nkey === undefined ? seed : readFileSync(nkey, "utf8");
+  const key = nkey === undefined ? seed : textOf(readBytes(nkey));
   const all: Authenticator[] = [];
-  if (creds !== undefined) all.push(credsAuthenticator(readFileSync(creds)));
+  if (creds !== undefined) all.push(credsAuthenticator(readBytes(creds)));
   if (key !== undefined) {
     all.push(jwt === undefined ? nkeyAuthenticator(seedOf(key)) : jwtAuthenticator(jwt, seedOf(key)));
   }
@@ -117,9 +119,9 @@ function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: Cli
 
 function tlsOf({ tlscert, tlskey, tlsca, tlsfirst }: ClientLogin, isRequired: boolean): { tls?: object } {
   const tls = {
-    ...(tlscert === undefined ? {} : { cert: readFileSync(tlscert, "utf8") }),
-    ...(tlskey === undefined ? {} : { key: readFileSync(tlskey, "utf8") }),
-    ...(tlsca === undefined ? {} : { ca: readFileSync(tlsca, "utf8") }),
+    ...(tlscert === undefined ? {} : { cert: textOf(readBytes(tlscert)) }),
+    ...(tlskey === undefined ? {} : { key: textOf(readBytes(tlskey)) }),
+    ...(tlsca === undefined ? {} : { ca: textOf(readBytes(tlsca)) }),
     ...(tlsfirst === "true" ? { handshakeFirst: true } : {}),
   };
   return isRequired || Object.keys(tls).length > 0 ? { tls } : {};
@@ -130,7 +132,7 @@ function connectProblem(name: string, error: unknown): string {
   if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
     return `${name} refused the login (${message}); check --user and --password, --token, --creds or --nkey`;
   }
-  if (code === "ENOENT" || code === "EACCES") return `cannot read a file for ${name}: ${message}`;
+  if (error instanceof ConfigurationError) return `cannot read a file for ${name}: ${message}`;
   if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
     return `TLS with ${name} failed (${message}); check --tlsca, --tlscert, --tlskey and --tlsfirst`;
   }

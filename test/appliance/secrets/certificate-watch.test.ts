@@ -116,7 +116,7 @@ describeUnless(why, "certificates on disk", () => {
     ["a certificate with Must-Staple", () => put(made.stapled), /has the extension Must-Staple/],
     ["no certificate at all", () => writeFileSync(cert(), "nothing"), /the certificate cannot be used: /],
     ["an empty key", () => writeFileSync(key(), ""), /the private key cannot be used: /],
-    ["a missing file", () => rmSync(key()), /ENOENT/],
+    ["a missing file", () => rmSync(key()), /: no such file/],
   ];
 
   test.each(WRONG)("%s is rejected, and the previous certificate stays in use", (_, spoil, reason) => {
