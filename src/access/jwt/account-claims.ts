@@ -1,8 +1,8 @@
 // Reads the claims of an account JWT: its imports, exports, limits, signing keys and revocations.
 // Source: client-and-auth.md §4.
 
+import type { ClaimHead } from "./claim-head.ts";
 import type { ClaimReader } from "./claim-reader.ts";
-import type { ClaimHead } from "./claims.ts";
 import { readPermissions, readRights, type UserRights } from "./rights.ts";
 
 export type ImportClaim = ReturnType<typeof readImport>;

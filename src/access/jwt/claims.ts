@@ -2,13 +2,12 @@
 // trust. Source: client-and-auth.md §4.
 
 import { type AccountClaims, readAccount } from "./account-claims.ts";
+import { type ClaimHead, readHead } from "./claim-head.ts";
 import { ClaimReader } from "./claim-reader.ts";
 import { decodeJwt, type Jwt } from "./jwt.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { readRights } from "./rights.ts";
 
-/** The fields that every JWT has. Times are in seconds since 1970, or 0 if unset. */
-export type ClaimHead = ReturnType<typeof readHead>;
 export type OperatorClaims = ReturnType<typeof readOperator>;
 export type UserClaims = ReturnType<typeof readUser>;
 /** Allows an account to import a private export. */
@@ -47,21 +46,6 @@ export function readGeneric(text: string): { readonly jwt: Jwt; readonly head: C
   const reader = new ClaimReader(jwt.fields);
   const head = readHead(reader, jwt);
   return reader.fault === null ? { jwt, head } : refuse("malformed", reader.fault);
-}
-
-function readHead(reader: ClaimReader, { version }: Jwt) {
-  return {
-    version,
-    /** The public keys of the signer and of the entity that the JWT describes. */
-    issuer: reader.text("iss"),
-    subject: reader.text("sub"),
-    name: reader.text("name"),
-    id: reader.text("jti"),
-    issuedAt: reader.integer("iat"),
-    notBefore: reader.integer("nbf"),
-    expires: reader.integer("exp"),
-    tags: (version === 1 ? reader : reader.object("nats")).texts("tags"),
-  } as const;
 }
 
 function readOperator(head: ClaimHead, reader: ClaimReader) {

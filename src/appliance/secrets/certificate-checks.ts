@@ -1,15 +1,25 @@
 // Predicts whether peers will refuse one of this server's certificates, before a handshake fails.
 
 import { X509Certificate } from "node:crypto";
+import type { TlsConfiguration } from "../../config/blocks/tls.ts";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
-import { leadsToAuthority, validityOf } from "../../connection/tls/certificate.ts";
-import { isFor } from "../../connection/tls/context.ts";
-import type { TlsFiles } from "../../connection/tls/options.ts";
+import { leadsToAuthority, type TlsFiles, validityOf } from "../../connection/tls/certificate.ts";
+import { isFor, type TlsContext } from "../../connection/tls/context.ts";
 import { unsupportedInChain, unsupportedInOwn } from "../../connection/tls/unsupported.ts";
 import type { Millis } from "../../lib/clock.ts";
-import type { TlsUse } from "./tls-contexts.ts";
 
 const FOREIGN = "is not signed by an authority of ca_file";
+
+/** A tls block and its context. */
+export interface TlsUse {
+  /** What the tls block is used for, as shown in log lines, such as `clients`. */
+  readonly who: string;
+  readonly tls: TlsConfiguration;
+  readonly context: TlsContext;
+  /** The host that this server advertises to its peers; null: none is configured. */
+  readonly advertised: string | null;
+  readonly isTunnel: boolean;
+}
 
 /**
  * Throws an Error that says why the certificate of `next` must not replace the one in use. ca_file is for

@@ -12,8 +12,9 @@ import {
   dateProblem,
   dateText,
   dropsAuthority,
+  type TlsUse,
 } from "./certificate-checks.ts";
-import { filesOf, type TlsUse, tlsOptions } from "./tls-contexts.ts";
+import { filesOf, tlsOptions } from "./tls-contexts.ts";
 import { CHECK_MILLIS, WatchedFiles } from "./watched-files.ts";
 
 const DAY_MILLIS = 24 * 60 * 60 * 1_000;

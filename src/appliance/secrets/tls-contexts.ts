@@ -7,22 +7,12 @@ import type { ListenerTlsConfiguration, TlsConfiguration } from "../../config/bl
 import { readBytes } from "../../config/load.ts";
 import type { Running } from "../../config/running.ts";
 import type { ResolverTls } from "../../connection/net/account-fetch.ts";
+import type { TlsFiles } from "../../connection/tls/certificate.ts";
 import { TlsContext } from "../../connection/tls/context.ts";
-import { checkOptions, type TlsFiles, type TlsOptions } from "../../connection/tls/options.ts";
+import { checkOptions, type TlsOptions } from "../../connection/tls/options.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../connection/tls/settings.ts";
 import { textOf } from "../../lib/bytes.ts";
-import { checkSupported } from "./certificate-checks.ts";
-
-/** A tls block and its context. */
-export interface TlsUse {
-  /** What the tls block is used for, as shown in log lines, such as `clients`. */
-  readonly who: string;
-  readonly tls: TlsConfiguration;
-  readonly context: TlsContext;
-  /** The host that this server advertises to its peers; null: none is configured. */
-  readonly advertised: string | null;
-  readonly isTunnel: boolean;
-}
+import { checkSupported, type TlsUse } from "./certificate-checks.ts";
 
 /** The contexts of all tls blocks. Throws an Error that names a block with unusable files. */
 export class TlsContexts implements TlsSettings {

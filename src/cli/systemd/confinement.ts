@@ -1,7 +1,7 @@
 // Decides which settings of a nats-server's unit also apply to its tunnel, so that the tunnel is no less
 // confined. Source: systemd.exec(5) and systemd.resource-control(5).
 
-import type { NatsUnit } from "./nats-unit.ts";
+import type { NatsUnit } from "./unit.ts";
 import { isOff, type UnitSetting } from "./unit-syntax.ts";
 
 function anyOf(...patterns: readonly string[]): RegExp {

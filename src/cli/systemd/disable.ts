@@ -11,10 +11,11 @@ import {
   type TunnelSetup,
 } from "./drop-ins.ts";
 import { announceRemoval, awaitRegions, lastingRegions, NO_REGIONS, natsRegions } from "./gateway-watch.ts";
-import { commandLineOf, commandOf, isNatsServer, type NatsUnit, readNatsUnit } from "./nats-unit.ts";
+import { commandLineOf, commandOf, isNatsServer, readNatsUnit } from "./nats-unit.ts";
 import { natsRefusal } from "./preflight.ts";
 import { beginRestart, endRestart, pendingRegions, restart } from "./restart.ts";
 import { isSystemdRunning, runTool, showUnit, systemctl } from "./systemctl.ts";
+import type { NatsUnit } from "./unit.ts";
 
 /** nats-server's default of `lame_duck_duration`. */
 const LAME_DUCK_MILLIS = 120_000;

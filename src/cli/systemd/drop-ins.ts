@@ -16,7 +16,7 @@ import {
 import { dirname } from "node:path";
 import { tunnelSocket } from "../../connection/net/unix-socket.ts";
 import { capabilitiesOf, inheritedRestrictions } from "./confinement.ts";
-import type { NatsUnit } from "./nats-unit.ts";
+import type { NatsUnit } from "./unit.ts";
 import { literal, quoted, unexpanded, wordsOf } from "./unit-syntax.ts";
 
 /** Where the packages put the executable. */

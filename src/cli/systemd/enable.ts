@@ -13,7 +13,7 @@ import {
   writeDropIn,
 } from "./drop-ins.ts";
 import { awaitRegions, lastingRegions, tunnelRegions, tunnelStatus } from "./gateway-watch.ts";
-import { type NatsUnit, readNatsUnit } from "./nats-unit.ts";
+import { readNatsUnit } from "./nats-unit.ts";
 import { checkTunnel, type TunnelCheck } from "./preflight.ts";
 import {
   beginRestart,
@@ -24,6 +24,7 @@ import {
   usesTunnel,
 } from "./restart.ts";
 import { lastLogLines, showUnit, systemctl } from "./systemctl.ts";
+import type { NatsUnit } from "./unit.ts";
 
 const LOG_LINES = 8;
 

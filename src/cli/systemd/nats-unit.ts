@@ -4,6 +4,7 @@ import { readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { commandDropInText, DROP_IN_PREFIX, placesOf, readDropIn } from "./drop-ins.ts";
 import { showUnit, showUnits, systemctl, type UnitProperties } from "./systemctl.ts";
+import type { NatsUnit } from "./unit.ts";
 import { isOff, type UnitFile, type UnitSetting, unitSettings, wordsOf } from "./unit-syntax.ts";
 
 const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
@@ -11,16 +12,6 @@ const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
 /** Matches a line that would undo our drop-ins: it replaces ExecStart, or clears ExecStartPre or
  *  EnvironmentFile. */
 const OVERRIDE = /^\s*(?:ExecStart\s*=|(?:ExecStartPre|EnvironmentFile)\s*=\s*$)/m;
-
-export interface NatsUnit {
-  /** The unit's name without ".service". */
-  readonly name: string;
-  readonly properties: UnitProperties;
-  /** The settings in the unit's own files, excluding our drop-ins. */
-  readonly settings: readonly UnitSetting[];
-  /** The paths of the drop-ins that would override one of our settings. */
-  readonly overriding: readonly string[];
-}
 
 /** Returns the name of the only unit that runs a nats-server or has a tunnel (`enabled`). A unit with a
  *  tunnel counts even when stopped, because a failed tunnel may keep its server from starting. Throws an

@@ -8,8 +8,9 @@ import { BUILT_IN, capabilitiesOf, inheritedRestrictions } from "./confinement.t
 import { contextOf, environmentFileText, placesOf, type TunnelSetup, tunnelCommand } from "./drop-ins.ts";
 import { findMonitor } from "./gateway-watch.ts";
 import { type NatsFlags, natsFlagsOf } from "./nats-flags.ts";
-import { commandOf, type NatsUnit, refusalsOf, startSetting } from "./nats-unit.ts";
+import { commandOf, refusalsOf, startSetting } from "./nats-unit.ts";
 import { runTool, showUnit } from "./systemctl.ts";
+import type { NatsUnit } from "./unit.ts";
 import { unitSettings } from "./unit-syntax.ts";
 
 const CHECK_SECONDS = 20;

@@ -10,8 +10,9 @@ import {
   restartDropInText,
   writeDropIn,
 } from "./drop-ins.ts";
-import { commandLineOf, type NatsUnit } from "./nats-unit.ts";
+import { commandLineOf } from "./nats-unit.ts";
 import { systemctl } from "./systemctl.ts";
+import type { NatsUnit } from "./unit.ts";
 
 /** Whether the nats-server's process was started with the tunnel's file. */
 export function usesTunnel({ name, properties }: NatsUnit): boolean {

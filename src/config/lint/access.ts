@@ -8,8 +8,8 @@ import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../b
 import { admitsGuests, isOperatorMode, loginNameOf, writtenUsers } from "../blocks/users.ts";
 import { formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
+import type { LintInput } from "./input.ts";
 import { othersOf } from "./links.ts";
-import type { LintInput } from "./lint.ts";
 
 const ANONYMOUS = "clients without credentials";
 

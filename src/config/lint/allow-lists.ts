@@ -7,7 +7,7 @@ import { intersection } from "../../protocol/subject/match.ts";
 import type { RemoteSettings } from "../blocks/gateway-remotes.ts";
 import { listOf } from "../blocks/permissions.ts";
 import type { Path } from "../schema/diagnostic.ts";
-import type { LintInput } from "./lint.ts";
+import type { LintInput } from "./input.ts";
 
 const DIRECTIONS = ["export", "import"] as const;
 type Direction = (typeof DIRECTIONS)[number];

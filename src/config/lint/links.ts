@@ -8,7 +8,7 @@ import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import type { LintInput } from "./lint.ts";
+import type { LintInput } from "./input.ts";
 
 export function lintUnreachable({ listeners, locations }: LintInput): void {
   for (const listener of listeners) {

@@ -1,7 +1,7 @@
 // Runs the checks that warn about settings that are valid but dangerous.
 
 import type { Settings } from "../blocks/config.ts";
-import { type ConfiguredListener, listenersOf } from "../blocks/listeners.ts";
+import { listenersOf } from "../blocks/listeners.ts";
 import type { Danger, Locations } from "../schema/diagnostic.ts";
 import {
   lintClearText,
@@ -12,6 +12,7 @@ import {
   lintUnverified,
 } from "./access.ts";
 import { lintAllowLists, lintStoredMessages } from "./allow-lists.ts";
+import type { LintInput } from "./input.ts";
 import {
   lintSelfConnections,
   lintSingleUrls,
@@ -21,13 +22,6 @@ import {
   lintUnreachable,
   lintUnreadImports,
 } from "./links.ts";
-
-/** The input to every check. */
-export interface LintInput {
-  readonly settings: Settings;
-  readonly listeners: readonly ConfiguredListener[];
-  readonly locations: Locations;
-}
 
 /** The check for each kind of danger. */
 const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {

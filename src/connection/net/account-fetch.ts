@@ -1,8 +1,9 @@
 // Fetches an account's JWT from a URL resolver. Source: client-and-auth.md §4.1.
 
 import { causeOf } from "../../lib/system-error.ts";
+import type { TlsFiles } from "../tls/certificate.ts";
 import { checkServerName } from "../tls/context.ts";
-import { fileOptions, type TlsFiles } from "../tls/options.ts";
+import { fileOptions } from "../tls/options.ts";
 
 /** Maximum time of one request, in milliseconds; a login waits no longer than this. Source:
  *  client-and-auth.md §4.1. */

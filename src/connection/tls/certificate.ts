@@ -4,7 +4,15 @@ import { createHash, X509Certificate } from "node:crypto";
 import { getCACertificates } from "node:tls";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../session/transport.ts";
-import type { TlsFiles } from "./options.ts";
+
+/** The contents of the files that a tls block names, in PEM. */
+export interface TlsFiles {
+  /** Our own certificate. Without it, we can only dial servers that do not verify their clients. */
+  readonly cert: string | null;
+  readonly key: string | null;
+  /** The trusted authorities, or null for the system's authorities. */
+  readonly ca: string | null;
+}
 
 /** Returns the names in a peer's certificate: its alternative names, and its subject if it has one. Source:
  *  gateway.md §6, leafnode.md §11. */

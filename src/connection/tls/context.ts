@@ -8,8 +8,15 @@ import { isDeepStrictEqual } from "node:util";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../session/transport.ts";
-import { isIssuedBy, keyDigestOf, namesOf, refusalOfChain, validityOf } from "./certificate.ts";
-import { bunOptions, checkOptions, nodeOptions, type TlsFiles, type TlsOptions } from "./options.ts";
+import {
+  isIssuedBy,
+  keyDigestOf,
+  namesOf,
+  refusalOfChain,
+  type TlsFiles,
+  validityOf,
+} from "./certificate.ts";
+import { bunOptions, checkOptions, nodeOptions, type TlsOptions } from "./options.ts";
 
 /** TLS details of a connection, as monitoring shows them: "1.3", "TLS_AES_128_GCM_SHA256". */
 export interface TlsDetails {

@@ -4,16 +4,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
-import { certificatesIn } from "./certificate.ts";
-
-/** The contents of the files that a tls block names, in PEM. */
-export interface TlsFiles {
-  /** Our own certificate. Without it, we can only dial servers that do not verify their clients. */
-  readonly cert: string | null;
-  readonly key: string | null;
-  /** The trusted authorities, or null for the system's authorities. */
-  readonly ca: string | null;
-}
+import { certificatesIn, type TlsFiles } from "./certificate.ts";
 
 export interface TlsOptions extends TlsFiles {
   /** If true, clients must present a valid certificate. */

@@ -2,9 +2,8 @@
 // Go's crypto/x509. Isthmus refuses to use them, instead of verifying certificates itself.
 
 import type { X509Certificate } from "node:crypto";
-import { certificatesIn, hasKnownKey, hasWeakKey, subjectOf } from "./certificate.ts";
+import { certificatesIn, hasKnownKey, hasWeakKey, subjectOf, type TlsFiles } from "./certificate.ts";
 import { childrenOf, extensionOf } from "./extensions.ts";
-import type { TlsFiles } from "./options.ts";
 
 /** Bits in the first byte of the key usage extension. */
 const [DIGITAL_SIGNATURE, KEY_CERT_SIGN] = [0x80, 0x04];

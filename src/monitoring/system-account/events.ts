@@ -16,8 +16,8 @@ import { identityFields, nameTag } from "../endpoints/account-jwt.ts";
 import { accstatz } from "../endpoints/accstatz.ts";
 import { type JsonObject, omitEmpty } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";
+import type { SystemOptions } from "./options.ts";
 import type { OwnServer } from "./own-server.ts";
-import type { SystemOptions } from "./service.ts";
 
 /** Minimum interval between two full counts. A full count computes each account's statistics, for which it
  *  adds up the traffic of all connections. */

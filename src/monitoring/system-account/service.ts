@@ -18,17 +18,10 @@ import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
+import type { SystemOptions } from "./options.ts";
 import { OtherServers } from "./other-servers.ts";
 import { OwnServer } from "./own-server.ts";
 import { Statsz } from "./statsz.ts";
-
-export interface SystemOptions {
-  readonly source: RouterSource;
-  /** The monitoring listener's fields in /varz. */
-  listener(): MonitorListener;
-  /** Runs the work in slices when the message load allows; false if too much is already queued. */
-  defer(work: () => Sliced<void>): boolean;
-}
 
 /** A reload returns a promise, because the server may first hand its role to the standby. */
 type RunCommand = (payload: Uint8Array) => void | Promise<void>;

@@ -11,9 +11,9 @@ import { varz } from "../endpoints/varz.ts";
 import { type JsonObject, omitEmpty } from "../query/response.ts";
 import { inOneStep } from "../query/slices.ts";
 import type { MonitorListener, RouterSource } from "../query/source.ts";
+import type { SystemOptions } from "./options.ts";
 import type { OtherServers } from "./other-servers.ts";
 import type { OwnServer } from "./own-server.ts";
-import type { SystemOptions } from "./service.ts";
 
 /**
  * The first interval is short, so that other servers notice a new server quickly. It then doubles up to

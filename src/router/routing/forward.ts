@@ -38,7 +38,8 @@ import type { Origin } from "./receivers/origin.ts";
 import { isForAny } from "./receivers/queue-list.ts";
 import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
-import { countOmitted, isUnreachable, meterWithheld, type Sender, TargetSet } from "./receivers/targets.ts";
+import type { Sender } from "./receivers/sender.ts";
+import { countOmitted, isUnreachable, meterWithheld, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 

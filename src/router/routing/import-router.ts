@@ -28,8 +28,9 @@ import { type ResponsePath, ServiceResponses } from "./imports/service-responses
 import type { RoutingHost } from "./receivers/host.ts";
 import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
+import type { Sender } from "./receivers/sender.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
-import type { ImportTargets, Sender, ServiceRoute } from "./receivers/targets.ts";
+import type { ImportTargets, ServiceRoute } from "./receivers/targets.ts";
 import { DESTINATION, isTraced } from "./trace/trace.ts";
 
 export interface ImportCounts {

@@ -3,7 +3,8 @@
 
 import { Crossing, MessageRanges, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import { Kind } from "../../../connection/session/kind.ts";
-import { meterWithheld, type Sender } from "../receivers/targets.ts";
+import type { Sender } from "../receivers/sender.ts";
+import { meterWithheld } from "../receivers/targets.ts";
 import type { CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 

@@ -14,13 +14,13 @@ import type { RouteSession } from "../../route/session.ts";
 import { LINE_BYTES } from "../delivery/encode.ts";
 import { isMemberSkipped, isSkipped, isWanted } from "../receivers/origin.ts";
 import { isListed, longListOf, type QueueList } from "../receivers/queue-list.ts";
+import type { Sender } from "../receivers/sender.ts";
 import {
   type GatewayTarget,
   type LeafTarget,
   NONE,
   type Omitted,
   type RouteTarget,
-  type Sender,
   type ServerMember,
   type TargetSet,
   type Volume,

@@ -5,7 +5,8 @@
 
 import { Kind } from "../../../connection/session/kind.ts";
 import type { LeafSession } from "../../leaf/session.ts";
-import type { LeafTarget, RouteTarget, Sender, ServerMember } from "./targets.ts";
+import type { Sender } from "./sender.ts";
+import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
 /** The sender of a message. Every session implements this interface. */
 export interface Origin {

@@ -2,7 +2,7 @@
 // row's tag identifies the handler for its messages.
 
 import type { ServiceImport } from "../imports/imports.ts";
-import type { Sender } from "./targets.ts";
+import type { Sender } from "./sender.ts";
 
 /** A message to an internal subscription. The handler may keep its bytes. */
 export interface InternalMessage {

@@ -2,9 +2,7 @@
 
 import type { Crossing, MeteredMessage, TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import type { Millis } from "../../../lib/clock.ts";
-import type { ClientSession } from "../../client/session.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
-import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { OutboundAccount } from "../../gateway/outbound-account.ts";
 import type { LeafSession } from "../../leaf/session.ts";
@@ -12,9 +10,6 @@ import type { InterestSource } from "../../route/remote-interest.ts";
 import type { RouteSession } from "../../route/session.ts";
 import type { ServiceImport } from "../imports/imports.ts";
 import type { Handler } from "./system-subscriptions.ts";
-
-/** A connection from which messages come. */
-export type Sender = ClientSession | GatewayInbound | LeafSession | RouteSession;
 
 /** A count of messages and of their payload bytes. */
 export interface Volume {

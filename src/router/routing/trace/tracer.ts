@@ -8,7 +8,7 @@ import type { Frame } from "../../../protocol/frame.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { Deliverer } from "../delivery/delivery.ts";
 import type { RoutingHost } from "../receivers/host.ts";
-import type { Sender } from "../receivers/targets.ts";
+import type { Sender } from "../receivers/sender.ts";
 import { Trace } from "./trace.ts";
 import { TraceWriter, UntracedWriter } from "./trace-writer.ts";
 

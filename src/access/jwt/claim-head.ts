@@ -1,0 +1,22 @@
+// Reads the fields that all kinds of claims have in common.
+
+import type { ClaimReader } from "./claim-reader.ts";
+import type { Jwt } from "./jwt.ts";
+
+/** The fields that every JWT has. Times are in seconds since 1970, or 0 if unset. */
+export type ClaimHead = ReturnType<typeof readHead>;
+
+export function readHead(reader: ClaimReader, { version }: Jwt) {
+  return {
+    version,
+    /** The public keys of the signer and of the entity that the JWT describes. */
+    issuer: reader.text("iss"),
+    subject: reader.text("sub"),
+    name: reader.text("name"),
+    id: reader.text("jti"),
+    issuedAt: reader.integer("iat"),
+    notBefore: reader.integer("nbf"),
+    expires: reader.integer("exp"),
+    tags: (version === 1 ? reader : reader.object("nats")).texts("tags"),
+  } as const;
+}

@@ -1,0 +1,12 @@
+// The configuration as the lint rules see it.
+
+import type { Settings } from "../blocks/config.ts";
+import type { ConfiguredListener } from "../blocks/listeners.ts";
+import type { Locations } from "../schema/diagnostic.ts";
+
+/** The input to every check. */
+export interface LintInput {
+  readonly settings: Settings;
+  readonly listeners: readonly ConfiguredListener[];
+  readonly locations: Locations;
+}

@@ -1,0 +1,12 @@
+// What the system account's services need from the server.
+
+import type { Sliced } from "../query/slices.ts";
+import type { MonitorListener, RouterSource } from "../query/source.ts";
+
+export interface SystemOptions {
+  readonly source: RouterSource;
+  /** The monitoring listener's fields in /varz. */
+  listener(): MonitorListener;
+  /** Runs the work in slices when the message load allows; false if too much is already queued. */
+  defer(work: () => Sliced<void>): boolean;
+}
