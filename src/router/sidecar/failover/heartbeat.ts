@@ -5,9 +5,14 @@ import type { Millis } from "../../../lib/clock.ts";
 import { HEARTBEAT_FIELD } from "../../../protocol/gateway-writer.ts";
 import type { HubLogin } from "../../leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
-import { ROLES } from "./election.ts";
 import type { Reach } from "./reach.ts";
-import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
+import {
+  CHANGE_REASONS,
+  type ChangeCause,
+  REGION_ROLES,
+  type RegionRole,
+  type ReportedClash,
+} from "./status.ts";
 
 /** The state that a server reports to its peer. */
 export interface HeartbeatState extends Reach, HubLogin {
@@ -55,7 +60,7 @@ const isDamped = (value: unknown): boolean =>
   Array.isArray(value) && isText(value[0]) && isCount(value[1]) && Number.isFinite(value[2]);
 
 const CHECKS = Object.entries({
-  role: (value) => isText(value) && Object.hasOwn(ROLES, value),
+  role: (value) => REGION_ROLES.some((role) => role === value),
   term: isCount,
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
   peer: (value) => value === null || isText(value),

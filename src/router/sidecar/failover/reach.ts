@@ -6,7 +6,6 @@ import { regionOf } from "../../../lib/region-name.ts";
 import { UNREACHABLE_MILLIS } from "../../../wan/options.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { LeafRemote } from "../../leaf/remotes.ts";
-import type { Cluster } from "./cluster.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub } from "./hub.ts";
 import { RETURN_MILLIS } from "./times.ts";
@@ -56,6 +55,12 @@ export function withAccountsUp(reach: Reach, count: number): Reach {
   };
 }
 
+/** The results of the checks of the connections to the cluster. */
+interface ClusterChecks {
+  readonly responding: Hub[];
+  readonly respondingCount: number;
+}
+
 /** Measures this server's reach. */
 export class OwnReach {
   /** On a standby: the regions that the active server is missing. */
@@ -65,7 +70,7 @@ export class OwnReach {
 
   constructor(
     private readonly host: FailoverHost,
-    private readonly cluster: Cluster,
+    private readonly cluster: ClusterChecks,
   ) {}
 
   measure(isForwarding: boolean): Reach {

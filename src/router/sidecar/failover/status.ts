@@ -3,7 +3,8 @@
 import type { Millis } from "../../../lib/clock.ts";
 
 /** A candidate does not know yet which server is active. */
-export type RegionRole = "candidate" | "standby" | "active";
+export const REGION_ROLES = ["candidate", "standby", "active"] as const;
+export type RegionRole = (typeof REGION_ROLES)[number];
 
 /** Why the active server changed. "It" is the server that was active before. */
 export const CHANGE_REASONS = {
