@@ -4,7 +4,6 @@
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import { FREE_MULTIPLE, LINK_BYTES_MIN, SMALL_FRACTION } from "./constants.ts";
-import { largestOf } from "./traffic-class.ts";
 
 /** The memory that a queued message needs in addition to its bytes: its size, sequence number and arrival
  *  time, in ring buffers that are half full. */
@@ -87,4 +86,15 @@ export class BacklogBound {
     while (isNeeded() && largest.shorten(isNeeded));
     this.#largestAt = Number.NEGATIVE_INFINITY;
   }
+}
+
+/** Returns the largest item and the size of the second largest. `items` must not be empty. */
+export function largestOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): [largest: T, second: number] {
+  let [largest, most, second]: [T | null, number, number] = [null, -1, 0];
+  for (const item of items) {
+    const size = sizeOf(item);
+    second = Math.max(second, Math.min(size, most));
+    if (size > most) [largest, most] = [item, size];
+  }
+  return [largest!, second];
 }

@@ -1,15 +1,67 @@
-// Holds one account's queued messages in one traffic class, and divides them into flows. Where messages from
-// the same publisher may end up in two flows, it makes the later flow follow the earlier one (see flow.ts).
+// The structure that holds queued messages: a traffic class has a backlog for each account, and a backlog is
+// divided into flows.
 
+import { SubjectList } from "../../access/permissions/subject-list.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
-import { CLAIMED_BYTES_MAX, FLOWS_MAX, SUBJECTS_MAX } from "./constants.ts";
-import { Flow } from "./flow.ts";
+import { CLAIM_STEPS_MAX, CLAIMED_BYTES_MAX, FLOWS_MAX, SUBJECTS_MAX } from "./constants.ts";
 import type { Loss } from "./losses.ts";
+import type { TrafficClassOptions } from "./options.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
-import type { BandShares, WaitingAccount } from "./scheduler.ts";
-import type { TrafficClass } from "./traffic-class.ts";
+import type { Redeliveries } from "./redeliveries.ts";
+import type { BandShares, Share } from "./shares.ts";
+import { WaitingMessages } from "./waiting-messages.ts";
 
+/** A traffic class of one queue. It matches messages by account and subject, and counts the queued ones. */
+export class TrafficClass {
+  bytes = 0;
+  messages = 0;
+  /** The backlogs, one per account, that currently hold messages of this class. */
+  readonly backlogs = new Set<Backlog>();
+  readonly #subjects: SubjectList | null;
+
+  constructor(readonly options: TrafficClassOptions) {
+    this.#subjects = options.subjects === null ? null : new SubjectList(options.subjects);
+  }
+
+  takesAccount(account: string): boolean {
+    return this.options.accounts?.includes(account) ?? true;
+  }
+
+  /** @hot */
+  takesSubject(buf: Uint8Array, from: number, to: number): boolean {
+    return this.#subjects === null || this.#subjects.has(buf, from, to);
+  }
+
+  /** Returns the age of the oldest queued message, or 0 if there is none. */
+  ageMillis(now: Millis): Millis {
+    let since = now;
+    for (const backlog of this.backlogs) since = Math.min(since, backlog.oldestSince(now));
+    return now - since;
+  }
+}
+
+/** The state of an account that has messages waiting for a link. */
+export interface WaitingAccount {
+  readonly name: string;
+  readonly isSystem: boolean;
+  /** The traffic classes that its messages may belong to, in the order of the configuration. */
+  readonly trafficClasses: readonly TrafficClass[];
+  readonly backlogs: Map<TrafficClass, Backlog>;
+  /** The bytes and the messages in all its backlogs. */
+  bytes: number;
+  messages: number;
+  /** The total size of its messages that are being sent in fragments. */
+  inFlightBytes: number;
+  /** After one of its messages was refused, further ones are refused while the link holds more than this many
+   *  bytes. Infinity while nothing is refused. */
+  refusesAbove: number;
+}
+
+/**
+ * Holds one account's queued messages in one traffic class, and divides them into flows. Where messages from
+ * the same publisher may end up in two flows, it makes the later flow follow the earlier one.
+ */
 export class Backlog {
   bytes = 0;
   /** The loss record to which this backlog's dropped messages were last added. */
@@ -40,7 +92,7 @@ export class Backlog {
   constructor(
     readonly account: WaitingAccount,
     readonly trafficClass: TrafficClass,
-    readonly shares: BandShares,
+    readonly shares: BandShares<Flow>,
     readonly tables: Tables,
   ) {
     tables.bytes += TABLE_BYTES.backlog;
@@ -155,5 +207,135 @@ export class Backlog {
   confirmClaims(caller: Backlog): void {
     const last = this.#claims.get(caller);
     if (last !== undefined) caller.clients.follow(this.clients, last);
+  }
+}
+
+/** A large message that is being sent in fragments. It has been taken out of its flow's list of waiting
+ *  messages, so the queue's age and size limits can no longer drop it. */
+export interface InFlightMessage {
+  readonly flow: Flow;
+  readonly channel: number;
+  readonly message: Uint8Array;
+  readonly number: number;
+  readonly since: Millis;
+  sentBytes: number;
+}
+
+/**
+ * A flow is a sequence of queued messages that are always sent in their order of arrival. Each message has a
+ * sequence number that is unique within its queue.
+ *
+ * A flow can also follow other flows, which are called its leaders. It must then wait until each leader has
+ * sent certain older messages. If the scheduler chooses a flow that is waiting, its leader sends instead.
+ */
+export class Flow extends WaitingMessages {
+  /** The flow's oldest message, while it is being sent in fragments. */
+  inFlight: InFlightMessage | null = null;
+  /** The scheduler's group of flows to which this flow currently belongs, or null while the flow is empty.
+   *  Only the scheduler sets it. */
+  share: Share<Flow> | null = null;
+  /** The sequence number of the last message that is catch-up traffic. */
+  lastCatchUp = 0;
+  /** The recently sent deliveries, for detecting redundant copies. It is null until a redelivery enters this
+   *  flow. */
+  redeliveries: Redeliveries | null = null;
+  /** The flows that this flow must not overtake. For each, our messages with a sequence number of `first` or
+   *  higher wait until that flow has sent its older messages up to number `last`. */
+  #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
+
+  constructor(
+    readonly backlog: Backlog,
+    readonly key: number,
+  ) {
+    super();
+  }
+
+  get isEmpty(): boolean {
+    return this.count === 0 && this.inFlight === null;
+  }
+
+  /** Whether the flow still holds catch-up traffic, such as a lagging consumer's deliveries. */
+  get isCatchingUp(): boolean {
+    return this.oldestNumber <= this.lastCatchUp;
+  }
+
+  /** The oldest message's sequence number, or Infinity if the flow is empty. */
+  get oldestNumber(): number {
+    return this.inFlight?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
+  }
+
+  /** Makes this flow wait for the flow `leader`. Our messages numbered `first` or higher will not overtake
+   *  its older messages up to number `last`. This keeps one publisher's messages in order across two
+   *  flows. */
+  follow(leader: Flow, last = leader.lastNumber, first = 0): void {
+    if (leader === this || leader.oldestNumber > last) return;
+    this.#leaders ??= new Map();
+    const known = this.#leaders.get(leader);
+    if (known === undefined) this.backlog.tables.bytes += TABLE_BYTES.entry;
+    if (known === undefined || leader.oldestNumber > known.last) this.#leaders.set(leader, { first, last });
+    else if (first < known.first || last > known.last)
+      this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
+  }
+
+  /** Makes our messages numbered `first` or higher wait for everything now queued in `other`, and for the
+   *  messages that `other` is itself waiting for. */
+  followNextOf(other: Flow, first: number): void {
+    this.follow(other, other.lastNumber, first);
+    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
+  }
+
+  /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
+   *  with the oldest message. A flow only ever waits for older messages, so there can be no cycle. */
+  get leader(): Flow | null {
+    if (this.#leaders === null) return null;
+    const own = this.oldestNumber;
+    let oldest: Flow = this;
+    for (const [leader, { first, last }] of this.#leaders) {
+      if (leader.oldestNumber > last) this.#unfollow(leader);
+      else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
+    }
+    if (this.#leaders.size === 0) this.#leaders = null;
+    return oldest === this ? null : oldest;
+  }
+
+  /** Must be called after a message has left. An empty flow has caught up and holds no redundant copies. */
+  forgetRedeliveriesIfEmpty(): void {
+    if (this.redeliveries === null || !this.isEmpty) return;
+    this.redeliveries.clear();
+    this.redeliveries = null;
+  }
+
+  /** Must be called when the flow is discarded, to release its bookkeeping memory. */
+  forgetLeaders(): void {
+    for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
+  }
+
+  /** Stops following the flows whose oldest message arrived before `time`. */
+  forgetLeadersOlderThan(time: Millis): void {
+    for (const leader of this.#leaders?.keys() ?? [])
+      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.#unfollow(leader);
+  }
+
+  #unfollow(leader: Flow): void {
+    this.#leaders!.delete(leader);
+    this.backlog.tables.bytes -= TABLE_BYTES.entry;
+  }
+
+  /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or
+   *  indirectly. The flow `except` is left out. To bound the work that a tenant can cause, it also returns
+   *  true if there are too many flows to visit. */
+  exceeds(bytesMax: number, except: Flow): boolean {
+    const flows = new Set<Flow>([this]);
+    let sum = 0;
+    let steps = 0;
+    for (const flow of flows) {
+      sum +=
+        flow.bytes + (flow.inFlight === null ? 0 : flow.inFlight.message.length - flow.inFlight.sentBytes);
+      steps += flow.#leaders?.size ?? 0;
+      if (sum > bytesMax || steps > CLAIM_STEPS_MAX) return true;
+      for (const [leader, { last }] of flow.#leaders ?? [])
+        if (leader !== except && leader.oldestNumber <= last) flows.add(leader);
+    }
+    return false;
   }
 }

@@ -7,11 +7,10 @@
 // sheds load.
 
 import type { Millis } from "../../lib/clock.ts";
+import type { Flow, WaitingAccount } from "./backlog.ts";
 import { SURPLUS } from "./constants.ts";
-import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, isOverLimit } from "./link-limit.ts";
-import type { WaitingAccount } from "./scheduler.ts";
 import type { MessageSource, Receiver } from "./source.ts";
 
 export interface LinkReceiver extends Receiver {

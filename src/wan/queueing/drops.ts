@@ -4,7 +4,7 @@
 import { Crossing, MessageRanges, type MeteredMessage } from "../../access/border/traffic-meter.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Backlog } from "./backlog.ts";
-import { Flow, type InFlightMessage } from "./flow.ts";
+import { Flow, type InFlightMessage } from "./backlog.ts";
 import type { FlowHost } from "./host.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { WaitingMessages } from "./waiting-messages.ts";

@@ -13,7 +13,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS, WRITE_DEADLINE_MILLIS } from "../../lib/limits.ts";
 import { printableName } from "../../lib/printable.ts";
-import { memoryOf } from "./backlog-bound.ts";
+import { type Flow, type InFlightMessage, TrafficClass, type WaitingAccount } from "./backlog.ts";
+import { largestOf, memoryOf } from "./backlog-bound.ts";
 import {
   SERVER_PENDING_BYTES,
   SLICE_STEPS,
@@ -24,7 +25,6 @@ import {
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
-import type { Flow, InFlightMessage } from "./flow.ts";
 import type { FragmentWriter } from "./fragment.ts";
 import type { FlowHost } from "./host.ts";
 import { InFlightMessages } from "./in-flight-messages.ts";
@@ -34,9 +34,7 @@ import { PausePolicy } from "./pause-policy.ts";
 import { Publisher } from "./publisher.ts";
 import { pullTimeoutMillis } from "./pull-request.ts";
 import { Redeliveries } from "./redeliveries.ts";
-import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
-import { largestOf, TrafficClass } from "./traffic-class.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";

@@ -2,8 +2,8 @@
 // until it is complete, so their total size must stay within the limit that the peer has announced.
 
 import { freeBytes } from "../../lib/bytes.ts";
+import type { Flow, InFlightMessage } from "./backlog.ts";
 import { ACCOUNT_FRACTION, WHOLE_BYTES_MAX } from "./constants.ts";
-import type { Flow, InFlightMessage } from "./flow.ts";
 import { CHANNELS_MAX } from "./fragment.ts";
 
 export class InFlightMessages {

@@ -3,7 +3,7 @@
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
-import type { Flow } from "./flow.ts";
+import type { Flow } from "./backlog.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { FlowKind, Publisher } from "./publisher.ts";
 import { WrittenLine } from "./written-line.ts";

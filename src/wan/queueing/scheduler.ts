@@ -8,126 +8,42 @@
 //   4. Flow: the account's flows, in equal shares.
 //
 // Steps 2 to 4 use deficit round robin (round-robin.ts). If the chosen flow must wait for an older message in
-// another flow, that other flow sends in its place (flow.ts).
+// another flow, that other flow sends in its place (see Flow).
 
-import type { Backlog } from "./backlog.ts";
-import { LIVE_WEIGHT } from "./constants.ts";
-import type { Flow } from "./flow.ts";
+import type { Flow, TrafficClass, WaitingAccount } from "./backlog.ts";
 import type { LinkOptions } from "./options.ts";
-import { RoundRobin } from "./round-robin.ts";
-import type { TrafficClass } from "./traffic-class.ts";
-
-/** The state of an account that has messages waiting for a link. */
-export interface WaitingAccount {
-  readonly name: string;
-  readonly isSystem: boolean;
-  /** The traffic classes that its messages may belong to, in the order of the configuration. */
-  readonly trafficClasses: readonly TrafficClass[];
-  readonly backlogs: Map<TrafficClass, Backlog>;
-  /** The bytes and the messages in all its backlogs. */
-  bytes: number;
-  messages: number;
-  /** The total size of its messages that are being sent in fragments. */
-  inFlightBytes: number;
-  /** After one of its messages was refused, further ones are refused while the link holds more than this many
-   *  bytes. Infinity while nothing is refused. */
-  refusesAbove: number;
-}
-
-/** The live traffic or the catch-up traffic of one priority. */
-class Band {
-  readonly accounts = new RoundRobin<Share>(({ waitingFlows }) => waitingFlows === 0);
-  waitingFlows = 0;
-
-  constructor(
-    readonly priority: Priority,
-    readonly weight: number,
-  ) {}
-}
-
-class Priority {
-  readonly live: Band = new Band(this, LIVE_WEIGHT);
-  readonly catchUp: Band = new Band(this, 1);
-  readonly bands = new RoundRobin<Band>(({ waitingFlows }) => waitingFlows === 0);
-  /** The number of non-empty flows, excluding the system account's. */
-  tenantFlows = 0;
-}
-
-/** One account's live flows, or its catch-up flows, at one priority. They divide the account's part of the
- *  link equally. */
-export class Share {
-  readonly flows: RoundRobin<Flow> = new RoundRobin<Flow>(
-    (flow) => flow.share !== this,
-    (flow) => flow.backlog.forget(flow),
-  );
-  waitingFlows = 0;
-
-  /** `bands` are the bands in which this share competes. A tenant has one. The system account has one for
-   *  each priority. */
-  constructor(
-    readonly weight: number,
-    private readonly bands: readonly Band[],
-    private readonly isSystem: boolean,
-  ) {}
-
-  /** Bytes that the account has sent beyond its share. */
-  get debtBytes(): number {
-    return this.bands[0]!.accounts.debtOf(this);
-  }
-
-  /** Must be called when a flow enters this share. */
-  add(flow: Flow): void {
-    this.count(1);
-    this.flows.join(flow);
-    for (const each of this.bands) {
-      each.accounts.join(this, this.weight);
-      each.priority.bands.join(each, each.weight);
-    }
-  }
-
-  /** @hot */
-  count(flows: 1 | -1): void {
-    this.waitingFlows += flows;
-    for (let i = 0; i < this.bands.length; i++) this.bands[i]!.waitingFlows += flows;
-    if (!this.isSystem) this.bands[0]!.priority.tenantFlows += flows;
-  }
-}
-
-export interface BandShares {
-  readonly live: Share;
-  readonly catchUp: Share;
-}
+import { type Band, type BandShares, Priority, Share } from "./shares.ts";
 
 export class Scheduler {
   /** Highest first. */
-  readonly #priorities: readonly Priority[];
-  readonly #byNumber: ReadonlyMap<number, Priority>;
+  readonly #priorities: readonly Priority<Flow>[];
+  readonly #byNumber: ReadonlyMap<number, Priority<Flow>>;
   /** What next() has chosen on each level. */
-  #band!: Band;
-  #share!: Share;
+  #band!: Band<Flow>;
+  #share!: Share<Flow>;
   #flow!: Flow;
   /** Set if the chosen flow is waiting for a possibly forged call in its account's name. It is the share of
    *  the account that queued that call. See Backlog.claim(). */
-  #claimant: Share | null = null;
+  #claimant: Share<Flow> | null = null;
 
   constructor(private readonly options: LinkOptions) {
     const numbers = options.trafficClasses.map(({ priority }) => priority).sort((a, b) => b - a);
-    this.#byNumber = new Map(numbers.map((number) => [number, new Priority()]));
+    this.#byNumber = new Map(numbers.map((number) => [number, new Priority<Flow>()]));
     this.#priorities = [...this.#byNumber.values()];
   }
 
   /** Returns the shares for the account's messages in this traffic class. Traffic classes with the same
    *  priority use the same shares. */
-  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares {
+  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares<Flow> {
     const known = backlogs
       .values()
       .find(({ trafficClass }) => trafficClass.options.priority === options.priority);
     if (known !== undefined) return known.shares;
     const priorities = isSystem ? this.#priorities : [this.#byNumber.get(options.priority)!];
     const weight = this.options.weights.get(name) ?? 1;
-    const shareOf = (traffic: keyof BandShares): Share => {
+    const shareOf = (traffic: keyof BandShares<Flow>): Share<Flow> => {
       const bands = priorities.map((priority) => priority[traffic]);
-      return new Share(weight, bands, isSystem);
+      return new Share<Flow>(weight, bands, isSystem);
     };
     return { live: shareOf("live"), catchUp: shareOf("catchUp") };
   }

@@ -5,14 +5,12 @@ import { bytesOf, startsWith } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
 import { isJetStreamAck } from "../../protocol/subject/reserved.ts";
-import { Backlog } from "./backlog.ts";
+import { Backlog, type Flow, type TrafficClass, type WaitingAccount } from "./backlog.ts";
 import type { Tables } from "./backlog-bound.ts";
 import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
-import type { Flow } from "./flow.ts";
 import type { LinkOptions } from "./options.ts";
 import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
-import { Scheduler, type WaitingAccount } from "./scheduler.ts";
-import type { TrafficClass } from "./traffic-class.ts";
+import { Scheduler } from "./scheduler.ts";
 
 const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
 const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);

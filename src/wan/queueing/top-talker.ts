@@ -4,10 +4,10 @@ import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
 import { afterPrefixes } from "../../protocol/subject/reserved.ts";
-import type { Flow } from "./flow.ts";
+import type { Flow } from "./backlog.ts";
+import { largestOf } from "./backlog-bound.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { UNKNOWN_ACCOUNT } from "./publisher.ts";
-import { largestOf } from "./traffic-class.ts";
 import { WrittenLine } from "./written-line.ts";
 
 /** The busiest subject is estimated from this many places in a flow, with this many messages at each. */

@@ -8,9 +8,9 @@ import type { LeafSession } from "../../../router/leaf/session.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
 import type { Direction } from "../../../server/statistics/region-connection.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../../wan/link-progress.ts";
+import { largestOf } from "../../../wan/queueing/backlog-bound.ts";
 import type { FlowQueue } from "../../../wan/queueing/flow-queue.ts";
 import { topTalkerText } from "../../../wan/queueing/top-talker.ts";
-import { largestOf } from "../../../wan/queueing/traffic-class.ts";
 import type { Found } from "./kinds.ts";
 
 /** These checks are for routers only. A tunnel detects stalls and delays in ../delivery. */
