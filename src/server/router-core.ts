@@ -22,7 +22,7 @@ import { SubscriptionTable } from "../router/client/subscriptions.ts";
 import type { GatewayInbound } from "../router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../router/gateway/outbound.ts";
 import type { GatewayRemotes } from "../router/gateway/remotes.ts";
-import type { LeafDialRequest } from "../router/leaf/remotes.ts";
+import type { LeafDialRequest } from "../router/leaf/hub-session.ts";
 import type { LeafSession } from "../router/leaf/session.ts";
 import { Operator } from "../router/operator/operator.ts";
 import { Clients } from "../router/peers/clients.ts";

@@ -5,7 +5,7 @@
 import type { Remote } from "../connection/dialing/remotes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
-import type { LeafRemote } from "../router/leaf/remotes.ts";
+import type { LeafRemote } from "../router/leaf/hub-session.ts";
 import type { Leafs } from "../router/peers/leafs.ts";
 import type { GatewayState } from "../router/peers/reached-regions.ts";
 import type { Routes } from "../router/peers/routes.ts";

@@ -7,7 +7,7 @@ import { Kind } from "../../connection/session/kind.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
-import type { LeafRemote } from "../../router/leaf/remotes.ts";
+import type { LeafRemote } from "../../router/leaf/hub-session.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import { LeafSolicited } from "../../router/leaf/solicited.ts";
 import type { Core } from "../../server/router-core.ts";

@@ -3,7 +3,7 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import type { LeafRemote } from "../../router/leaf/remotes.ts";
+import type { LeafRemote } from "../../router/leaf/hub-session.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";

@@ -2,7 +2,7 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { GatewayOutbound } from "../../router/gateway/outbound.ts";
-import type { LeafRemote } from "../../router/leaf/remotes.ts";
+import type { LeafRemote } from "../../router/leaf/hub-session.ts";
 import type { RegionRemote } from "../../server/region-view.ts";
 import { Destination } from "../../tunnel/dialing/destination.ts";
 import { outageAt, type RemoteOutage } from "../../tunnel/dialing/outages.ts";

@@ -7,6 +7,7 @@ import {
   endOf,
   type Identity,
   type Login,
+  type LoginResult,
 } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import { allowsDestination } from "../../access/permissions/named-subjects.ts";
@@ -32,15 +33,28 @@ import { Op } from "../../protocol/op.ts";
 import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import { isPublishable, isSubscribable, tokenCount } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
-import type { ClientHost } from "./host.ts";
 import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported } from "./info.ts";
 import { type ClientOptions, limitsOf } from "./options.ts";
 import { SidTable } from "./sid-table.ts";
-import { inQueue, type Subscription } from "./subscriptions.ts";
+import { inQueue, type Subscription, type SubscriptionTable } from "./subscriptions.ts";
 
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
+
+/** What client sessions need from the server in addition to SessionCore, and the events they report to it. */
+export interface ClientHost {
+  /** The subscriptions of all clients. */
+  readonly subscriptions: SubscriptionTable;
+  login(asked: Connect, from: ClientSession): LoginResult;
+  /** Adds a subscription to the subject buf[from, to). The buffer is not kept. Returns false if the
+   *  subscription is refused because the account's interest would become too costly to match. */
+  subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean;
+  unsubscribed(subscription: Subscription): void;
+  /** Removes all subscriptions of the client. None of them gets messages from now on. */
+  unsubscribeAll(session: ClientSession): void;
+  clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void;
+}
 
 export class ClientSession extends ProtocolSession {
   readonly kind = Kind.Client;

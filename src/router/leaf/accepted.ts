@@ -18,10 +18,9 @@ import {
   leafConnectedInfoLine,
   leafUpdateInfoLine,
 } from "../../protocol/leaf-writer.ts";
-import { AcceptedHandshake } from "./accepted-handshake.ts";
-import type { LeafContext } from "./host.ts";
+import { AcceptedHandshake, type AcceptedLeafHost } from "./accepted-handshake.ts";
 import type { LeafListenOptions } from "./options.ts";
-import { LeafSession } from "./session.ts";
+import { type LeafContext, LeafSession } from "./session.ts";
 
 const NONCE_CHARACTERS = 15;
 const EVERYTHING = { allow: null, deny: [] };
@@ -30,21 +29,23 @@ const EVERYTHING = { allow: null, deny: [] };
 const ENDINGS: ReadonlySet<CloseReason> = new Set(["Loop Detected", "Maximum Message Payload Exceeded"]);
 
 export class LeafAccepted extends LeafSession {
+  declare readonly host: AcceptedLeafHost;
   readonly solicited = false;
   /** The text that the leaf node signs. */
   readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
   protected readonly handshake: AcceptedHandshake;
   certificate: CertificateNames | null;
-  readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
+  readonly offersResumable: boolean;
 
   constructor(
     connection: Connection,
-    context: LeafContext,
+    context: LeafContext<AcceptedLeafHost>,
     public options: LeafListenOptions,
   ) {
     super(connection, context, true);
     const { transport } = connection;
     this.certificate = transport.certificate;
+    this.offersResumable = !transport.webSocket && this.host.offersResumable;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.payloadMax = this.own.maxPayload;
     this.handshake = new AcceptedHandshake(this);

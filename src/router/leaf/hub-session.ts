@@ -3,13 +3,16 @@
 // presence subscriptions by which sidecars detect each other. sidecar/failover calls startForwarding() when
 // this server becomes active, and stopForwarding() when it becomes a standby again.
 
+import { ResumableRemote } from "../../connection/dialing/resumable-remotes.ts";
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
-import type { Connection } from "../../connection/session/session.ts";
+import type { Connection, Session } from "../../connection/session/session.ts";
 import { bytesOf, latin1TextOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import { HUB_SNAPSHOT_MILLIS, KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
+import { HUB_SNAPSHOT_MILLIS, HUB_STALL_MILLIS_MAX, KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
+import type { Random } from "../../lib/random.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import {
@@ -19,13 +22,13 @@ import {
   PRESENCE_PREFIX,
 } from "../../protocol/subject/reserved.ts";
 import { COLUMNS } from "../inter-server/receivers.ts";
-import type { HubIdentity } from "./fence.ts";
-import type { LeafContext } from "./host.ts";
+import type { Fence, FenceOrder, HubIdentity } from "./fence.ts";
+import { HubUrls } from "./hub-urls.ts";
 import { ImportRule } from "./import-rule.ts";
+import { leafUrlKey } from "./leaf-url.ts";
 import type { LeafRemoteOptions } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
-import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
-import { LeafSession } from "./session.ts";
+import { type LeafContext, type LeafHost, LeafSession } from "./session.ts";
 
 /** Bits for the kinds of interest that may be an echo: the cluster has learned the interest from the regions,
  *  and advertises it to us as its own. */
@@ -39,7 +42,101 @@ export const Echo = {
   Groups: 4,
 } as const;
 
+/** A connection to open. */
+export interface LeafDialRequest {
+  readonly remote: LeafRemote;
+  /** The URL to dial. It includes the user and password to send, even if the hub announced it without
+   *  them. */
+  readonly url: LeafUrl;
+  /** The host name for verifying the certificate. */
+  readonly tlsName: string;
+  /** The connection is a login attempt of this fence, and not the remote's own connection. */
+  readonly fence?: Fence;
+}
+
+/** How long a hub may stall, as a multiple of the duration of our last login. A standby's interest snapshot
+ *  is twice as large as the active server's, and the hub may build two snapshots at once. */
+const STALL_PER_LOGIN = 4;
+
+const NAMED_URLS_MAX = 3;
+
+/** One entry of `leafnodes.remotes`. */
+export class LeafRemote extends ResumableRemote<HubSession, "disabled"> {
+  readonly urls: HubUrls;
+  /** The last connection ended because another server logged in with our server name and cluster name; see
+   *  fence.ts. */
+  wasFenced = false;
+  /** The cluster of the hub at the last connection; "" before the first one. */
+  cluster = "";
+  /** How many connections loop detection has closed, in total and consecutively. */
+  loops = 0;
+  loopsInRow = 0;
+  /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
+  addedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** How long the last login took, including the hub's interest snapshot, or how long it ran until it timed
+   *  out. */
+  loginMillis: Millis = 0;
+
+  constructor(
+    public options: LeafRemoteOptions,
+    random: Random,
+  ) {
+    super();
+    this.urls = new HubUrls(options, random);
+    if (!options.disabled && options.urls.length > 0) return;
+    this.enter("disabled");
+    this.reason = "Disabled";
+  }
+
+  /**
+   * How long a healthy hub may be silent. While nats-server lists an account's interest for a leaf node, it
+   * stalls that account, for seconds with a million subscriptions. It finishes the list even if the leaf node
+   * has gone, so each new login adds to the stall. Source: initLeafNodeSmapAndSendSubs in leafnode.go.
+   */
+  get stallMillis(): Millis {
+    return Math.min(HUB_STALL_MILLIS_MAX, STALL_PER_LOGIN * this.loginMillis);
+  }
+
+  /** The remote's URLs as `host:port`, or its position in the configuration if it has none. */
+  get name(): string {
+    const { urls, index } = this.options;
+    if (urls.length === 0) return `#${index}`;
+    const named = urls.slice(0, NAMED_URLS_MAX).map(leafUrlKey).join(", ");
+    return urls.length > NAMED_URLS_MAX ? `${named}, …` : named;
+  }
+}
+
+/** The events that hub connections report to the sidecar's failover, which decides when they forward
+ *  messages. Only a server with gateways uses them. */
+export interface HubEvents {
+  loggedIn(session: HubSession, now: Millis): void;
+  /** The hub has answered the PING of check(). */
+  checked(session: HubSession, now: Millis): void;
+  /** The hub has added or removed a presence subscription, which is interest below PRESENCE_PREFIX. */
+  onPresence(session: HubSession, subject: string, isThere: boolean): void;
+  closing(session: HubSession): void;
+}
+
+/** Reads the imports that the cluster has configured for the account of each connection to a hub. */
+export interface InspectorEvents {
+  add(session: HubSession, now: Millis): void;
+  remove(session: HubSession): void;
+  /** The remote with `inspect` has logged in. */
+  connected(now: Millis): void;
+}
+
+export interface HubHost extends LeafHost {
+  /** The methods of LeafRemotes that the failover calls. */
+  readonly remotes: {
+    standsBy(session: Session, why: string, now: Millis): void;
+    fence(remote: LeafRemote, order: FenceOrder, done: (hasLoggedIn: boolean) => void): void;
+  };
+  readonly failover: HubEvents;
+  readonly inspector: InspectorEvents;
+}
+
 export abstract class HubSession extends LeafSession {
+  declare readonly host: HubHost;
   readonly solicited = true;
   /** The session's entry in `leafnodes.remotes`. */
   readonly entry: LeafRemote;
@@ -47,6 +144,8 @@ export abstract class HubSession extends LeafSession {
   readonly url: LeafUrl;
   /** The time limit for the hub's silence between CONNECT and the end of its snapshot of interest. */
   readonly snapshotMillis: Millis;
+  /** The extra delay before the next connection. Source: leafnode.md §10. */
+  delayMillis: Millis = 0;
   /** The session has logged in as a standby. It is never true without gateways, or if we are the hub. */
   #isJoined = false;
   /** The hub has sent permissions that restrict our login. */
@@ -70,12 +169,23 @@ export abstract class HubSession extends LeafSession {
   /** The number of messages that had been written when the output was last empty. */
   #flushedMessages = 0;
 
-  constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
+  constructor(connection: Connection, context: LeafContext<HubHost>, { remote, url }: LeafDialRequest) {
     super(connection, context, remote.options.hub);
     this.entry = remote;
     this.options = remote.options;
     this.url = url;
     this.snapshotMillis = Math.max(HUB_SNAPSHOT_MILLIS, remote.stallMillis);
+  }
+
+  /** The hub as host:port. */
+  get address(): string {
+    return `${this.url.host}:${this.url.port}`;
+  }
+
+  /** Logs why the hub cannot be used, and closes the connection. `answer` is the text of an optional -ERR. */
+  fail(reason: CloseReason, why: string, answer: string | null = null): void {
+    this.lastError = why;
+    this.refuse(reason, `Leafnode connection to ${this.address}: ${why}`, answer);
   }
 
   /** The cluster name in our CONNECT. */

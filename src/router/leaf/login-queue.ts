@@ -3,8 +3,8 @@
 // deadlines, and so would their retries.
 
 import type { Millis } from "../../lib/clock.ts";
+import type { LeafDialRequest } from "./hub-session.ts";
 import { leafUrlKey } from "./leaf-url.ts";
-import type { LeafDialRequest } from "./remotes.ts";
 
 /** Maximum number of concurrent logins at one hub. It is enough to keep a nearby hub busy. */
 export const LOGINS_MAX = 16;

@@ -5,12 +5,12 @@
 // follows it. A full hub refuses every LS+ until it reads an LS-. So if the hub answers a batch with n
 // errors, and the batch has no LS- between its LS+ lines, the hub has refused the last n lines of the batch.
 
+import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import { LF } from "../../lib/ascii.ts";
 import { copyBytes, latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { grown } from "../../lib/grown.ts";
 import { REFUSED_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
-import type { LeafSession } from "./session.ts";
 
 /** A PING ends a batch after this many bytes of lines. If a batch has an LS- between its LS+ lines, we cannot
  *  tell which of them were refused, so small batches limit how many lines must be sent again. */
@@ -49,7 +49,7 @@ export class RefusedInterest {
   #retry: Batch | null = null;
   #retryAt: Millis = 0;
 
-  constructor(private readonly session: LeafSession) {}
+  constructor(private readonly session: ProtocolSession) {}
 
   /** The number of lines that the hub lacks, or may lack. */
   get count(): number {

@@ -6,7 +6,6 @@ import type { RemotesContext } from "../../connection/dialing/remotes.ts";
 import {
   type ReachedServer,
   type RemoteAddresses,
-  ResumableRemote,
   ResumableRemotes,
 } from "../../connection/dialing/resumable-remotes.ts";
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
@@ -14,25 +13,11 @@ import { tlsNameOf } from "../../connection/dialing/tls-name.ts";
 import type { CloseReason, DialFailure } from "../../connection/session/close.ts";
 import type { Session } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { HUB_STALL_MILLIS_MAX, REMOTE_URL_MAX } from "../../lib/limits.ts";
-import { type Random, shuffled } from "../../lib/random.ts";
 import { Fence, type FenceOrder } from "./fence.ts";
-import { leafUrlKey, parseLeafUrl, schemeOf, withCredentials } from "./leaf-url.ts";
+import { type HubSession, type LeafDialRequest, LeafRemote } from "./hub-session.ts";
+import { leafUrlKey, withCredentials } from "./leaf-url.ts";
 import { LoginQueue } from "./login-queue.ts";
 import type { LeafRemoteOptions } from "./options.ts";
-import type { LeafSolicited } from "./solicited.ts";
-
-/** A connection to open. */
-export interface LeafDialRequest {
-  readonly remote: LeafRemote;
-  /** The URL to dial. It includes the user and password to send, even if the hub announced it without
-   *  them. */
-  readonly url: LeafUrl;
-  /** The host name for verifying the certificate. */
-  readonly tlsName: string;
-  /** The connection is a login attempt of this fence, and not the remote's own connection. */
-  readonly fence?: Fence;
-}
 
 /** Minimum pause, so that no configuration causes a busy loop. */
 const PAUSE_MILLIS_MIN: Millis = 10;
@@ -41,59 +26,7 @@ const PAUSE_MILLIS_MIN: Millis = 10;
  *  The pause keeps many leaf nodes from dialing that server at once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
-/** How long a hub may stall, as a multiple of the duration of our last login. A standby's interest snapshot
- *  is twice as large as the active server's, and the hub may build two snapshots at once. */
-const STALL_PER_LOGIN = 4;
-
-const NAMED_URLS_MAX = 3;
-
-/** One entry of `leafnodes.remotes`. */
-export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
-  readonly urls: HubUrls;
-  /** The last connection ended because another server logged in with our server name and cluster name; see
-   *  fence.ts. */
-  wasFenced = false;
-  /** The cluster of the hub at the last connection; "" before the first one. */
-  cluster = "";
-  /** How many connections loop detection has closed, in total and consecutively. */
-  loops = 0;
-  loopsInRow = 0;
-  /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
-  addedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** How long the last login took, including the hub's interest snapshot, or how long it ran until it timed
-   *  out. */
-  loginMillis: Millis = 0;
-
-  constructor(
-    public options: LeafRemoteOptions,
-    random: Random,
-  ) {
-    super();
-    this.urls = new HubUrls(options, random);
-    if (!options.disabled && options.urls.length > 0) return;
-    this.enter("disabled");
-    this.reason = "Disabled";
-  }
-
-  /**
-   * How long a healthy hub may be silent. While nats-server lists an account's interest for a leaf node, it
-   * stalls that account, for seconds with a million subscriptions. It finishes the list even if the leaf node
-   * has gone, so each new login adds to the stall. Source: initLeafNodeSmapAndSendSubs in leafnode.go.
-   */
-  get stallMillis(): Millis {
-    return Math.min(HUB_STALL_MILLIS_MAX, STALL_PER_LOGIN * this.loginMillis);
-  }
-
-  /** The remote's URLs as `host:port`, or its position in the configuration if it has none. */
-  get name(): string {
-    const { urls, index } = this.options;
-    if (urls.length === 0) return `#${index}`;
-    const named = urls.slice(0, NAMED_URLS_MAX).map(leafUrlKey).join(", ");
-    return urls.length > NAMED_URLS_MAX ? `${named}, …` : named;
-  }
-}
-
-export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
+export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   /** The remotes in the order of the configuration. */
   all: readonly LeafRemote[];
   /** The remotes that connect an account: all except the one with `inspect`. */
@@ -185,7 +118,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   /** Tests the login: opens a second connection to this session's URL, logs in, and disconnects at once. It
    *  uses a fence with a name that no server has, so the hub closes no other connection. Resolves to null if
    *  the hub accepts the login. */
-  tryLogin({ entry, seat, url }: LeafSolicited): Promise<DialFailure | null> {
+  tryLogin({ entry, seat, url }: HubSession): Promise<DialFailure | null> {
     const order = { seat: { ...seat, name: `${seat.name}-login-check`, hub: "" }, isNeeded: () => true };
     return new Promise((resolve) => {
       const fence = new Fence(order, 1, (hasLoggedIn, failure) => resolve(hasLoggedIn ? null : failure!));
@@ -237,12 +170,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   }
 
   /** A connection that ends within its handshake counts as a failed attempt. */
-  protected override closed(
-    remote: LeafRemote,
-    session: LeafSolicited,
-    reason: CloseReason,
-    now: Millis,
-  ): void {
+  protected override closed(remote: LeafRemote, session: HubSession, reason: CloseReason, now: Millis): void {
     super.closed(remote, session, reason, now);
     const { lastError, startedAt } = session;
     remote.wasFenced = /duplicate remote leafnode/i.test(lastError);
@@ -258,7 +186,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     remote.history.pushOver({ at: now, what: "closed", why: `${why} (after ${seconds} s)` });
   }
 
-  protected lost(remote: LeafRemote, session: LeafSolicited, now: Millis): void {
+  protected lost(remote: LeafRemote, session: HubSession, now: Millis): void {
     // Redial at once: we closed the connection ourselves, to reconnect as a standby.
     if (remote.reason === "Standby" && session.ready) return remote.enter("waiting", now);
     const extra = extraDelayOf(remote, session, now);
@@ -272,11 +200,11 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     return { all, dialed: leafUrlKey(urls.current!), mayBeBalanced: all.length === 1 };
   }
 
-  protected serverOf({ remoteServerId, remoteName }: LeafSolicited): ReachedServer {
+  protected serverOf({ remoteServerId, remoteName }: HubSession): ReachedServer {
     return { id: remoteServerId, name: remoteName };
   }
 
-  protected wordsFor({ remoteName }: LeafSolicited) {
+  protected wordsFor({ remoteName }: HubSession) {
     return { connection: `Leafnode connection to "${remoteName}"`, peer: remoteName };
   }
 }
@@ -290,7 +218,7 @@ function requestFor(remote: LeafRemote, url: LeafUrl): LeafDialRequest {
   return { remote, url: withCredentials(url, options), tlsName: tlsNameOf(url.host, options.urls) };
 }
 
-function hasJoined({ ready, isStandby }: LeafSolicited): boolean {
+function hasJoined({ ready, isStandby }: HubSession): boolean {
   return ready || isStandby;
 }
 
@@ -307,82 +235,14 @@ function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
  *  failover, or a start of all servers of a region, can look like a loop for a moment. So there is no extra
  *  pause when a loop is first detected. A real loop closes the next connection too, and the pause applies
  *  then. */
-function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolicited, now: Millis): Millis {
+function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: HubSession, now: Millis): Millis {
   const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;
   return mayPass ? 0 : delayMillis;
 }
 
 /** Whether to dial another server of the cluster without the usual pause. It is false if the lost connection
  *  was short-lived, because the next connection would probably close for the same reason. */
-function hasOtherHub({ urls, options }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
+function hasOtherHub({ urls, options }: LeafRemote, session: HubSession, now: Millis): boolean {
   const hasLasted = hasJoined(session) && now - session.startedAt > options.reconnectMillis;
   return urls.order.length > 1 && hasLasted;
-}
-
-/** A hub's configured and announced URLs, in dial order. Source: leafnode.md §10, §17. */
-class HubUrls {
-  /** The URLs that the hub announced last. */
-  discovered: readonly LeafUrl[] = [];
-  /** The number of URLs that the hub announced, including configured and ignored ones. The hub announces at
-   *  most one URL for each server of its cluster. */
-  announcedCount = 0;
-  /** All URLs, in dial order. The next attempt dials the first URL, or the second URL if the first is
-   *  `current`. */
-  order: readonly LeafUrl[];
-  /** The URL of the last attempt. */
-  current: LeafUrl | null = null;
-
-  constructor(
-    private readonly options: LeafRemoteOptions,
-    private readonly random: Random,
-  ) {
-    this.order = this.#shuffled(options.urls);
-  }
-
-  /** Makes the next URL current. The previous one goes to the end of the order. */
-  advance(): void {
-    if (this.current === this.order[0]) this.#sortCurrent("last");
-    this.current = this.order[0] ?? null;
-  }
-
-  /** Begins a round at the current URL, if it is still known. */
-  repeat(): void {
-    this.#sortCurrent("first");
-    this.current = this.order[0] ?? null;
-  }
-
-  /** Replaces the announced URLs, which have the form `host:port`. Ignores any that cannot be parsed or
-   *  exceed REMOTE_URL_MAX. Returns whether anything changed. */
-  announced(texts: readonly string[]): boolean {
-    const { options } = this;
-    this.announcedCount = texts.length;
-    if (options.ignoreDiscovered) return false;
-    const known = new Map(this.discovered.map((url) => [leafUrlKey(url), url]));
-    const configured = new Set(options.urls.map(leafUrlKey));
-    const found = new Map<string, LeafUrl>();
-    const scheme = schemeOf(options);
-    for (const text of texts) {
-      if (found.size >= REMOTE_URL_MAX) break;
-      const url = /[/@]/.test(text) ? null : parseLeafUrl(`${scheme}://${text}`);
-      if (url === null) continue;
-      const key = leafUrlKey(url);
-      if (!configured.has(key)) found.set(key, known.get(key) ?? url);
-    }
-    if (found.size === known.size && [...found.keys()].every((key) => known.has(key))) return false;
-    this.discovered = [...found.values()];
-    const own = this.order.filter((url) => options.urls.includes(url));
-    this.order = [...this.#shuffled(this.discovered), ...own];
-    this.#sortCurrent("last");
-    return true;
-  }
-
-  #sortCurrent(where: "first" | "last"): void {
-    const current = this.order.filter((url) => url === this.current);
-    const others = this.order.filter((url) => url !== this.current);
-    this.order = where === "first" ? [...current, ...others] : [...others, ...current];
-  }
-
-  #shuffled(urls: readonly LeafUrl[]): readonly LeafUrl[] {
-    return this.options.noRandomize ? urls : shuffled(this.random, urls);
-  }
 }

@@ -27,12 +27,11 @@ import {
   isStatistics,
 } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
-import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
+import { type ResumableOptions, UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { OwnedRows } from "../inter-server/owned-rows.ts";
 import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
-import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafIdentity, LeafLimits } from "./options.ts";
 import { PayloadLimit } from "./payload-limit.ts";
@@ -40,6 +39,42 @@ import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest, withdrawStored } from "./remote-interest.ts";
 
 const NOTHING = new Uint8Array(0);
+
+/** What a new session gets from the server. A later reload does not change its `identity` and `limits`. */
+export interface LeafContext<Host extends LeafHost = LeafHost> {
+  readonly core: SessionCore;
+  readonly host: Host;
+  readonly identity: LeafIdentity;
+  readonly limits: LeafLimits;
+}
+
+/** What all leaf node sessions need from the server besides SessionCore, and the events they report to it. */
+export interface LeafHost {
+  /** The names by which our hubs know our accounts, for the accounts whose names differ. A sidecar has
+   *  none. */
+  readonly hubAccounts: ReadonlyMap<string, string>;
+  /** The current options of resumable links. */
+  readonly resumableOptions: ResumableOptions;
+  /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
+  leafPaused(session: LeafSession, why: string, now: Millis): void;
+  /** The session's resumable link continues on a new connection. */
+  leafResumed(session: LeafSession, now: Millis): void;
+  /** Returns our `$LDS.` subject for the account. If a peer advertises this subject to us, there is a
+   *  loop. */
+  loopSubject(account: number): Uint8Array;
+  /** The handshake is done: the connection now sends and receives messages. */
+  leafReady(session: LeafSession, now: Millis): void;
+  /** The connection no longer sends or receives messages, but stays open. */
+  leafWithdrawn(session: LeafSession): void;
+  /** Called when the peer is about to close the connection because a message exceeded its size limit. */
+  payloadRefused(session: LeafSession): void;
+  /** Calls `change` repeatedly until it returns false, spread over this turn and later ones. Each call
+   *  changes one row of interest. */
+  inSlices(change: () => boolean): void;
+  /** Schedules the removal of a closed connection's interest. */
+  scheduleRemoval(session: LeafSession): void;
+  leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
+}
 
 export abstract class LeafSession extends CompressibleSession {
   readonly kind = Kind.Leaf;

@@ -12,12 +12,11 @@ import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isServersOwn } from "../../protocol/subject/reserved.ts";
 import { COLUMNS } from "../inter-server/receivers.ts";
 import type { Fence } from "./fence.ts";
-import type { LeafContext } from "./host.ts";
-import { HubSession } from "./hub-session.ts";
+import { HubSession, type LeafDialRequest } from "./hub-session.ts";
 import type { ImportRule } from "./import-rule.ts";
 import { RefusedInterest } from "./refused-interest.ts";
-import type { LeafDialRequest } from "./remotes.ts";
-import { LOOP_DELAY_MILLIS, SolicitedHandshake } from "./solicited-handshake.ts";
+import type { LeafContext } from "./session.ts";
+import { LOOP_DELAY_MILLIS, SolicitedHandshake, type SolicitedLeafHost } from "./solicited-handshake.ts";
 
 /** The extra delay before reconnecting, for each reason that the hub may give. Source: leafnode.md §5.2. */
 const DELAYS: Partial<Record<CloseReason, Millis>> = {
@@ -29,8 +28,7 @@ const DELAYS: Partial<Record<CloseReason, Millis>> = {
 const EVERYTHING: Permission = { allow: null, deny: [] };
 
 export class LeafSolicited extends HubSession {
-  /** The extra delay before the next connection. Source: leafnode.md §10. */
-  delayMillis: Millis = 0;
+  declare readonly host: SolicitedLeafHost;
   /** The fence whose login attempt this connection is, or null for a normal connection. */
   readonly fence: Fence | null;
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
@@ -39,7 +37,7 @@ export class LeafSolicited extends HubSession {
 
   constructor(
     connection: Connection,
-    context: LeafContext,
+    context: LeafContext<SolicitedLeafHost>,
     readonly request: LeafDialRequest,
   ) {
     super(connection, context, request);
@@ -68,17 +66,6 @@ export class LeafSolicited extends HubSession {
 
   override tlsEstablished(_certificate: CertificateNames | null, now: Millis): void {
     this.handshake.on("TransportReady", now);
-  }
-
-  /** The hub as host:port. */
-  get address(): string {
-    return `${this.url.host}:${this.url.port}`;
-  }
-
-  /** Logs why the hub cannot be used, and closes the connection. `answer` is the text of an optional -ERR. */
-  fail(reason: CloseReason, why: string, answer: string | null = null): void {
-    this.lastError = why;
-    this.refuse(reason, `Leafnode connection to ${this.address}: ${why}`, answer);
   }
 
   protected onError(text: string): void {

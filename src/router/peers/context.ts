@@ -11,7 +11,7 @@ import type { Log } from "../../lib/log.ts";
 import type { Random } from "../../lib/random.ts";
 import type { LinkOptions } from "../../wan/queueing/options.ts";
 import type { Logins } from "../auth/logins.ts";
-import type { LeafDialRequest } from "../leaf/remotes.ts";
+import type { LeafDialRequest } from "../leaf/hub-session.ts";
 import type { RouteRemote } from "../route/remotes.ts";
 import type { System } from "../system.ts";
 import type { InterestCleanup } from "./interest-cleanup.ts";

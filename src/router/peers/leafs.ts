@@ -14,13 +14,14 @@ import { isPlain, type ResumableOptions } from "../../wan/options.ts";
 import { type AccountsOptions, boundsOf } from "../auth/options.ts";
 import { type Holders, hasHolder, RECEIVERS } from "../inter-server/receivers.ts";
 import { LeafAccepted } from "../leaf/accepted.ts";
-import type { LeafHost } from "../leaf/host.ts";
-import type { HubSession } from "../leaf/hub-session.ts";
+import type { AcceptedLeafHost } from "../leaf/accepted-handshake.ts";
+import type { HubSession, LeafDialRequest } from "../leaf/hub-session.ts";
 import type { LeafLimits, LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../leaf/options.ts";
 import { RefusedSizes } from "../leaf/payload-limit.ts";
-import { type LeafDialRequest, LeafRemotes } from "../leaf/remotes.ts";
+import { LeafRemotes } from "../leaf/remotes.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import { LeafSolicited } from "../leaf/solicited.ts";
+import type { SolicitedLeafHost } from "../leaf/solicited-handshake.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { wrongAccount } from "../sidecar/cluster-account.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
@@ -49,7 +50,7 @@ interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
   regionsChanged(): void;
 }
 
-export class Leafs implements LeafHost {
+export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   readonly all = new Set<LeafSession>();
   readonly remotes: LeafRemotes;
   readonly hubAccounts = new Map<string, string>();

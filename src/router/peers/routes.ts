@@ -12,11 +12,10 @@ import type { LineReader } from "../../protocol/line-reader.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
 import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
-import type { RouteHost, RouteLogin } from "../route/host.ts";
+import type { RouteLogin } from "../route/handshake.ts";
 import type { RouteOptions } from "../route/options.ts";
-import type { InterestSource } from "../route/remote-interest.ts";
 import { type RouteRemote, RouteRemotes } from "../route/remotes.ts";
-import { RouteSession } from "../route/session.ts";
+import { type RouteHost, RouteSession, type RouteSource } from "../route/session.ts";
 import { addVolume, type RouteTable, type Volumes } from "../routing/receivers/targets.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import { PoolCheck } from "./pool-check.ts";
@@ -35,7 +34,7 @@ export class Routes implements RouteHost, RouteTable {
    *  decided which of the two connections stays. */
   readonly #waiting = new Set<RouteSession>();
   /** Owners of interest rows, until their last row is removed. */
-  readonly #sources = new Map<number, InterestSource>();
+  readonly #sources = new Map<number, RouteSource>();
 
   constructor(
     private readonly core: RoutesContext,
@@ -108,7 +107,7 @@ export class Routes implements RouteHost, RouteTable {
 
   // ---- called by forward ----
 
-  source(owner: number): InterestSource | undefined {
+  source(owner: number): RouteSource | undefined {
     return this.#sources.get(owner);
   }
 
@@ -122,13 +121,13 @@ export class Routes implements RouteHost, RouteTable {
     this.core.operator?.needed(this.core.accounts.text(account));
   }
 
-  newSource(session: RouteSession, origin: string): InterestSource {
+  newSource(session: RouteSession, origin: string): RouteSource {
     const source = { id: this.core.nextId(), session, origin, rows: 0 };
     this.#sources.set(source.id, source);
     return source;
   }
 
-  sourceGone({ id }: InterestSource): void {
+  sourceGone({ id }: RouteSource): void {
     this.#sources.delete(id);
   }
 

@@ -1,21 +1,31 @@
 // Sends our interest to another server of the cluster: RS+ and RS- for our clients, and LS+ and LS- for each
 // cluster of leaf nodes. Source: route.md §3.
 
+import type { SubjectFilter } from "../../access/permissions/permission.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
+import type { Session } from "../../connection/session/session.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
+import type { OriginSupport } from "../../protocol/route-documents.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
-import type { RouteSession } from "./session.ts";
+import type { PoolShare } from "./pool.ts";
 
 interface RouteSnapshot {
   readonly account: number;
 }
 
+/** The route on which our interest is advertised. */
+interface AdvertisingRoute extends Session {
+  readonly share: PoolShare;
+  readonly in: SubjectFilter;
+  readonly origins: OriginSupport;
+}
+
 export class RouteInterestSender extends InterestSender<RouteSnapshot> {
   constructor(
     core: SessionCore,
-    private readonly session: RouteSession,
+    private readonly session: AdvertisingRoute,
   ) {
     super(core, session.egress);
   }

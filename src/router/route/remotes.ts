@@ -9,8 +9,9 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_ROUTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GossipMode, PoolSlot } from "../../protocol/route-documents.ts";
+import type { Solicited } from "./handshake.ts";
 import type { RouteOptions } from "./options.ts";
-import type { RouteSession, Solicited } from "./session.ts";
+import type { RouteSession } from "./session.ts";
 
 /** One route that we dial. With a pool, there are several to the same server. It has two extra states:
  *  "joined" if another route to that server already exists, and "itself" if the URL leads to our own

@@ -4,7 +4,6 @@
 
 import { allowsNamedSubjects } from "../../access/permissions/named-subjects.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
-import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
@@ -15,12 +14,12 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { readConnect } from "../../protocol/connect.ts";
+import type { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import {
-  type GossipMode,
   NO_ADDRESSES,
   type OriginSupport,
-  type PoolSlot,
+  type RouteInfo,
   routeInfo,
   type ServerAddresses,
 } from "../../protocol/route-documents.ts";
@@ -31,24 +30,51 @@ import { ROUTE } from "../../protocol/verbs.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
 import { refusalText } from "./admission.ts";
-import { RouteHandshake } from "./handshake.ts";
-import type { RouteHost, RouteLogin } from "./host.ts";
+import { RouteHandshake, type RouteLogin, type Solicited } from "./handshake.ts";
 import { RouteInterestSender } from "./interest-sender.ts";
 import type { RouteOptions } from "./options.ts";
 import { PoolShare } from "./pool.ts";
-import { RouteInterest, UNNAMED } from "./remote-interest.ts";
-
-/** Describes a route that this server dials. */
-export interface Solicited {
-  readonly url: ServerUrl;
-  /** The URL is configured, and not learned from another server. */
-  readonly isExplicit: boolean;
-  readonly gossipMode: GossipMode;
-  readonly slot: PoolSlot;
-}
+import { type InterestSource, RouteInterest, UNNAMED } from "./remote-interest.ts";
 
 const NO_ORIGINS: OriginSupport = { names: false, removes: false, unnamed: false };
 const NOTHING = new Uint8Array(0);
+
+/** An interest source with the route that leads to it. */
+export interface RouteSource extends InterestSource {
+  readonly session: RouteSession;
+}
+
+/** What routes need from the server in addition to SessionCore, and the events they report to it. */
+export interface RouteHost {
+  /** The routing prefixes that we removed from the reply subjects of requests to other servers of the
+   *  cluster. All routes share this table, because any of those servers may send the response. */
+  readonly prefixed: RoutedReplies;
+  /** The other server has interest in an account that does not exist here. */
+  accountMissing(account: number): void;
+  /** Creates an interest source. Its id owns the source's rows in the interest store, and is valid until
+   *  sourceGone(). */
+  newSource(session: RouteSession, origin: string): InterestSource;
+  sourceGone(source: InterestSource): void;
+  /** Whether another server may connect with these credentials. "waits" means that the password check is
+   *  still running, and that `from` is resumed when it finishes. */
+  admits(login: RouteLogin, from: RouteSession): boolean | "waits";
+  /** Whether there is a route to this server that both ends use. */
+  hasRoute(serverId: string): boolean;
+  /** The other server has identified itself. Only one route to each server is kept, or one for each slot of a
+   *  pool. Returns "duplicate" if another route to that server stays, and "waits" if the other end must
+   *  decide which route stays. After "waits", the session is resumed if its route is the one that stays. */
+  routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits";
+  /** Handles an INFO after the handshake: about the sending server, about a third server, or about a
+   *  gateway. */
+  infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void;
+  /** Forwards the message in the frame. */
+  routeMessage(session: RouteSession, now: Millis): void;
+  /** Forwards messages from the front of the input by the fast path, and returns how many. */
+  routeMessages(session: RouteSession, input: LineReader, now: Millis): number;
+  /** Schedules the removal of a closed connection's interest. */
+  scheduleRemoval(session: RouteSession): void;
+  routeEnded(session: RouteSession, reason: CloseReason, now: Millis): void;
+}
 
 export class RouteSession extends CompressibleSession {
   readonly kind = Kind.Route;

@@ -25,8 +25,8 @@ import type { IdentityEvents } from "../gateway/host.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
 import { changeInboundRules } from "../gateway/inbound-account.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
+import type { LeafRemote } from "../leaf/hub-session.ts";
 import type { LeafRemoteOptions } from "../leaf/options.ts";
-import type { LeafRemote } from "../leaf/remotes.ts";
 import { forwardsAsSpoke, loginOf } from "./cluster-account.ts";
 
 /** Rules that allow nothing. They apply to an account until its identities agree. */

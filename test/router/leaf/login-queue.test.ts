@@ -2,9 +2,9 @@
 
 import { expect, test } from "bun:test";
 import { Fence } from "../../../src/router/leaf/fence.ts";
+import type { LeafDialRequest } from "../../../src/router/leaf/hub-session.ts";
 import { parseLeafUrl } from "../../../src/router/leaf/leaf-url.ts";
 import { LOGINS_MAX, LoginQueue } from "../../../src/router/leaf/login-queue.ts";
-import type { LeafDialRequest } from "../../../src/router/leaf/remotes.ts";
 
 const requestTo = (host: string) => ({ url: parseLeafUrl(`nats-leaf://${host}:7422`) }) as LeafDialRequest;
 

@@ -6,7 +6,7 @@ import { dateOf, type Millis } from "../../../lib/clock.ts";
 import { timeText } from "../../../lib/go-time.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import { credentialsProblems } from "../../../router/auth/credentials-problems.ts";
-import type { LeafRemote } from "../../../router/leaf/remotes.ts";
+import type { LeafRemote } from "../../../router/leaf/hub-session.ts";
 import { regionStates } from "../../../router/peers/region-states.ts";
 import type { PairStatus } from "../../../router/sidecar/failover/status.ts";
 import type { Core } from "../../../server/router-core.ts";

@@ -39,8 +39,7 @@
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { base62 } from "../../../lib/random.ts";
 import { namesServer } from "../../../lib/region-name.ts";
-import type { HubEvents } from "../../leaf/host.ts";
-import type { HubSession } from "../../leaf/hub-session.ts";
+import type { HubEvents, HubSession } from "../../leaf/hub-session.ts";
 import { Conflicts } from "./conflicts.ts";
 import { Election } from "./election.ts";
 import { Fencing } from "./fence.ts";

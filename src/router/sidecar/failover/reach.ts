@@ -5,7 +5,7 @@ import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import { UNREACHABLE_MILLIS } from "../../../wan/options.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
-import type { LeafRemote } from "../../leaf/remotes.ts";
+import type { LeafRemote } from "../../leaf/hub-session.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub } from "./hub.ts";
 import { RETURN_MILLIS } from "./times.ts";

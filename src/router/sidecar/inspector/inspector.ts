@@ -4,9 +4,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
-import type { HubSession } from "../../leaf/hub-session.ts";
+import type { HubSession, LeafRemote } from "../../leaf/hub-session.ts";
 import { ImportRule, importsToBlock } from "../../leaf/import-rule.ts";
-import type { LeafRemote, LeafRemotes } from "../../leaf/remotes.ts";
+import type { LeafRemotes } from "../../leaf/remotes.ts";
 import type { AccountDetails } from "./account-details.ts";
 import { InspectSession } from "./inspect-session.ts";
 
