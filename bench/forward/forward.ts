@@ -3,9 +3,16 @@
 import { latencyOf } from "../lib/histogram.ts";
 import { progress } from "../lib/progress.ts";
 import { figureText, spreadText } from "../lib/ratios.ts";
-import { type Report, type Series, type SuiteOptions, type SummaryRow, selected } from "../lib/report.ts";
+import {
+  type Both,
+  type Report,
+  type Series,
+  type SuiteOptions,
+  type SummaryRow,
+  selected,
+} from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
-import { type Both, both, ONE_CORE_BASELINE, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
+import { both, ONE_CORE_BASELINE, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
 import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { type Case, forwardCases } from "./cases.ts";

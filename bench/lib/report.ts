@@ -2,7 +2,11 @@
 
 import type { Machine } from "./machine.ts";
 import type { Spread } from "./stats.ts";
-import type { Both } from "./systems.ts";
+
+export interface Both<T> {
+  nats: T;
+  isthmus: T;
+}
 
 export interface SuiteOptions {
   /** Fewer cases and shorter rounds: those of the first screen. */

@@ -8,8 +8,7 @@ import { findNatsServer, REPO_ROOT, whyMissing } from "../../test/lab/tools/nats
 import type { Keys, World } from "../../test/lab/topology/world.ts";
 import { LOAD_GATEWAY } from "./load-gateway.ts";
 import { onCores, pinning } from "./machine.ts";
-import type { SuiteOptions } from "./report.ts";
-import { withJitLog } from "./warm-up.ts";
+import type { Both, SuiteOptions } from "./report.ts";
 
 export interface System {
   /** With its version. */
@@ -19,11 +18,6 @@ export interface System {
   readonly command: readonly string[];
   /** Added to its configuration by the suites that compare two settings of one program. */
   readonly keys?: object;
-}
-
-export interface Both<T> {
-  nats: T;
-  isthmus: T;
 }
 
 export const TITLES: Both<string> = { nats: "nats-server", isthmus: "Isthmus" };
@@ -98,4 +92,12 @@ export async function startGateway(
   const gateways = [{ name: LOAD_GATEWAY, url: `nats://${loopback(loadPort)}` }];
   const gateway = { name: "A", listen: loopback(ports.gateway), gateways, ...keys.gateway };
   return await start(world, "bench", system, { ...keys, gateway }, ports);
+}
+
+const LOG_JIT = ["env", "BUN_JSC_reportDFGCompileTimes=1", "BUN_JSC_reportFTLCompileTimes=1"];
+
+/** Makes Isthmus log its compilations, unless its version of Bun rejects the options for that. */
+export function withJitLog(system: System): System {
+  const command = [...LOG_JIT, ...system.command];
+  return !system.isNats && Bun.spawnSync([...command, "-v"]).success ? { ...system, command } : system;
 }

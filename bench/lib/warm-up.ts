@@ -5,7 +5,6 @@
 import type { Member } from "../../test/lab/member.ts";
 import { backgroundMicros, cpuMicros } from "../../test/lab/usage.ts";
 import { positive, type SuiteOptions } from "./report.ts";
-import type { System } from "./systems.ts";
 
 /** The default limits of a warm-up, for each system and case. */
 export const WARM_UP_SECONDS = { full: 60, quick: 10 };
@@ -13,7 +12,6 @@ export const WARM_UP_SECONDS = { full: 60, quick: 10 };
 const QUIET_SHARE = 0.05;
 const QUIET_ROUNDS = 2;
 
-const LOG_JIT = ["env", "BUN_JSC_reportDFGCompileTimes=1", "BUN_JSC_reportFTLCompileTimes=1"];
 const COMPILATION = /^Optimized .* bytes in ([\d.]+) ms.*\n/gm;
 
 export interface WarmUp {
@@ -26,12 +24,6 @@ export interface WarmUp {
 
 export function warmUpMillisOf(options: SuiteOptions): number {
   return 1_000 * positive("--warm-up", options["warm-up"] ?? `${WARM_UP_SECONDS.full}`);
-}
-
-/** Makes Isthmus log its compilations, unless its version of Bun rejects the options for that. */
-export function withJitLog(system: System): System {
-  const command = [...LOG_JIT, ...system.command];
-  return !system.isNats && Bun.spawnSync([...command, "-v"]).success ? { ...system, command } : system;
 }
 
 export function withoutJitLog(log: string): string {

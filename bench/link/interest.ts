@@ -5,7 +5,7 @@ import { connectRaw } from "../../test/lab/raw/raw-client.ts";
 import { loginOf } from "../../test/lab/topology/description.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
-import type { Measured } from "./situations.ts";
+import type { Measured } from "./measured.ts";
 
 const SUBSCRIPTIONS = 50_000;
 /** 8 Mbit/s. */

@@ -7,7 +7,8 @@ import { progress } from "../lib/progress.ts";
 import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
 import { type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
-import { type Measured, SITUATIONS, type Situation } from "./situations.ts";
+import type { Measured } from "./measured.ts";
+import { SITUATIONS, type Situation } from "./situations.ts";
 
 /** Situations at the same time. They hardly need the processor, but the starts of their servers do. */
 const AT_ONCE = 3;

@@ -5,6 +5,7 @@ import type { JsonObject, Kind } from "../../test/lab/member.ts";
 import { ACCOUNTS, LinkWorld } from "../../test/lab/topology/link-world.ts";
 import { Load, type Offer, type Sent } from "../../test/lab/traffic/load.ts";
 import { interest } from "./interest.ts";
+import type { Measured } from "./measured.ts";
 
 /** 1 Mbit/s. */
 const THIN = 125_000;
@@ -16,13 +17,6 @@ const BODY_BYTES = 1_000;
 export interface Figure {
   readonly name: string;
   readonly unit: string;
-}
-
-/** Values by the names of the figures; null if no message arrived. */
-export interface Measured {
-  readonly values: Readonly<Record<string, number | null>>;
-  /** For the plot of the situation. */
-  readonly points: readonly [x: number, y: number][];
 }
 
 export interface Situation {

@@ -2,8 +2,8 @@
 
 import { parse } from "yaml";
 import { checkOnly, positive, type SuiteOptions } from "../lib/report.ts";
-import { isthmus, natsServer } from "../lib/systems.ts";
-import { warmUpMillisOf, withJitLog } from "../lib/warm-up.ts";
+import { isthmus, natsServer, withJitLog } from "../lib/systems.ts";
+import { warmUpMillisOf } from "../lib/warm-up.ts";
 import { MIXES, type Mix, VARIANTS, type Variant } from "./mixes.ts";
 import type { Middle } from "./path.ts";
 import type { Method } from "./rounds.ts";

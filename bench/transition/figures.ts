@@ -2,9 +2,9 @@
 
 import type { Interval, Latency } from "../lib/live.ts";
 import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
-import type { Section, Series, SummaryRow } from "../lib/report.ts";
+import type { Both, Section, Series, SummaryRow } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
-import { type Both, both, TITLES } from "../lib/systems.ts";
+import { both, TITLES } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import type { WarmUp } from "../lib/warm-up.ts";
 import type { Case } from "./cases.ts";

@@ -5,7 +5,8 @@ import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
 import { figureText } from "../lib/ratios.ts";
-import { type Both, both } from "../lib/systems.ts";
+import type { Both } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import { none, type Row } from "./case.ts";
 import { placedOn } from "./regions.ts";
 

@@ -3,8 +3,15 @@
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
 import { figureText } from "../lib/ratios.ts";
-import { type Report, type Section, type Series, type SuiteOptions, selected } from "../lib/report.ts";
-import { type Both, both } from "../lib/systems.ts";
+import {
+  type Both,
+  type Report,
+  type Section,
+  type Series,
+  type SuiteOptions,
+  selected,
+} from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 
 export interface Case {

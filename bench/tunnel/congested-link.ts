@@ -8,8 +8,8 @@ import { type Delivery, totalOf } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { Section, Series, SuiteOptions } from "../lib/report.ts";
-import { type Both, both } from "../lib/systems.ts";
+import type { Both, Section, Series, SuiteOptions } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import {
   application,
   type CallKind,

@@ -11,8 +11,8 @@ import { reaches } from "../../test/lab/traffic/messages.ts";
 import { type Fared, remoteHost, WATCHED_PER_SECOND, Watched } from "../../test/lab/traffic/watched.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
-import type { SuiteOptions } from "../lib/report.ts";
-import { type Both, both, isthmus } from "../lib/systems.ts";
+import type { Both, SuiteOptions } from "../lib/report.ts";
+import { both, isthmus } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import { wantedSubject } from "../transition/remote-region.ts";
 import {

@@ -8,8 +8,8 @@ import { type Delivery, deliveryOf } from "../../test/lab/traffic/delivery.ts";
 import { Flow } from "../../test/lab/traffic/flow.ts";
 import { until } from "../../test/lab/wait.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { SuiteOptions } from "../lib/report.ts";
-import { type Both, both } from "../lib/systems.ts";
+import type { Both, SuiteOptions } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import { type Application, application, callRows, TIMEOUT_MILLIS } from "./application.ts";
 import {
   type Case,

@@ -6,8 +6,8 @@ import { during, freeze } from "../../test/lab/faults/faults.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { deliveryOf } from "../../test/lab/traffic/delivery.ts";
 import { remoteHost, Watched } from "../../test/lab/traffic/watched.ts";
-import type { SuiteOptions } from "../lib/report.ts";
-import { type Both, both } from "../lib/systems.ts";
+import type { Both, SuiteOptions } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import {
   type Case,

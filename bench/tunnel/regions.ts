@@ -10,8 +10,8 @@ import { SuperCluster, type SuperClusterLayout } from "../../test/lab/topology/s
 import type { Sites } from "../../test/lab/topology/wan-world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { type Site, Wan, whyNoWan } from "../../test/lab/wan/wan.ts";
-import { leaveOutIf, type SuiteOptions } from "../lib/report.ts";
-import { type Both, isthmus } from "../lib/systems.ts";
+import { type Both, leaveOutIf, type SuiteOptions } from "../lib/report.ts";
+import { isthmus } from "../lib/systems.ts";
 
 export const ROUND_TRIP_MILLIS = 80;
 /** 20 Mbit/s in each direction. */

@@ -7,8 +7,8 @@ import { sum } from "../../test/lab/traffic/delivery.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
 import { until } from "../../test/lab/wait.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { SuiteOptions } from "../lib/report.ts";
-import { type Both, both } from "../lib/systems.ts";
+import type { Both, SuiteOptions } from "../lib/report.ts";
+import { both } from "../lib/systems.ts";
 import { type Case, type Loss, lostRow, type Outcome, type Row, together } from "./case.ts";
 import { managerOf, payloadsOf, store } from "./fillers.ts";
 import {

@@ -1,7 +1,8 @@
 // A warm-up gives all systems the same rounds, and ends when the JIT compiler is quiet or at its limit.
 
 import { expect, test } from "bun:test";
-import { jitShareOf, unsettledOf, warmUp, withJitLog } from "../../bench/lib/warm-up.ts";
+import { withJitLog } from "../../bench/lib/systems.ts";
+import { jitShareOf, unsettledOf, warmUp } from "../../bench/lib/warm-up.ts";
 import { World } from "../lab/topology/world.ts";
 
 test("the baseline gets as many rounds as Isthmus needs to be quiet twice in a row", async () => {

@@ -3,7 +3,6 @@
 
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import type { VirtualClock } from "./clock.ts";
-import type { End } from "./network.ts";
 
 export interface Line {
   readonly verb: string;
@@ -74,7 +73,7 @@ export class Outlet {
 
   constructor(
     private readonly clock: VirtualClock,
-    private readonly end: End,
+    private readonly end: { write(buf: Uint8Array, from: number, length: number): number },
   ) {}
 
   put(text: string): void {

@@ -15,10 +15,11 @@ import {
   seedsOf,
 } from "../seeded-command.ts";
 import { planFor, withShiftedFaults } from "./generator.ts";
+import { COUNTS, TIMES } from "./measures.ts";
 import { type ComparisonPlan, DEPLOYMENTS, describeFaults, describePlan } from "./plan.ts";
 import { runPlan } from "./run.ts";
 import { tradeOffsFor } from "./trade-offs.ts";
-import { COUNTS, type Comparison, compareAll, requireEvidence, TIMES } from "./verdict.ts";
+import { type Comparison, compareAll, requireEvidence } from "./verdict.ts";
 
 const REPLAYS = 2;
 

@@ -2,8 +2,8 @@
 // runs undisturbed, and Isthmus may be worse by what docs/how-to/sidecars.md announces.
 
 import { longest, sum } from "../../traffic/delivery.ts";
+import type { Measure, Period } from "./measures.ts";
 import { type ComparisonPlan, isReader, type PlannedApplication, type PlannedFault } from "./plan.ts";
-import type { Measure, Period } from "./verdict.ts";
 
 /** "A fraction of a second", in addition to the round trips that the new sidecar's interest needs. */
 const FAILOVER_MILLIS = 500;

@@ -6,9 +6,10 @@ import type { Fate } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
 import { MARKERS, RunningApplication } from "./application.ts";
 import { STEP_MILLIS, settleAll } from "./deployments/deployment.ts";
+import type { Period } from "./measures.ts";
 import { type ComparisonPlan, describeFault, type PlannedApplication } from "./plan.ts";
 import { ComparedSystem } from "./system.ts";
-import type { Observations, Period } from "./verdict.ts";
+import type { Observations } from "./verdict.ts";
 
 const TICK_MILLIS = 50;
 const POLL_MILLIS = 250;

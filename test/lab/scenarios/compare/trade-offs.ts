@@ -3,6 +3,7 @@
 // keeps the lists equal.
 
 import { deliveryOf, sum } from "../../traffic/delivery.ts";
+import { type Period, TIMES } from "./measures.ts";
 import {
   bulkBytesOf,
   type ComparisonPlan,
@@ -19,8 +20,6 @@ import {
   type Comparison,
   compareAll,
   type Observations,
-  type Period,
-  TIMES,
   type TrackedMessage,
   WRITE_DEADLINE_SECONDS,
 } from "./verdict.ts";

@@ -2,6 +2,7 @@
 // Isthmus. All tolerances for noise are in `toleranceOf`.
 
 import { ageMillis, deliveryOf, type Fate, longest, sum } from "../../traffic/delivery.ts";
+import { COUNTS, type Measure, type Period, TIMES } from "./measures.ts";
 import {
   bulkBytesOf,
   type ComparisonPlan,
@@ -20,12 +21,6 @@ export interface TrackedMessage extends Fate {
   failure?: "timeout" | "not stored";
 }
 
-/** All times are those of `performance.now()`. */
-export interface Period {
-  readonly from: number;
-  readonly to: number;
-}
-
 export interface Observations {
   /** The messages of each application, in the order of the plan. */
   readonly control: readonly (readonly TrackedMessage[])[];
@@ -35,11 +30,6 @@ export interface Observations {
   readonly endedAt: number;
   readonly machineDelayMillis: number;
 }
-
-export const COUNTS = ["lost", "duplicated", "reordered", "timeouts"] as const;
-/** In milliseconds. */
-export const TIMES = ["mean delay", "p99 delay", "recovery"] as const;
-export type Measure = (typeof COUNTS | typeof TIMES)[number];
 
 export interface Comparison {
   readonly application: PlannedApplication;

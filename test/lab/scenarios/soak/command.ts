@@ -6,8 +6,8 @@ import { parseArgs } from "node:util";
 import { whyNoLastRelease } from "../../tools/last-release.ts";
 import { REPO_ROOT } from "../../tools/nats-server.ts";
 import { FAULTS } from "./faults.ts";
-import { brokenIn, reportOf } from "./report.ts";
-import { type Run, soak } from "./soak.ts";
+import { brokenIn, type Run, reportOf } from "./report.ts";
+import { soak } from "./soak.ts";
 
 const HELP = `bun run lab soak [options]
 bun run lab soak [--write-docs] RESULT.json ...

@@ -5,15 +5,30 @@ import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
 import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
-import { growingIn, LASTING, mediansOf, PLATEAU_SECONDS_MIN } from "./memory.ts";
+import { growingIn, LASTING, type MemorySample, mediansOf, PLATEAU_SECONDS_MIN } from "./memory.ts";
 import { hasTls } from "./plan.ts";
 import type { Round } from "./round.ts";
-import type { Run } from "./soak.ts";
 
 type Cells = readonly (string | number)[];
 
 /** Columns of the table of memory. */
 const PERIODS = 12;
+
+export interface Run {
+  readonly seed: number;
+  seconds: number;
+  /** The part of `seconds` in which messages were sent. */
+  trafficSeconds: number;
+  readonly rounds: (Round & { readonly seed: number })[];
+  /** Broken promises that belong to no single round. */
+  readonly broken: string[];
+  /** Messages that the mirror had at the last look. */
+  mirrored: number;
+  /** By role: at the first and at the last look. */
+  holdings: Record<string, readonly [Holding, Holding]>;
+  /** One after each round. */
+  readonly memory: MemorySample[];
+}
 
 export function roundLine(seed: number, round: Round): string {
   const { faults, longestGapMillis, lost, recoveryMillis, machineMillis, broken, explained } = round;

@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { compileExecutable } from "../../../../packaging/executable.ts";
-import { type Holding, Holdings, withProbe } from "./holdings.ts";
-import { type MemorySample, sampleMemory } from "./memory.ts";
+import { Holdings, withProbe } from "./holdings.ts";
+import { sampleMemory } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
-import { roundLine } from "./report.ts";
-import { type Round, recover, runRound } from "./round.ts";
+import { type Run, roundLine } from "./report.ts";
+import { recover, runRound } from "./round.ts";
 import { Topology } from "./topology.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -20,22 +20,6 @@ export interface SoakOptions {
   readonly only: string;
   /** The folder for the result, and for the logs of rounds with findings. */
   readonly out: string;
-}
-
-export interface Run {
-  readonly seed: number;
-  seconds: number;
-  /** The part of `seconds` in which messages were sent. */
-  trafficSeconds: number;
-  readonly rounds: (Round & { readonly seed: number })[];
-  /** Broken promises that belong to no single round. */
-  readonly broken: string[];
-  /** Messages that the mirror had at the last look. */
-  mirrored: number;
-  /** By role: at the first and at the last look. */
-  holdings: Record<string, readonly [Holding, Holding]>;
-  /** One after each round. */
-  readonly memory: MemorySample[];
 }
 
 const ROUNDS_A_LOOK = 10;
