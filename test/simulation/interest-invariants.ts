@@ -74,7 +74,7 @@ export class InterestInvariants {
     const plain = plainOf(wanted);
     if (mode === "InterestOnly") this.#same(`${what}, plain`, plainOf(held), plain);
     else if (mode === "Transitioning") this.ledger.fail(`${what}: still transitioning`);
-    else if (mode === "NoInterest" || (mode === "Unknown" && session.peerInterestOnly)) {
+    else if (mode === "NoInterest" || (mode === "Unknown" && session.peer.interestOnly)) {
       if (plain.size > 0) this.ledger.fail(`${what}: ${mode}, but ${[...plain].join(", ")} are wanted`);
     } else this.#muted(what, state?.noInterest ?? new Set(), plain);
   }

@@ -104,5 +104,5 @@ function ownFigures(reports: readonly ServerReport[]): RegionReport {
 function whyUnknown(sessions: readonly GatewayOutbound[]): string {
   const connected = sessions.filter(({ confirmed, disconnectedAt }) => confirmed && disconnectedAt === NEVER);
   if (connected.length === 0) return UNKNOWN.down;
-  return connected.some(({ sendsReports }) => sendsReports) ? UNKNOWN.early : UNKNOWN.natsServers;
+  return connected.some(({ peer }) => peer.hasReports) ? UNKNOWN.early : UNKNOWN.natsServers;
 }

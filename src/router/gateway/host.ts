@@ -1,4 +1,5 @@
 // What gateway sessions need from the server in addition to SessionCore, and the events they report to it.
+// The type parameter `S` is the class of the session.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
@@ -10,9 +11,6 @@ import type { AccountIdentity } from "../../protocol/account-identity.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
-import type { GatewayInbound } from "./inbound.ts";
-import type { GatewayOutbound } from "./outbound.ts";
-import type { GatewayRemotes } from "./remotes.ts";
 
 /** This server's INFO lines, which list the gateway URLs of every server in this cluster. */
 export interface OwnInfo {
@@ -23,74 +21,78 @@ export interface OwnInfo {
   readonly withIdentities: Uint8Array;
 }
 
-/** Decides whether an account's name means the same account at both ends of a connection. */
-export interface IdentityEvents {
-  /** Sends the identities of our accounts, if our first INFO on this connection said that they would
-   *  follow. */
-  sendAll(session: GatewayOutbound): void;
-  received(session: GatewayInbound, account: string, identity: AccountIdentity): void;
-  /** Returns the initial rules of an account: the session's rules, or rules that deny everything until the
-   *  identities at both ends agree. */
-  rulesOf(session: GatewayInbound, account: number): SubjectRules;
-}
-
-export interface GatewayHost {
+interface GatewayHost<S> {
   /** The current options. A session keeps the options with which it began. */
   readonly options: GatewayOptions;
-  /** Write the start and complete commands that enclose an interest snapshot. All connections share them. */
-  readonly startWriter: CommandWriter;
-  readonly completeWriter: CommandWriter;
   readonly info: OwnInfo;
-  readonly identities: IdentityEvents;
-  /** The system account's name, which is the same in all regions. */
-  readonly systemAccount: string;
   readonly budgets: { of(gateway: string): RegionBudget };
   /** Returns the current options for the resumable link to this cluster. */
   resumableOptions(cluster: string): ResumableOptions;
-  /** Returns the accounts that have leaf nodes. Each region is asked to make these accounts interest-only,
-   *  because a leaf node sends only messages for which it has been sent interest. */
-  accountsWithLeafs(): Iterable<number>;
   /** Another server of our region sent an INFO with this value in its heartbeat field. */
-  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void;
+  heartbeatReceived(session: S, heartbeat: unknown, now: Millis): void;
+}
 
-  // ---- inbound connections ----
-
+export interface InboundHost<S> extends GatewayHost<S> {
+  /** Write the start and complete commands that enclose an interest snapshot. All connections share them. */
+  readonly startWriter: CommandWriter;
+  readonly completeWriter: CommandWriter;
+  /** Decides whether an account's name means the same account at both ends of a connection. */
+  readonly identities: {
+    received(session: S, account: string, identity: AccountIdentity): void;
+    /** Returns the initial rules of an account: the session's rules, or rules that deny everything until the
+     *  identities at both ends agree. */
+    rulesOf(session: S, account: number): SubjectRules;
+  };
   /** Returns why a gateway may not connect, or null if it may. "waits" means that the password check is still
    *  running, and that `from` is resumed when it finishes. */
-  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
+  refusalOf(login: GatewayLogin, from: S): GatewayRefusal | "waits" | null;
   /** The peer has identified itself; interest is sent next. */
-  inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
+  inboundReady(session: S, info: GatewayInfo, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
-  inboundResumed(session: GatewayInbound, now: Millis): void;
+  inboundResumed(session: S, now: Millis): void;
   /** Whether this server should receive responses from regions. A standby does so only in the system
    *  account. */
   takesResponses(account: number): boolean;
   /** Returns the other gateways and their URLs, as they may be gossiped to the gateway `to`. */
   gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
   /** Answers the remote's PING, either immediately or after a short delay. */
-  inboundPinged(session: GatewayInbound, now: Millis): void;
-  inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;
+  inboundPinged(session: S, now: Millis): void;
+  inboundEnded(session: S, reason: CloseReason, now: Millis): void;
+}
 
-  // ---- outbound connections ----
-
+export interface OutboundHost<S> extends GatewayHost<S> {
+  readonly identities: {
+    /** Sends the identities of our accounts, if our first INFO on this connection announced them. */
+    sendAll(session: S): void;
+  };
+  /** See GatewayRemotes in remotes.ts. */
+  readonly remotes: {
+    answered(session: S, info: GatewayInfo, now: Millis): void;
+    earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null;
+    refused(session: S, why: string, now: Millis): void;
+  };
+  /** The system account's name, which is the same in all regions. */
+  readonly systemAccount: string;
+  /** Returns the accounts that have leaf nodes. Each region is asked to make these accounts interest-only,
+   *  because a leaf node sends only messages for which it has been sent interest. */
+  accountsWithLeafs(): Iterable<number>;
   /** Whether the other server of our region could take over from this one. If so, outbound connections are
    *  closed with a TCP reset, which discards the data in the socket buffer. Otherwise that data could arrive
    *  after newer messages from the other server. */
   readonly mayBeReplaced: boolean;
   /** The handshake is done. Returns false if there is already a connection to this cluster. */
-  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
-  readonly remotes: GatewayRemotes;
+  outboundReady(session: S, info: GatewayInfo): boolean;
   /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
-  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
+  outboundPaused(session: S, why: string, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
-  outboundResumed(session: GatewayOutbound, now: Millis): void;
+  outboundResumed(session: S, now: Millis): void;
   /** A session's `isUnreachable` has changed. */
   reachabilityChanged(): void;
-  /** The remote accepted the connection; sets `confirmed` on the session. */
-  outboundConfirmed(session: GatewayOutbound, now: Millis): void;
+  /** The remote has accepted the connection. */
+  outboundConfirmed(session: S, now: Millis): void;
   /** The remote sent the URLs of `gateway`, which is either the remote itself or a third cluster. */
-  urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
-  /** A round-trip time was measured, or a session's `isOverdue` or `isSuspect` has changed. */
+  urlsReceived(session: S, gateway: string, urls: readonly string[], now: Millis): void;
+  /** A round-trip time was measured, or a session's `isResponsive` may have changed. */
   distanceMeasured(): void;
-  outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
+  outboundEnded(session: S, reason: CloseReason, now: Millis): void;
 }

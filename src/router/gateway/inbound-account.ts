@@ -10,15 +10,13 @@
 //   unwanted subject. See noInterestFor() in inbound.ts.
 // - "leaf-joined" and "account-added": see leafJoined() and accountAdded() in peers/gateways.ts.
 //   sidecar/account-identities.ts also raises "account-added", after it has compared account identities.
-// - "rules-changed": see changeInboundRules() below.
+// - "rules-changed": see changeAccountRules() in inbound.ts.
 //
 // The sending side follows our decision; see wants() in outbound.ts. Source: gateway.md §3.4–§3.7.
 
 import type { RuleHits, SubjectRules } from "../../access/border/rules.ts";
-import { type ModeChange, type TransitionCause, Transitions } from "../../connection/gateway/mode-history.ts";
-import { bytesOf } from "../../lib/bytes.ts";
+import { type ModeChange, Transitions } from "../../connection/gateway/mode-history.ts";
 import type { NameTable } from "../../lib/intern.ts";
-import type { GatewayInbound } from "./inbound.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
 /** One account on an inbound connection: the interest that we have sent, and the messages received. */
@@ -36,7 +34,7 @@ export interface InboundAccount {
   /** Messages that had no receiver here. */
   undelivered: number;
   /** Rules for messages from the remote. If the account's identity must be compared with the remote's, these
-   *  rules deny everything until the identities agree. Only changeInboundRules() replaces them. */
+   *  rules deny everything until the identities agree. Only changeAccountRules() replaces them. */
   in: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
@@ -157,40 +155,4 @@ export class InboundAccounts extends Map<number, InboundAccount> {
     super.clear();
     this.#recentState = null;
   }
-}
-
-/** An unused subject, for which we send an RS- before a snapshot. A nats-server before 2.9 stays optimistic
- *  during a snapshot only if it has already received an RS- or a queue group for the account. Otherwise it
- *  drops each message until the RS+ for that message's subject arrives. Source: gatewayAllSubsReceiveStart of
- *  nats-server 2.8.4. */
-const KEEPS_OPTIMISTIC = bytesOf("$LDS.OPTIMISTIC");
-
-/** Replaces an account's rules on an open connection, and updates the interest that we have advertised. The
- *  rules apply to messages immediately. The interest is sent in slices, as fast as the region reads it. */
-export function changeInboundRules(
-  session: GatewayInbound,
-  account: number,
-  rules: SubjectRules,
-  cause: TransitionCause,
-): void {
-  const { interestSender, core, host } = session;
-  const state = session.accounts.state(account);
-  const before = state.in;
-  state.in = rules;
-  state.ruleHits = state.ruleHits.under(rules);
-  if (!session.ready || session.closing !== null || rules.isLike(before)) return;
-  const hasSnapshot = state.mode === "Transitioning" || state.mode === "InterestOnly";
-  if (hasSnapshot && before.hasAllowList !== rules.hasAllowList && host.takesResponses(account)) {
-    for (const pattern of (rules.hasAllowList ? rules : before).responsePatterns)
-      interestSender.writeLine(rules.hasAllowList, account, pattern, 0, pattern.length, 0);
-  }
-  const staysOpen = !before.isClosed && !rules.isClosed && core.hasAccount(account);
-  if (staysOpen && state.mode === "Unknown" && !session.peerInterestOnly)
-    interestSender.writeLine(false, account, KEEPS_OPTIMISTIC, 0, KEEPS_OPTIMISTIC.length, 0);
-  // Switch to interest-only. The snapshot cancels every RS- and A- that the region got in optimistic mode.
-  if (core.hasAccount(account)) session.switchAccount(account, cause);
-  // review() advertises and withdraws the interest that the change of rules affects. Skip it for a newly
-  // added account that was denied until now: switchAccount() already sends all of its interest.
-  const isNew = cause === "account-added" && !hasSnapshot;
-  if (!before.isClosed || !isNew) interestSender.review(account, before, hasSnapshot);
 }

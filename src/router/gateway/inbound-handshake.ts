@@ -1,9 +1,8 @@
 // The handshake of an inbound gateway connection: our INFO, then the peer's CONNECT and INFO. Source:
 // gateway.md §1.2, §1.4.
 
-import { rulesOf } from "../../access/border/rules.ts";
-import { ownerOf } from "../../connection/gateway/admission.ts";
-import { limitsKeyOf, offersResumable } from "../../connection/gateway/options.ts";
+import { type GatewayLogin, ownerOf } from "../../connection/gateway/admission.ts";
+import { type GatewayOptions, limitsKeyOf, offersResumable } from "../../connection/gateway/options.ts";
 import {
   type ActionOf,
   BEFORE_LOGIN,
@@ -18,15 +17,28 @@ import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
-import type { GatewayInbound } from "./inbound.ts";
-import { InboundMemory } from "./inbound-memory.ts";
-import { sharingRegionOf } from "./region-limits.ts";
+import type { InboundHost } from "./host.ts";
+import type { InboundMemory } from "./inbound-memory.ts";
+import type { GatewaySession } from "./session.ts";
+
+/** What the handshake needs from GatewayInbound. */
+interface InboundSession extends GatewaySession {
+  readonly options: GatewayOptions;
+  readonly host: InboundHost<InboundSession>;
+  readonly memory: InboundMemory;
+  loggedIn(login: GatewayLogin): void;
+  announceAll(): void;
+}
 
 type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";
 
+/** - Admitted: a CONNECT has a valid login.
+ *  - Identified: the peer's INFO agrees with its login. */
+type InboundResult = "Admitted" | "Identified";
+
 /** A repeated CONNECT must also be a valid login, but the connection keeps its first login. In later INFOs,
  *  we read only heartbeats and account identities (gateway.md §1.1). */
-const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
+const STEPS: HandshakeTable<InboundStep, InboundResult, ActionOf<InboundHandshake>> = {
   AwaitingConnect: {
     ...BEFORE_LOGIN,
     CONNECT: ["AwaitingConnect", "checkLogin"],
@@ -34,18 +46,31 @@ const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>>
   },
   AwaitingInfo: {
     CONNECT: ["AwaitingInfo", "checkLogin"],
-    INFO: ["Done", "identify"],
+    INFO: ["AwaitingInfo", "identify"],
+    Identified: ["Done", "allowMessages"],
     Late: ["Closed", "timeOut"],
   },
   Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readInfo"] },
 };
 
-export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Admitted"> {
+export class InboundHandshake extends Handshake<InboundSession, InboundStep, InboundResult> {
+  /** The login that caused the last Admitted event. */
+  #login: GatewayLogin | null = null;
+
   /** Sends our INFO. */
-  constructor(session: GatewayInbound) {
+  constructor(session: InboundSession) {
     const { options, host, egress, startedAt } = session;
     super(session, STEPS, "AwaitingConnect", startedAt + options.authTimeoutMillis);
     egress.bytes(host.info.greeting);
+  }
+
+  get isDone(): boolean {
+    return this.step === "Done";
+  }
+
+  /** @hot Whether the peer's latest CONNECT has asked for +OK after each message. */
+  get isVerbose(): boolean {
+    return this.#login?.asked.verbose === true;
   }
 
   checkLogin(now: Millis): void {
@@ -64,19 +89,15 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     if (refusal === "waits") return session.postpone((later) => this.#authorize(asked, later));
     if (refusal?.why === "") return session.close(refusal.reason, refusal.answer);
     if (refusal !== null) return session.refuse(refusal.reason, refusal.why, refusal.answer);
-    session.login ??= login;
-    session.isVerbose = asked.verbose;
+    this.#login = login;
     this.on("Admitted", now);
   }
 
   admit(now: Millis): void {
     const { session } = this;
-    const login = session.login!;
+    const login = this.#login!;
     const { gateway, resumableVersion } = login.asked;
-    session.gateway = gateway;
-    session.region = sharingRegionOf(session.options, gateway);
-    session.rules = rulesOf(session.host.options, gateway, session.core);
-    session.memory = new InboundMemory(session, session.host.budgets.of(gateway));
+    session.loggedIn(login);
     session.startPings(now);
     if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;
     const options = (): ResumableOptions => session.host.resumableOptions(gateway);
@@ -97,7 +118,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
   readInfo(now: Millis): void {
     const { session } = this;
     const isPeer = isOwnRegion(session.options.identity.gateway, session.gateway);
-    const fields = isPeer || session.sendsIdentities ? session.readDocument() : null;
+    const fields = isPeer || session.peer.hasIdentities ? session.readDocument() : null;
     const identity = readIdentity(fields?.get(IDENTITY_FIELD));
     if (identity !== null) session.host.identities.received(session, ...identity);
     const heartbeat = isPeer ? fields?.get(HEARTBEAT_FIELD) : undefined;
@@ -121,16 +142,15 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
       const text = `remote server has a duplicate name: "${info.serverName}"`;
       return session.refuse("Duplicate Server Name", text);
     }
-    session.serverId = info.serverId;
-    session.serverName = info.serverName;
-    session.version = info.version;
-    session.peerInterestOnly = info.interestOnly;
-    session.readsReports = info.hasReports;
-    session.sendsIdentities = info.hasIdentities;
-    session.ready = true;
-    session.reader.messageFault = null;
-    session.useServerLimits();
+    session.identified(info);
+    this.on("Identified", now);
     session.host.inboundReady(session, info, now);
     session.announceAll();
+  }
+
+  allowMessages(): void {
+    const { session } = this;
+    session.reader.messageFault = null;
+    session.useServerLimits();
   }
 }

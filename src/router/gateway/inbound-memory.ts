@@ -3,15 +3,22 @@
 import { Charge } from "../../access/budgets/allowance.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
 import { UnfinishedMessage } from "../../access/budgets/unfinished-message.ts";
+import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
-import type { GatewayInbound } from "./inbound.ts";
+import type { InboundAccounts } from "./inbound-account.ts";
 import { chargeName } from "./no-interest.ts";
 
 /** Estimated memory in bytes of an idle session, and of its state for one local account. */
 const SESSION_BYTES = 32 * 1024;
 const ACCOUNT_BYTES = 400;
+
+/** What InboundMemory needs from GatewayInbound. */
+type InboundSession = ProtocolSession & {
+  readonly accounts: InboundAccounts;
+  onMessage(now: Millis): void;
+};
 
 export class InboundMemory {
   readonly message: UnfinishedMessage;
@@ -20,7 +27,7 @@ export class InboundMemory {
   readonly #refused = new Set<string>();
 
   constructor(
-    private readonly session: GatewayInbound,
+    private readonly session: InboundSession,
     readonly budget: RegionBudget,
   ) {
     this.message = new UnfinishedMessage(budget);

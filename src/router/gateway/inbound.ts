@@ -3,16 +3,15 @@
 // inbound-account.ts has the state table and lists the causes of a switch. Source:
 // gateway.md §1.2, §3.4–§3.7.
 
-import { type RemoteRules, rulesOf } from "../../access/border/rules.ts";
+import { type RemoteRules, rulesOf, type SubjectRules } from "../../access/border/rules.ts";
 import type { GatewayLogin } from "../../connection/gateway/admission.ts";
 import { ModeHistory, type TransitionCause } from "../../connection/gateway/mode-history.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
-import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
-import { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Connection, Session } from "../../connection/session/session.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
@@ -20,7 +19,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import { accountRemoveLine, gossipLine } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import type { GatewayHost } from "./host.ts";
+import type { InboundHost } from "./host.ts";
 import {
   type InboundAccount,
   InboundAccounts,
@@ -33,35 +32,29 @@ import { InboundHandshake } from "./inbound-handshake.ts";
 import { InboundMemory } from "./inbound-memory.ts";
 import { GatewayInterestSender } from "./interest-sender.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
+import { sharingRegionOf } from "./region-limits.ts";
+import { GatewaySession } from "./session.ts";
 
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
 
-export class GatewayInbound extends ProtocolSession {
+/** An unused subject, for which we send an RS- before a snapshot. A nats-server before 2.9 stays optimistic
+ *  during a snapshot only if it has already received an RS- or a queue group for the account. Otherwise it
+ *  drops each message until the RS+ for that message's subject arrives. Source: gatewayAllSubsReceiveStart of
+ *  nats-server 2.8.4. */
+const KEEPS_OPTIMISTIC = bytesOf("$LDS.OPTIMISTIC");
+
+export class GatewayInbound extends GatewaySession {
   readonly kind = Kind.GatewayInbound;
-  readonly label = "gid";
-  /** The remote cluster's name in its CONNECT, checked against its login. */
-  gateway = "";
-  serverId = "";
-  serverName = "";
-  version = "";
-  /** The peer expects every account to be interest-only from the start (gateway_iom). */
-  peerInterestOnly = false;
-  /** The peer is an Isthmus server, and so can read our status reports. */
-  readsReports = false;
-  /** The peer sends the identities of its accounts. */
-  sendsIdentities = false;
-  ready = false;
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
-  /** The login replaces `rules` and `memory` with those for the peer's region. */
-  rules: RemoteRules;
-  memory: InboundMemory;
   readonly interestSender: GatewayInterestSender;
-  /** The accepted login, or null until the peer has logged in. */
-  login: GatewayLogin | null = null;
-  isVerbose = false;
   readonly #handshake: InboundHandshake;
+  #login: GatewayLogin | null = null;
+  #gateway = "";
+  /** The login replaces the rules and the memory budget with those of the peer's region. */
+  #rules: RemoteRules;
+  #memory: InboundMemory;
   #isLogged = false;
   #now: Millis;
 
@@ -69,20 +62,47 @@ export class GatewayInbound extends ProtocolSession {
     connection: Connection,
     readonly options: GatewayOptions,
     core: SessionCore,
-    readonly host: GatewayHost,
+    readonly host: InboundHost<GatewayInbound>,
   ) {
     super(connection, options, core, GATEWAY);
     const { egress } = connection;
     this.#now = connection.now;
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
-    this.rules = rulesOf(options, "", core);
-    this.memory = new InboundMemory(this, host.budgets.of(""));
-    this.reader.keepsMessage = (bytes) => this.memory.keeps(bytes, this.#now);
+    this.#rules = rulesOf(options, "", core);
+    this.#memory = new InboundMemory(this, host.budgets.of(""));
+    this.reader.keepsMessage = (bytes) => this.#memory.keeps(bytes, this.#now);
     this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
     const finished = (account: number) => this.#snapshotSent(account);
     const rulesNow = (account: number) => this.accounts.state(account).in;
     this.interestSender = new GatewayInterestSender(core, egress, finished, rulesNow);
     this.#handshake = new InboundHandshake(this);
+  }
+
+  /** Whether the handshake is done. It stays true after the connection has closed. */
+  get ready(): boolean {
+    return this.#handshake.isDone;
+  }
+
+  get #isOpen(): boolean {
+    return this.ready && this.closing === null;
+  }
+
+  /** The accepted login, or null until the peer has logged in. */
+  get login(): GatewayLogin | null {
+    return this.#login;
+  }
+
+  /** The gateway name in the peer's CONNECT, or "" until the peer has logged in. */
+  get gateway(): string {
+    return this.#gateway;
+  }
+
+  get rules(): RemoteRules {
+    return this.#rules;
+  }
+
+  get memory(): InboundMemory {
+    return this.#memory;
   }
 
   override get deadline(): Millis {
@@ -97,25 +117,25 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   override get awaitsRoom(): boolean {
-    return this.memory.message.awaitsRoom || super.awaitsRoom;
+    return this.#memory.message.awaitsRoom || super.awaitsRoom;
   }
 
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
-    if (this.isVerbose) return 0;
+    if (this.#handshake.isVerbose) return 0;
     const messages = core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
-    if (messages > 0) this.memory.message.end();
+    if (messages > 0) this.#memory.message.end();
     return messages;
   }
 
   /** @hot */
   onMessage(now: Millis): void {
     const { counters } = this;
-    this.memory.message.end();
+    this.#memory.message.end();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += this.core.frame.size;
     this.core.forwarder.fromGateway(this, now);
-    if (this.isVerbose) this.egress.text("+OK\r\n");
+    if (this.#handshake.isVerbose) this.egress.text("+OK\r\n");
   }
 
   tick(now: Millis): void {
@@ -153,7 +173,7 @@ export class GatewayInbound extends ProtocolSession {
     to: number,
     queue: number,
   ): void {
-    if (!this.ready || this.closing !== null) return;
+    if (!this.#isOpen) return;
     this.interestSender.reviewChange(added, account, subject, from, to, queue);
     const rules = this.accounts.state(account).in;
     if (rules.isOpen || rules.allowsInterest(subject, from, to))
@@ -162,7 +182,7 @@ export class GatewayInbound extends ProtocolSession {
 
   /** Advertises interest in responses if this server has become active, and withdraws it on a standby. */
   roleChanged(): void {
-    if (!this.ready || this.closing !== null) return;
+    if (!this.#isOpen) return;
     for (const account of this.core.ownAccounts) {
       for (const pattern of this.accounts.state(account).in.responsePatterns)
         this.#sendChange(this.host.takesResponses(account), account, pattern, 0, pattern.length, 0);
@@ -185,12 +205,12 @@ export class GatewayInbound extends ProtocolSession {
 
   /** Advertises the URLs of this cluster, which have changed. */
   announceUrls(): void {
-    if (this.ready && this.closing === null) this.egress.bytes(this.host.info.plain);
+    if (this.#isOpen) this.egress.bytes(this.host.info.plain);
   }
 
   /** Sends gossip about all other gateways, or about the gateway `only`. */
   announceGateways(only?: string): void {
-    if (!this.ready || this.closing !== null) return;
+    if (!this.#isOpen) return;
     for (const { serverId, name, urls } of this.host.gossip(this.gateway))
       if (only === undefined || name === only) this.egress.text(gossipLine(serverId, name, urls));
   }
@@ -198,7 +218,7 @@ export class GatewayInbound extends ProtocolSession {
   /** Makes the account interest-only, by sending the remote a snapshot of our interest. Does nothing if a
    *  snapshot of the account has already begun. */
   switchAccount(account: number, cause: TransitionCause): void {
-    if (!this.ready || this.closing !== null) return;
+    if (!this.#isOpen) return;
     const state = this.accounts.state(account);
     // If the rules deny the whole account, the remote does not even learn its name.
     if (state.in.isClosed) return;
@@ -206,6 +226,41 @@ export class GatewayInbound extends ProtocolSession {
     // Other servers of the cluster may already have queue groups in a newly added account.
     if (cause === "account-added") this.#addQueueGroups(account);
     this.#sendSnapshot(account, state, cause);
+  }
+
+  /** Applies the region's new rules to every account, after a reload. */
+  rulesChanged(rules: RemoteRules): void {
+    this.#rules = rules;
+    for (const [account, state] of this.accounts) {
+      // If the account was already open, its identity need not be compared with the region's again.
+      const next = state.in.isClosed ? this.host.identities.rulesOf(this, account) : rules.in(account);
+      this.changeAccountRules(account, next, "rules-changed");
+    }
+  }
+
+  /** Replaces an account's rules on an open connection, and updates the interest that we have advertised. The
+   *  rules apply to messages immediately. The interest is sent in slices, as fast as the region reads it. */
+  changeAccountRules(account: number, rules: SubjectRules, cause: TransitionCause): void {
+    const { interestSender, core, host } = this;
+    const state = this.accounts.state(account);
+    const before = state.in;
+    state.in = rules;
+    state.ruleHits = state.ruleHits.under(rules);
+    if (!this.#isOpen || rules.isLike(before)) return;
+    const hasSnapshot = state.mode === "Transitioning" || state.mode === "InterestOnly";
+    if (hasSnapshot && before.hasAllowList !== rules.hasAllowList && host.takesResponses(account)) {
+      for (const pattern of (rules.hasAllowList ? rules : before).responsePatterns)
+        interestSender.writeLine(rules.hasAllowList, account, pattern, 0, pattern.length, 0);
+    }
+    const staysOpen = !before.isClosed && !rules.isClosed && core.hasAccount(account);
+    if (staysOpen && state.mode === "Unknown" && !this.peer.interestOnly)
+      interestSender.writeLine(false, account, KEEPS_OPTIMISTIC, 0, KEEPS_OPTIMISTIC.length, 0);
+    // Switch to interest-only. The snapshot cancels every RS- and A- that the region got in optimistic mode.
+    if (core.hasAccount(account)) this.switchAccount(account, cause);
+    // review() advertises and withdraws the interest that the change of rules affects. Skip it for a newly
+    // added account that was denied until now: switchAccount() already sends all of its interest.
+    const isNew = cause === "account-added" && !hasSnapshot;
+    if (!before.isClosed || !isNew) interestSender.review(account, before, hasSnapshot);
   }
 
   #addQueueGroups(account: number): void {
@@ -224,7 +279,7 @@ export class GatewayInbound extends ProtocolSession {
     // account is added again, and a connection never gets a second one (gateway.md §3.7).
     const mode = this.accounts.get(this.core.accounts.idOf(name))?.mode;
     if (mode === "Transitioning" || mode === "InterestOnly") return;
-    if (this.memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
+    if (this.#memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
   }
 
   /** Handles a message on the subject buf[from, to) that was not delivered to any plain subscription. In
@@ -252,7 +307,7 @@ export class GatewayInbound extends ProtocolSession {
     const full = state.noInterest.size >= this.options.interestOnlyThreshold;
     const action = this.#transition(account, state, full ? "Full" : "Missed");
     if (action === "snapshot") this.#sendSnapshot(account, state, "threshold");
-    if (action === "addNoInterest" && addNoInterest(state, this.memory.tables, name))
+    if (action === "addNoInterest" && addNoInterest(state, this.#memory.tables, name))
       this.interestSender.writeLine(false, account, buf, from, to, 0);
   }
 
@@ -293,7 +348,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   #sendSnapshot(account: number, state: InboundAccount, cause: TransitionCause): void {
-    clearNoInterest(state, this.memory.tables);
+    clearNoInterest(state, this.#memory.tables);
     state.transitions.began(cause, this.#now);
     this.interestSender.command(this.host.startWriter, account);
     this.#sendResponsePatterns(account);
@@ -317,7 +372,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   #restoreInterest(account: number, subject: Uint8Array, from: number, to: number): void {
-    if (removeNoInterest(this.accounts.state(account), this.memory.tables, subject, from, to))
+    if (removeNoInterest(this.accounts.state(account), this.#memory.tables, subject, from, to))
       this.interestSender.restore(account, subject, from, to);
   }
 
@@ -325,7 +380,7 @@ export class GatewayInbound extends ProtocolSession {
     if (this.#handshake.takes(op, now)) return;
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     // -ERR may come before CONNECT, if our INFO shows the peer that it dialed the wrong address.
-    if (op === Op.Err) return this.#refusedByPeer();
+    if (op === Op.Err) return this.refusedByPeer();
     if (op === Op.Ping) return this.host.inboundPinged(this, now);
     if (op === Op.Pong) return void this.keepalive.pong(now);
     if (op === Op.Ok) return;
@@ -336,9 +391,19 @@ export class GatewayInbound extends ProtocolSession {
     this.close("Protocol Violation");
   }
 
+  /** Called by the handshake at the peer's first valid CONNECT, which tells us its region. */
+  loggedIn(login: GatewayLogin): void {
+    const { gateway } = login.asked;
+    this.#login = login;
+    this.#gateway = gateway;
+    this.region = sharingRegionOf(this.options, gateway);
+    this.#rules = rulesOf(this.host.options, gateway, this.core);
+    this.#memory = new InboundMemory(this, this.host.budgets.of(gateway));
+  }
+
   /** Adopts the login of the newer session, because the password may have changed. */
   override loggedInAgain(later: Session): void {
-    if (later instanceof GatewayInbound) this.login = later.login;
+    if (later instanceof GatewayInbound) this.#login = later.login;
   }
 
   /** Sends what the peer needs after the handshake: our queue groups, then gossip, then a snapshot of each
@@ -347,15 +412,10 @@ export class GatewayInbound extends ProtocolSession {
     for (const account of this.core.ownAccounts) this.#addQueueGroups(account);
     this.interestSender.pump();
     this.announceGateways();
-    const startsOptimistic = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
+    const startsOptimistic = !this.peer.interestOnly && this.options.interestOnlyThreshold > 0;
     for (const account of this.core.ownAccounts) {
       if (!startsOptimistic || this.core.isSystem(account)) this.switchAccount(account, "handshake");
     }
-  }
-
-  #refusedByPeer(): void {
-    this.lastError = this.errorText;
-    this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 
   override linkResumed(now: Millis): void {
@@ -366,12 +426,12 @@ export class GatewayInbound extends ProtocolSession {
   protected onClosing(): void {
     this.#logOnce();
     this.interestSender.close();
-    this.memory.message.end();
+    this.#memory.message.end();
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
     this.host.inboundEnded(this, reason, now);
     this.accounts.clear();
-    this.memory.clearTables();
+    this.#memory.clearTables();
   }
 }

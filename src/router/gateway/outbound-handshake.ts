@@ -2,7 +2,8 @@
 // that each later INFO is from the right cluster. Source: gateway.md §1.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
-import { comparesAccounts, urlKey } from "../../connection/gateway/options.ts";
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { comparesAccounts, type GatewayOptions, urlKey } from "../../connection/gateway/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
@@ -10,18 +11,31 @@ import { makeLinkId } from "../../lib/random.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
-import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
+import { REPORT_FIELD } from "../../protocol/report.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
-import type { GatewayOutbound } from "./outbound.ts";
+import type { OutboundHost } from "./host.ts";
+import type { GatewaySession } from "./session.ts";
 
-type OutboundStep = "AwaitingInfo" | "Connecting" | "AwaitingAnswer" | "Done";
+/** What the handshake needs from GatewayOutbound. */
+interface OutboundSession extends GatewaySession {
+  readonly url: ServerUrl;
+  readonly options: GatewayOptions;
+  readonly host: OutboundHost<OutboundSession>;
+  readonly isRegionPeer: boolean;
+  reportReceived(value: unknown): void;
+  command(info: GatewayInfo, now: Millis): void;
+  askForInterest(account: number): void;
+}
+
+type OutboundStep = "AwaitingInfo" | "Connecting" | "Introducing" | "AwaitingAnswer" | "Done";
 
 /** - Greeted: the expected cluster has sent an INFO that describes itself.
  *  - Open: our CONNECT is written, and the resumable link has begun if there is one.
+ *  - Introduced: the server has registered the connection, and our INFO is written.
  *  - Answered: the peer has sent any line other than -ERR. That counts as acceptance, because the protocol
  *    does not confirm a login. */
-type OutboundResult = "Greeted" | "Open" | "Answered";
+type OutboundResult = "Greeted" | "Open" | "Introduced" | "Answered";
 
 const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {
   AwaitingInfo: {
@@ -30,17 +44,32 @@ const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHands
     Interest: ["Closed", "unexpected"],
     Late: ["Closed", "timeOut"],
   },
-  Connecting: { Open: ["AwaitingAnswer", "introduce"], Late: ["Closed", "timeOut"] },
+  Connecting: { Open: ["Introducing", "introduce"], Late: ["Closed", "timeOut"] },
+  Introducing: { Introduced: ["AwaitingAnswer", "start"] },
   AwaitingAnswer: { Answered: ["Done", "confirm"] },
   Done: { INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
 };
 
-export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, OutboundResult> {
+export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, OutboundResult> {
   /** The INFO that caused the last Greeted event. */
   #info: GatewayInfo | null = null;
+  #hasAnnouncedIdentities = false;
 
-  constructor(session: GatewayOutbound) {
+  constructor(session: OutboundSession) {
     super(session, STEPS, "AwaitingInfo", session.startedAt + FIRST_INFO_MILLIS);
+  }
+
+  get isIntroduced(): boolean {
+    return this.step === "Done" || this.step === "AwaitingAnswer";
+  }
+
+  get isDone(): boolean {
+    return this.step === "Done";
+  }
+
+  /** Whether our INFO has told the peer that the identities of our accounts will follow. */
+  get hasAnnouncedIdentities(): boolean {
+    return this.#hasAnnouncedIdentities;
   }
 
   checkInfo(now: Millis): void {
@@ -49,13 +78,10 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     if (fields === null) return;
     if (session.isRegionPeer && fields.has(HEARTBEAT_FIELD))
       return session.host.heartbeatReceived(session, fields.get(HEARTBEAT_FIELD), now);
-    if (session.ready && fields.has(REPORT_FIELD)) {
-      session.report = readReport(fields.get(REPORT_FIELD), session.gateway, session.report);
-      return;
-    }
+    if (this.isDone && fields.has(REPORT_FIELD)) return session.reportReceived(fields.get(REPORT_FIELD));
     const info = gatewayInfo(fields);
     if (info.command === 1)
-      return session.ready ? session.host.urlsReceived(session, info.gateway, info.urls, now) : undefined;
+      return this.isDone ? session.host.urlsReceived(session, info.gateway, info.urls, now) : undefined;
     const { gateway: self, serverId, serverName } = session.options.identity;
     if (this.#info === null && info.command === 0) session.host.remotes.answered(session, info, now);
     if (session.closing !== null) return;
@@ -79,8 +105,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
         `"${session.gateway}", this is "${info.gateway}"`;
       return session.close("Wrong Gateway", text);
     }
-    if (info.command === 2 || info.command === 3)
-      return session.ready ? session.command(info, now) : undefined;
+    if (info.command === 2 || info.command === 3) return this.isDone ? session.command(info, now) : undefined;
     if (info.command !== 0)
       return session.log.warn(`${session.name} - Unknown gateway command ${info.command}`);
     if (info.serverName !== "" && info.serverName === serverName) {
@@ -95,14 +120,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
   connect(now: Millis): void {
     const { session } = this;
     const info = this.#info!;
-    session.serverId = info.serverId;
-    session.serverName = info.serverName;
+    session.identified(info);
     session.proto = info.proto;
-    session.version = info.version;
-    session.headers = info.headers;
-    session.peerInterestOnly = info.interestOnly;
-    session.newReplyPrefix = info.newReplyPrefix;
-    session.sendsReports = info.hasReports;
     const isResumable = info.resumableVersion > 0 && !isPlain(session.host.resumableOptions(session.gateway));
     const earlier = session.host.remotes.earlierSession(session, isResumable, now);
     if (earlier === "elsewhere") return;
@@ -112,7 +131,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     else this.on("Open", now);
   }
 
-  #requestResumable(earlier: GatewayOutbound | null): void {
+  #requestResumable(earlier: OutboundSession | null): void {
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions(session.gateway);
     const id = makeLinkId(session.core.random);
@@ -125,10 +144,14 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     // be misread as the first frame of the resumable link.
     if (!session.host.outboundReady(session, this.#info!)) return session.close("Duplicate Remote Gateway");
     const { info, identities, options } = session.host;
-    session.sendsIdentities = session.sendsReports && comparesAccounts(options, session.gateway);
-    session.egress.bytes(session.sendsIdentities ? info.withIdentities : info.plain);
+    this.#hasAnnouncedIdentities = session.peer.hasReports && comparesAccounts(options, session.gateway);
+    session.egress.bytes(this.#hasAnnouncedIdentities ? info.withIdentities : info.plain);
     identities.sendAll(session);
-    session.ready = true;
+    this.on("Introduced", now);
+  }
+
+  start(now: Millis): void {
+    const { session } = this;
     for (const account of session.host.accountsWithLeafs()) session.askForInterest(account);
     session.startPings(now);
   }

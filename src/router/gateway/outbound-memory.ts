@@ -3,7 +3,7 @@
 import { Charge } from "../../access/budgets/allowance.ts";
 import { InterestCharge } from "../../access/budgets/interest-charge.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
-import type { GatewayOutbound } from "./outbound.ts";
+import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
 
 export class OutboundMemory {
   readonly interest: InterestCharge;
@@ -20,7 +20,7 @@ export class OutboundMemory {
   readonly reachedKeys = new Set<string>();
 
   constructor(
-    private readonly session: GatewayOutbound,
+    private readonly session: ProtocolSession,
     readonly budget: RegionBudget,
   ) {
     this.interest = new InterestCharge(budget);

@@ -7,10 +7,9 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { ModeHistory } from "../../connection/gateway/mode-history.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
 import { denyWaiting } from "../../connection/gateway/waiting-denied.ts";
-import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
-import { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
@@ -18,73 +17,55 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
-import type { Report } from "../../protocol/report.ts";
+import { type Report, readReport } from "../../protocol/report.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import { Congestion } from "../../wan/queueing/congestion.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { PausedConsumers } from "../inter-server/paused-consumers.ts";
-import type { GatewayHost } from "./host.ts";
+import type { OutboundHost } from "./host.ts";
 import type { OutboundAccount, OutboundAccounts } from "./outbound-account.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
 import { OutboundMemory } from "./outbound-memory.ts";
 import { sharingRegionOf } from "./region-limits.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
+import { GatewaySession } from "./session.ts";
 
-export class GatewayOutbound extends ProtocolSession {
+export class GatewayOutbound extends GatewaySession {
   readonly kind = Kind.GatewayOutbound;
-  readonly label = "gid";
   /** The connection receives no messages, only interest, which can be millions of lines at a time. */
   override readonly isLowPriority = true;
-  serverId = "";
-  serverName = "";
-  version = "";
-  /** The peer supports headers (HMSG). */
-  headers = false;
-  /** The peer sends all its interest without being asked (gateway_iom). */
-  peerInterestOnly = false;
-  newReplyPrefix = false;
-  sendsReports = false;
-  /** We send the identities of our accounts. */
-  sendsIdentities = false;
-  /** The peer's latest status report, or null if it has sent none. Only monitoring may read it. */
-  report: Report | null = null;
-  ready = false;
-  /** The resumable link has been without a connection for so long that requests to this cluster fail at
-   *  once. */
-  isUnreachable = false;
-  /** The peer has not acknowledged the resumable link's messages for seconds. */
-  isOverdue = false;
-  /** Another server of the peer's region has become active, and the peer has not answered a PING since. Until
-   *  it does, queue groups prefer other remotes. */
-  isSuspect = false;
   /** The connection leads to another server of our own region, and carries only heartbeats. */
   readonly isRegionPeer: boolean;
-  /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
-  confirmed = false;
   readonly congestion = new Congestion();
   readonly memory: OutboundMemory;
   readonly pausedConsumers: PausedConsumers;
   readonly #interest: RemoteInterest;
   /** The limits that have already been logged for this connection. */
   readonly #warned = new Set<string>();
-  readonly #handshake = new OutboundHandshake(this);
+  readonly #handshake: OutboundHandshake = new OutboundHandshake(this);
   readonly #pongs = new OrderedPongs(this.egress);
   /** Tasks that must finish before the next line is read, oldest first; see finishLine(). */
   readonly #unfinished: Generator<void, void>[] = [];
+  #gateway: string;
+  #report: Report | null = null;
+  // These three signs of a failed peer begin and end independently of each other; see `isResponsive`.
+  #isUnreachable = false;
+  #isOverdue = false;
+  #isSuspect = false;
 
   constructor(
     connection: Connection,
-    /** The remote's name. After a dial of `west`, the first INFO may change it to `west/1`. */
-    public gateway: string,
+    gateway: string,
     readonly url: ServerUrl,
     readonly options: GatewayOptions,
     core: SessionCore,
-    readonly host: GatewayHost,
+    readonly host: OutboundHost<GatewayOutbound>,
   ) {
     super(connection, options, core, GATEWAY);
+    this.#gateway = gateway;
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
     this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
@@ -93,6 +74,56 @@ export class GatewayOutbound extends ProtocolSession {
     this.memory = new OutboundMemory(this, host.budgets.of(gateway));
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));
     this.pausedConsumers = new PausedConsumers(this, this.#interest.rows);
+  }
+
+  get gateway(): string {
+    return this.#gateway;
+  }
+
+  /** Whether we have sent our CONNECT and INFO. It stays true after the connection has closed. */
+  get ready(): boolean {
+    return this.#handshake.isIntroduced;
+  }
+
+  /** Whether the remote has accepted the connection, by sending something other than -ERR after CONNECT. */
+  get confirmed(): boolean {
+    return this.#handshake.isDone;
+  }
+
+  /** Whether the peer supports headers (HMSG). */
+  get headers(): boolean {
+    return this.peer.headers;
+  }
+
+  /** Whether we send the identities of our accounts. */
+  get sendsIdentities(): boolean {
+    return this.#handshake.hasAnnouncedIdentities;
+  }
+
+  /** The peer's latest status report, or null if it has sent none. Only monitoring may read it. */
+  get report(): Report | null {
+    return this.#report;
+  }
+
+  /** Whether the resumable link has been down for so long that requests to the remote fail at once. */
+  get isUnreachable(): boolean {
+    return this.#isUnreachable;
+  }
+
+  /** Whether the peer has not acknowledged the resumable link's messages for seconds. */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
+  }
+
+  /** Whether another server of the peer's region has become active, and the peer has answered no PING
+   *  since. */
+  get isSuspect(): boolean {
+    return this.#isSuspect;
+  }
+
+  /** Queue groups prefer other remotes while this is false. */
+  get isResponsive(): boolean {
+    return !this.#isUnreachable && !this.#isOverdue && !this.#isSuspect;
   }
 
   /** The interest received for each account. */
@@ -117,7 +148,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   /** Applies new rules. New and waiting messages are checked at once; the remote's stored interest is updated
    *  in slices. */
-  setRules(rules: RemoteRules): void {
+  rulesChanged(rules: RemoteRules): void {
     const changes = this.#interest.setRules(rules);
     if (!this.ready || changes.size === 0) return;
     denyWaiting(
@@ -158,13 +189,13 @@ export class GatewayOutbound extends ProtocolSession {
       case "Transitioning":
         return rowMatches || (state!.optimistic && !state!.noInterest.has(subject()));
       default:
-        return !this.peerInterestOnly;
+        return !this.peer.interestOnly;
     }
   }
 
   override get deadline(): Millis {
     if (this.closing !== null) return super.deadline;
-    const unreachableAt = this.isUnreachable ? NEVER : this.disconnectedAt + UNREACHABLE_MILLIS;
+    const unreachableAt = this.#isUnreachable ? NEVER : this.disconnectedAt + UNREACHABLE_MILLIS;
     return this.ready
       ? Math.min(super.deadline, this.#interest.switchLog.dueAt, unreachableAt)
       : this.#handshake.deadline;
@@ -228,7 +259,7 @@ export class GatewayOutbound extends ProtocolSession {
     else if (this.ready) {
       this.#logSwitches(now);
       this.checkHeartbeat(now);
-      if (!this.isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#setReachable(false);
+      if (!this.#isUnreachable && now >= this.disconnectedAt + UNREACHABLE_MILLIS) this.#setReachable(false);
     }
   }
 
@@ -241,7 +272,7 @@ export class GatewayOutbound extends ProtocolSession {
    *  that announces a leaf node, which makes a nats-server switch the account to interest-only. Source:
    *  leafnode.md §18, [V: 2.8.4]. */
   askForInterest(account: number): void {
-    if (this.peerInterestOnly || !this.ready || this.state(account).out.isClosed) return;
+    if (this.peer.interestOnly || !this.ready || this.state(account).out.isClosed) return;
     const name = this.core.accounts.text(account);
     const { serverId, serverName, version } = this.options.identity;
     const server = { id: serverId, name: serverName, host: this.options.identity.host, ver: version };
@@ -261,11 +292,11 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Ping:
         // Only an Isthmus server, recognized by its reports, gets its PONG after the pending messages. A
         // nats-server would close the connection if its PONGs were late.
-        return this.sendsReports ? this.#pongs.pinged(now) : this.egress.bytes(PONG_LINE);
+        return this.peer.hasReports ? this.#pongs.pinged(now) : this.egress.bytes(PONG_LINE);
       case Op.Pong:
         return this.#pong(now);
       case Op.Err:
-        return this.#refusedByPeer();
+        return this.refusedByPeer();
       case Op.Ok:
         return;
       case Op.Ambiguous:
@@ -292,6 +323,16 @@ export class GatewayOutbound extends ProtocolSession {
     this.log.warn(`${this.name} - Too many ${what} from gateway "${this.gateway}": ${why}`);
   }
 
+  /** Called when we have dialed a region, such as `west`, and one of its servers answers as `west/1`. */
+  answeredAs(gateway: string): void {
+    this.#gateway = gateway;
+  }
+
+  /** Handles the value of an INFO's report field, which has not been validated yet. */
+  reportReceived(value: unknown): void {
+    this.#report = readReport(value, this.#gateway, this.#report);
+  }
+
   /** Handles the INFO in the frame, which begins or completes the snapshot of an account's interest. */
   command(info: GatewayInfo, now: Millis): void {
     const word = info.command === 2 ? "start" : "complete";
@@ -306,13 +347,8 @@ export class GatewayOutbound extends ProtocolSession {
     this.#interest.command(this.#interest.accountOf(name, 0, name.length), command, now);
   }
 
-  #refusedByPeer(): void {
-    this.lastError = this.errorText;
-    this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
-  }
-
   #setReachable(isReachable: boolean): void {
-    this.isUnreachable = !isReachable;
+    this.#isUnreachable = !isReachable;
     this.host.reachabilityChanged();
   }
 
@@ -328,19 +364,19 @@ export class GatewayOutbound extends ProtocolSession {
 
   /** Marks the peer as suspect until it answers the PING that this method sends. */
   suspect(): void {
-    this.isSuspect = true;
+    this.#isSuspect = true;
     this.sync();
     this.host.distanceMeasured();
   }
 
   #pong(now: Millis): void {
-    const isNews = this.keepalive.pong(now) || this.isSuspect;
-    this.isSuspect &&= !this.isSynced;
+    const isNews = this.keepalive.pong(now) || this.#isSuspect;
+    this.#isSuspect &&= !this.isSynced;
     if (isNews) this.host.distanceMeasured();
   }
 
   override linkOverdue(isOverdue: boolean): void {
-    this.isOverdue = isOverdue;
+    this.#isOverdue = isOverdue;
     this.pausedConsumers.linkOverdue(isOverdue);
     this.host.distanceMeasured();
   }
@@ -353,7 +389,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.host.outboundResumed(this, now);
     super.linkResumed(now);
     this.pausedConsumers.linkResumed(now);
-    if (this.isUnreachable) this.#setReachable(true);
+    if (this.#isUnreachable) this.#setReachable(true);
   }
 
   protected onClosing(): void {

@@ -21,9 +21,10 @@ import type { Millis } from "../../lib/clock.ts";
 import { NO_INTEREST_COUNT_MAX } from "../../lib/limits.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
-import type { GatewayOutbound } from "./outbound.ts";
 import { newAccount, type OutboundAccount, OutboundAccounts } from "./outbound-account.ts";
+import type { OutboundMemory } from "./outbound-memory.ts";
 import type { RemoteRows } from "./remote-rows.ts";
+import type { GatewaySession } from "./session.ts";
 
 const R = 0x52;
 const S = 0x53;
@@ -36,9 +37,16 @@ const ACCOUNT_BYTES = 1_024;
 const RULES_BYTES = 2_048;
 const NAME_COPIES = 6;
 
+/** What RemoteInterest needs from GatewayOutbound. */
+interface OutboundSession extends GatewaySession {
+  readonly memory: OutboundMemory;
+  finishLine(work: Generator<void, void>): void;
+  warnOfLimit(what: string): void;
+}
+
 export class RemoteInterest {
   readonly accounts = new OutboundAccounts(
-    (account) => newAccount(account, !this.session.peerInterestOnly, this.rules.out(account)),
+    (account) => newAccount(account, !this.session.peer.interestOnly, this.rules.out(account)),
     (account) => {
       this.core.accounts.hold(account);
       // The region is not charged for accounts that exist on this server: our configuration limits them.
@@ -57,7 +65,7 @@ export class RemoteInterest {
 
   constructor(
     private readonly core: SessionCore,
-    private readonly session: GatewayOutbound,
+    private readonly session: OutboundSession,
     private rules: RemoteRules,
     readonly rows: RemoteRows,
   ) {}
@@ -292,7 +300,7 @@ export class RemoteInterest {
       this.session.finishLine(this.rows.dropPlain(state));
     if (action === "open") state.optimistic = true;
     if (action === "snapshot") {
-      state.optimistic = !this.session.peerInterestOnly;
+      state.optimistic = !this.session.peer.interestOnly;
       state.transitions.began(cause, now);
     }
     if (action === "finish") {

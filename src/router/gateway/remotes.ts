@@ -145,7 +145,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.#assignUrls();
     const to = this.all.get(gateway);
     if (to?.state === "waiting" && to.session === null) {
-      session.gateway = gateway;
+      session.answeredAs(gateway);
       to.round = [url];
       to.outage.begin(now);
       this.opened(to, session);

@@ -1,5 +1,5 @@
 // Keeps the server's inbound and outbound gateway connections. It creates their sessions, and serves them as
-// their GatewayHost.
+// their host (gateway/host.ts).
 
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../connection/gateway/admission.ts";
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
@@ -20,7 +20,7 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
 import { PLAIN_LINK, type ResumableOptions } from "../../wan/options.ts";
-import type { GatewayHost, OwnInfo } from "../gateway/host.ts";
+import type { InboundHost, OutboundHost, OwnInfo } from "../gateway/host.ts";
 import { GatewayInbound } from "../gateway/inbound.ts";
 import { GatewayOutbound } from "../gateway/outbound.ts";
 import { RegionLimits } from "../gateway/region-limits.ts";
@@ -66,7 +66,7 @@ interface GatewaysContext extends PeerContext, IdentitiesContext {
   readonly pair: Pair | null;
 }
 
-export class Gateways implements GatewayHost {
+export class Gateways implements InboundHost<GatewayInbound>, OutboundHost<GatewayOutbound> {
   readonly remotes: GatewayRemotes;
   readonly inbounds = new Set<GatewayInbound>();
   /** Outbound connections whose handshake is done, nearest first. */
@@ -292,7 +292,6 @@ export class Gateways implements GatewayHost {
   }
 
   outboundConfirmed(session: GatewayOutbound, now: Millis): void {
-    session.confirmed = true;
     this.core.pair?.linked(session);
     this.remotes.ready(session, now);
     // Regions that logged in before this gateway answered have not received gossip about it yet.
@@ -399,7 +398,7 @@ function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
 
 /** The distance by which queue groups choose a cluster. A congested cluster comes after all others, except
  *  those that do not answer, which are chosen only as a last resort. */
-function distanceOf({ keepalive, congestion, isUnreachable, isOverdue, isSuspect }: GatewayOutbound): Millis {
-  if (isUnreachable || isOverdue || isSuspect) return UNREACHABLE_DISTANCE;
+function distanceOf({ keepalive, congestion, isResponsive }: GatewayOutbound): Millis {
+  if (!isResponsive) return UNREACHABLE_DISTANCE;
   return keepalive.distanceMillis + (congestion.isCongested ? CONGESTED_DISTANCE : 0);
 }

@@ -19,7 +19,6 @@ import type { PasswordChecks } from "../../connection/session/password-checks.ts
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { GatewayInbound } from "../gateway/inbound.ts";
-import { changeInboundRules } from "../gateway/inbound-account.ts";
 import { GatewayOutbound } from "../gateway/outbound.ts";
 import type { GatewayRemote } from "../gateway/remotes.ts";
 import { withLogin } from "../gateway/trust.ts";
@@ -90,20 +89,15 @@ function hasOtherRules({ gateway }: GatewaySession, { before, after }: OptionsCh
 }
 
 function changeRules(session: GatewaySession, options: GatewayOptions): void {
-  const { core, host, gateway, memory } = session;
+  const { core, gateway, memory } = session;
   const rules = rulesOf(options, gateway, core);
   core.generations.moved();
   if (session instanceof GatewayOutbound) {
     session.isUntrusted = memory.budget.isUntrusted;
-    return session.setRules(rules);
+    return session.rulesChanged(rules);
   }
   session.source.isUntrustedRegion = memory.budget.isUntrusted;
-  session.rules = rules;
-  for (const [account, state] of session.accounts) {
-    // If the account was already open, its identity need not be compared with the region's again.
-    const next = state.in.isClosed ? host.identities.rulesOf(session, account) : rules.in(account);
-    changeInboundRules(session, account, next, "rules-changed");
-  }
+  session.rulesChanged(rules);
   // A region gets no gossip while it has rules, so send the gossip now that they are gone.
   if (configuredRules(options.rules, gateway) === null) session.announceGateways();
 }

@@ -21,9 +21,7 @@ import {
   identityLine,
   isAccountKey,
 } from "../../protocol/account-identity.ts";
-import type { IdentityEvents } from "../gateway/host.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
-import { changeInboundRules } from "../gateway/inbound-account.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
 import type { LeafRemote } from "../leaf/hub-session.ts";
 import type { LeafRemoteOptions } from "../leaf/options.ts";
@@ -53,7 +51,7 @@ interface Statement {
 }
 
 /** All maps in this class are keyed by account name. */
-export class AccountIdentities implements IdentityEvents {
+export class AccountIdentities {
   /** The remote whose login gives an account its identity: the account's first remote with credentials. */
   #remotes = new Map<string, LeafRemoteOptions>();
   readonly #own = new Map<string, AccountIdentity>();
@@ -222,8 +220,8 @@ export class AccountIdentities implements IdentityEvents {
     this.#review(session, name);
   }
 
-  #compares({ sendsIdentities, gateway }: GatewayInbound): boolean {
-    return sendsIdentities && comparesAccounts(this.gateways.options, gateway);
+  #compares({ peer, gateway }: GatewayInbound): boolean {
+    return peer.hasIdentities && comparesAccounts(this.gateways.options, gateway);
   }
 
   /** Opens or closes the account on this connection. The gateway protocol cannot revoke an open account, so
@@ -237,7 +235,7 @@ export class AccountIdentities implements IdentityEvents {
     const mustClose = isChanged ? !this.#admits(session, name) : differ(this.#own.get(name), theirs);
     if (mustClose && !state.in.isClosed) return closeForChange(session, name);
     const opens = state.in === UNCONFIRMED && this.#admits(session, name);
-    if (opens) changeInboundRules(session, account, session.rules.in(account), "account-added");
+    if (opens) session.changeAccountRules(account, session.rules.in(account), "account-added");
     // Does nothing if the account is closed, or if we have already sent the snapshot of its interest.
     session.switchAccount(account, "account-added");
   }

@@ -113,8 +113,8 @@ test("gateway commands do not overwrite what the first INFO contained", () => {
   const server = new TestServer();
   const remote = server.outbound("B", { server_id: "NB", headers: true, gateway_iom: true });
   remote.send(start("B", "$G"));
-  const { serverId, headers, peerInterestOnly, newReplyPrefix } = remote.session;
-  expect([serverId, headers, peerInterestOnly, newReplyPrefix]).toEqual(["NB", true, true, true]);
+  const { serverId, headers, interestOnly, newReplyPrefix } = remote.session.peer;
+  expect([serverId, headers, interestOnly, newReplyPrefix]).toEqual(["NB", true, true, true]);
 });
 
 test("an acceptor that sends no INFO is disconnected after two seconds, and the next URL is dialed", () => {

@@ -117,7 +117,7 @@ export class LinkGaps {
       if (session.confirmed && isListed) this.#disconnected(session, [], now);
     } else if (session instanceof GatewayInbound) {
       // If the peer is an Isthmus server, it records the end of its outbound connection itself.
-      if (session.ready && !session.readsReports)
+      if (session.ready && !session.peer.hasReports)
         this.#redials.expect(aboutOf(session), session.serverId, now);
     } else if (session instanceof HubSession) {
       const { account } = session.options;

@@ -111,6 +111,6 @@ function importedServices({ inspector }: Core, isolated: ReadonlyMap<string, boo
  * use.
  */
 function surelyLacks(core: Core, author: ServerReport, id: number, account: string): boolean {
-  if (!lacksAccount(core, author, id) || !author.session!.peerInterestOnly) return false;
+  if (!lacksAccount(core, author, id) || !author.session!.peer.interestOnly) return false;
   return author.report.accounts > 0 || !isAccountKey(account);
 }

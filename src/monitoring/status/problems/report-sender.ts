@@ -145,7 +145,7 @@ export class ReportSender {
  */
 function readsReports({ session, tunneled }: RegionConnection): boolean {
   if (tunneled !== null) return tunneled.accepted.login.purpose === "connect" && tunneled.dialed.confirmed;
-  return session instanceof GatewayInbound && session.readsReports;
+  return session instanceof GatewayInbound && session.peer.hasReports;
 }
 
 function lossFields(core: AnyCore, log: IncidentLog, reader: string): Pick<Report, "incidents"> {

@@ -263,7 +263,7 @@ export class Deliverer {
       if (this.clashes.stopsReply(frame, target.session.gateway)) continue;
       count++;
       const prefix =
-        prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;
+        prefixes === null ? NOTHING : target.session.peer.newReplyPrefix ? prefixes.current : prefixes.old;
       const queues = target.queues ?? NOTHING;
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
         this.writer.toGateway(frame, forServers, target, prefix, queues, queues.length);
