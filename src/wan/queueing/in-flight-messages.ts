@@ -1,6 +1,7 @@
 // Tracks the large messages that a link is currently sending in fragments. The peer buffers each message
 // until it is complete, so their total size must stay within the limit that the peer has announced.
 
+import { assert } from "../../lib/assert.ts";
 import { freeBytes } from "../../lib/bytes.ts";
 import type { Flow, InFlightMessage } from "./backlog.ts";
 import { ACCOUNT_FRACTION, WHOLE_BYTES_MAX } from "./constants.ts";
@@ -34,10 +35,13 @@ export class InFlightMessages {
 
   /** Removes the flow's oldest message from its list and assigns it a channel. */
   begin(flow: Flow): InFlightMessage {
+    assert(flow.inFlight === null, "a flow sends one fragmented message at a time");
+    assert(this.#bytes + flow.nextBytes <= this.bytesMax, "the peer has room for a fragmented message");
     const { nextNumber: number, nextSince: since } = flow;
     const message = new Uint8Array(flow.nextBytes);
     flow.take(message, 0);
     const channel = this.#freeChannels.pop() ?? this.all.size;
+    assert(channel < CHANNELS_MAX, "a fragmented message has a valid channel");
     flow.inFlight = { flow, channel, message, number, since, sentBytes: 0 };
     this.all.add(flow.inFlight);
     this.#count(flow, message.length);

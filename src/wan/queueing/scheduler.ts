@@ -10,6 +10,7 @@
 // Steps 2 to 4 use deficit round robin (round-robin.ts). If the chosen flow must wait for an older message in
 // another flow, that other flow sends in its place (see Flow).
 
+import { assert } from "../../lib/assert.ts";
 import type { Flow, TrafficClass, WaitingAccount } from "./backlog.ts";
 import type { LinkOptions } from "./options.ts";
 import { type Band, type BandShares, Priority, Share } from "./shares.ts";
@@ -70,6 +71,7 @@ export class Scheduler {
     this.#claimant = leader?.backlog.hasClaimed(backlog) ? leader.backlog.shares.live : null;
     let sender = this.#flow;
     for (let next = leader; next !== null; next = next.leader) sender = next;
+    assert(!sender.isEmpty, "the scheduled flow has a message");
     return sender;
   }
 

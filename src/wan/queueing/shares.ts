@@ -1,6 +1,7 @@
 // The levels among which the scheduler divides a link: priorities, their bands, and the shares of accounts.
 // The type parameter F is the flow that is scheduled.
 
+import { assert } from "../../lib/assert.ts";
 import { LIVE_WEIGHT } from "./constants.ts";
 import { RoundRobin } from "./round-robin.ts";
 
@@ -63,6 +64,7 @@ export class Share<F extends ScheduledFlow<F>> {
   /** @hot */
   count(flows: 1 | -1): void {
     this.waitingFlows += flows;
+    assert(this.waitingFlows >= 0, "a flow leaves only a share that it has entered");
     for (let i = 0; i < this.bands.length; i++) this.bands[i]!.waitingFlows += flows;
     if (!this.isSystem) this.bands[0]!.priority.tenantFlows += flows;
   }

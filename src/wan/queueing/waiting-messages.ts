@@ -1,6 +1,7 @@
 // A first-in, first-out list of queued messages. It stores each message's bytes, size, sequence number and
 // arrival time.
 
+import { assert } from "../../lib/assert.ts";
 import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 
@@ -86,10 +87,12 @@ export class WaitingMessages {
   copy(buf: Uint8Array, from: number, to: number): void {
     const last = this.#bufferFor(to - from);
     last.to = copyBytes(buf, from, to, last.buf, last.to);
+    assert(last.to <= last.buf.length, "queued bytes fit in their buffer");
   }
 
   /** Records a message's size, sequence number and arrival time. copy() must add its bytes afterwards. */
   note(size: number, number: number, since: Millis): void {
+    assert(number >= this.lastNumber, "messages are queued in their order of arrival");
     if (this.count === this.#sizes.length) this.#resizeRings(this.count * 2);
     const at = this.#ringAt(this.count);
     this.#sizes[at] = size;
@@ -110,16 +113,18 @@ export class WaitingMessages {
     const { buf, from } = this.#buffers[0]!;
     const size = this.nextBytes;
     const end = copyBytes(buf, from, from + size, target, at);
+    assert(end <= target.length, "a dequeued message fits in its target");
     this.dropOldest();
     return end;
   }
 
   dropOldest(): void {
-    const size = this.nextBytes;
+    const { nextBytes: size, nextNumber: number } = this;
     this.#first = this.#ringAt(1);
     const buffer = this.#buffers[0]!;
     buffer.from += size;
     this.#removed(size);
+    assert(this.count === 0 || number <= this.nextNumber, "messages leave in their order of arrival");
     if (buffer.from === buffer.to) freeBytes(this.#buffers.shift()!.buf);
   }
 
@@ -138,6 +143,7 @@ export class WaitingMessages {
   }
 
   #removed(size: number): void {
+    assert(this.count > 0, "only a waiting message is removed");
     this.count--;
     this.bytes -= size;
     const { length } = this.#sizes;

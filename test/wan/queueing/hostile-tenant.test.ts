@@ -6,12 +6,13 @@ import { expect, spyOn, test } from "bun:test";
 import * as callers from "../../../src/protocol/caller.ts";
 import { EncoderPool } from "../../../src/wan/compression/compression.ts";
 import { carriedBy } from "../../../src/wan/compression/line-owners.ts";
+import { DEFAULT_TRAFFIC_CLASS, ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { overdueIn } from "../../../src/wan/queueing/overdue.ts";
 import { topTalkerOf } from "../../../src/wan/queueing/top-talker.ts";
 import { ChunkWriter } from "../../../src/wan/resumption/chunk-writer.ts";
 import { seededInteger } from "../../lab/seed.ts";
 import { bytes } from "../../support/bytes.ts";
-import { blocked, type Link } from "./slow-link.ts";
+import { ACCOUNTS, blocked, type Link } from "./slow-link.ts";
 
 const pick = <T>(items: readonly T[]): T => items[seededInteger(items.length)]!;
 
@@ -110,4 +111,28 @@ test.each<[string, number, (link: Link, id: number) => void]>([
   expect(heapBytes() - before).toBeLessThan(1.25 * backlogBound.usedBytes + 1_000_000);
   link.egress.clear();
   expect(backlogBound.usedBytes).toBe(0);
+});
+
+test("no message breaks an invariant of a congested queue, even between drops, reloads and new limits", () => {
+  const link = blocked();
+  const { egress, queue } = link;
+  egress.inFlightBytesMax = 0;
+  const count = 500;
+  for (let id = 0; id < count; id++) {
+    const words = `${textOf(SUBJECT_PIECES, 50)}a ${textOf(SUBJECT_PIECES, 50)}b`;
+    const caller = `\r\nNats-Request-Info: {"acc":"${pick(ACCOUNTS)}"}`;
+    const headers = pick(["", caller, " 100 Idle Heartbeat", `\r\n${textOf(HEADER_PIECES, 50)}`]);
+    link.send(pick(["SYS", ...ACCOUNTS]), words, id, pick([0, 10, 100, 40_000]), headers);
+    egress.sort(queue);
+    link.now += seededInteger(20);
+    link.take(pick([0, 100, 100_000]));
+    if (id % 20 !== 0) continue;
+    const limits = { pendingMax: pick([0, 100_000]), maxAgeMillis: pick([0, 200]) };
+    const trafficClass = { ...DEFAULT_TRAFFIC_CLASS, ...limits, drops: pick(["oldest", "newest"] as const) };
+    queue.configure({ ...ONE_TRAFFIC_CLASS, trafficClasses: [trafficClass] });
+    queue.inFlight.bytesMax = pick([0, 50_000, 2 ** 64]);
+  }
+  link.takeAll();
+  expect(link.mostUnfinishedBytes).toBeGreaterThan(0);
+  expect([link.ids.length + queue.drops.messages, queue.bytes, queue.heldBytes]).toEqual([count, 0, 0]);
 });
