@@ -1,6 +1,7 @@
 // Turns the frames that a resumable link receives into the byte stream of its session: decompresses chunks,
 // and collects the fragments of large messages.
 
+import { assert } from "../../lib/assert.ts";
 import { freeBytes } from "../../lib/bytes.ts";
 import { Decompression } from "../compression/decompression.ts";
 import { PLAIN_BYTES_MAX } from "../compression/zstd.ts";
@@ -87,7 +88,8 @@ export class ChunkReader {
 
   #collect(plain: Uint8Array): Ending | null {
     const channel = this.#channel;
-    const progress = this.#unfinished.get(channel)!;
+    const progress = this.#unfinished.get(channel);
+    assert(progress !== undefined, "an announced fragment belongs to an unfinished message");
     const { message } = progress;
     this.#channel = -1;
     if (plain.length === 0 || progress.at + plain.length > message.length) return "fragment";
@@ -115,6 +117,7 @@ export class ChunkReader {
     this.#isPassingOn = false;
     if (complete.at < message.length || this.#complete === null) return;
     this.#complete = null;
+    assert(message.length <= this.#messageBytes, "a complete message was counted when it began");
     this.#messageBytes -= message.length;
     freeBytes(message);
   }

@@ -2,6 +2,7 @@
 // that it can resume over a new connection when the current one breaks. It uses neither sockets nor a clock.
 // Specification: docs/develop/protocol/resumable-link.md.
 
+import { assert } from "../../lib/assert.ts";
 import { copyBytes } from "../../lib/bytes.ts";
 import {
   acknowledgeFrame,
@@ -130,6 +131,8 @@ export class ResumableLink {
 
   /** Appends a copy of a chunk of 1 to 65,535 bytes. */
   write(frame: ChunkFrame, chunk: Uint8Array): void {
+    assert(HEAD_BYTES[frame] === CHUNK_HEAD_BYTES, "only chunks are kept for resending");
+    assert(chunk.length <= CHUNK_BYTES_MAX, "a chunk's length fits in its head");
     const head = this.#chunkHead;
     head[0] = frame;
     head[1] = chunk.length >> 8;
@@ -257,6 +260,7 @@ export class ResumableLink {
     this.#outFrom = this.#outTo = 0;
     while (this.#next < this.#unacknowledged.to) {
       this.#unacknowledged.copy(this.#next, this.#out, this.#outTo, CHUNK_HEAD_BYTES);
+      assert(HEAD_BYTES[this.#out[this.#outTo]!] === CHUNK_HEAD_BYTES, "sending continues at a chunk");
       const bytes = CHUNK_HEAD_BYTES + this.#out[this.#outTo + 1]! * 256 + this.#out[this.#outTo + 2]!;
       if (this.#outTo + bytes + CHUNK_HEAD_BYTES > OUT_BYTES) break;
       this.#unacknowledged.copy(this.#next, this.#out, this.#outTo, bytes);
@@ -312,6 +316,7 @@ export class ResumableLink {
       if (!isWhole || missing > input.length - at) {
         const to = Math.min(input.length, at + missing);
         this.#partialBytes = copyBytes(input, at, to, this.#partial, this.#partialBytes);
+        assert(this.#partialBytes <= this.#partial.length, "a partial frame fits in its buffer");
         at = to;
         if (this.#partialBytes < frameBytes(this.#partial, 0, this.#partialBytes)) continue;
         this.#partialBytes = 0;

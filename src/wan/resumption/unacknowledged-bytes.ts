@@ -1,5 +1,6 @@
 // Buffers the bytes that a resumable link has sent and may have to send again.
 
+import { assert } from "../../lib/assert.ts";
 import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 
 /** Memory is allocated and released in blocks of this size. */
@@ -29,27 +30,32 @@ export class UnacknowledgedBytes {
       const index = Math.floor((this.to - this.#base) / BLOCK_BYTES);
       if (index === this.#blocks.length) this.#blocks.push(this.#spare.pop() ?? new Uint8Array(BLOCK_BYTES));
       const length = Math.min(bytes.length - done, BLOCK_BYTES - at);
-      copyBytes(bytes, done, done + length, this.#blocks[index]!, at);
+      const block = this.#blocks[index]!;
+      assert(at + length <= block.length, "a block in use has not been freed");
+      copyBytes(bytes, done, done + length, block, at);
       done += length;
       this.to += length;
     }
   }
 
-  /** Copies up to `length` bytes from `position` to `target` at `at`. Returns the number of bytes copied. */
-  copy(position: number, target: Uint8Array, at: number, length: number): number {
-    const end = Math.min(this.to, position + length);
+  /** Copies `length` unacknowledged bytes from `position` to `target` at `at`. */
+  copy(position: number, target: Uint8Array, at: number, length: number): void {
+    const end = position + length;
+    assert(this.from <= position && end <= this.to, "only unacknowledged bytes are read");
+    assert(at + length <= target.length, "unacknowledged bytes fit in their target");
     for (let next = position; next < end; ) {
       const offset = (next - this.#base) % BLOCK_BYTES;
       const block = this.#blocks[Math.floor((next - this.#base) / BLOCK_BYTES)]!;
       const count = Math.min(end - next, BLOCK_BYTES - offset);
+      assert(offset + count <= block.length, "a block that is read has not been freed");
       copyBytes(block, offset, offset + count, target, at + next - position);
       next += count;
     }
-    return end - position;
   }
 
   /** Forgets everything before the position. */
   release(position: number): void {
+    assert(this.from <= position && position <= this.to, "only unacknowledged bytes are released");
     this.from = position;
     // Release every block once all bytes are acknowledged, so that an idle link uses none.
     const isEmpty = this.length === 0;

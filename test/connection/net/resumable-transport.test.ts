@@ -279,6 +279,46 @@ test("whatever a peer sends, in whatever chunks, is read or ends the link", () =
   ]);
 });
 
+const chunkFrame = (type: number, body: readonly number[]): Uint8Array =>
+  Uint8Array.of(type, 0, body.length, ...body);
+
+/** A fragment of `length` bytes. Unless `size` is 0, it begins a message of that size. */
+const FRAGMENT = fc
+  .tuple(fc.nat(2), fc.constantFrom(0, 2, 2, 4), fc.constantFrom(2, 2, 2, 1, 0))
+  .map(([channel, size, length]) =>
+    Buffer.concat([
+      chunkFrame(FrameType.Fragment, size === 0 ? [channel] : [channel, 0, 0, 0, 0, 0, 0, 0, size]),
+      chunkFrame(FrameType.Plain, Array(length).fill(1)),
+    ]),
+  );
+
+test("no fragments or acknowledgements break an invariant, even between pauses and resumptions", () => {
+  // Our Limits frame and each of our chunks have 12 bytes, so many of these positions are valid.
+  const position = fc.constantFrom(0, 12, 12, 24, 24, 36, 48, 13, 2 ** 60);
+  const ours = fc.constantFrom("write" as const, "pause" as const, "resume" as const);
+  const step = fc.oneof(FRAGMENT, FRAGMENT, position.map(acknowledgeFrame), position, ours, ours);
+  const reached = new Set<string>();
+  const steps = fc.array(step, { maxLength: 20, size: "max" });
+  const property = fc.property(steps, fc.nat(16), (all, cut) => {
+    const time = new Time();
+    const acceptor = new End(time, "peer", {}, { unfinishedBytesMax: 6, contextsMax: 1 });
+    const { transport, events } = acceptor;
+    const dial = (received: number) => transport.accepted(new Connection(time, transport).far, received);
+    dial(0);
+    for (const each of all) {
+      if (each === "write") acceptor.write(Buffer.alloc(9));
+      else if (typeof each === "string") transport[each]();
+      else if (typeof each === "number") reached.add(dial(each) ? "resumed" : "refused");
+      else for (const part of [each.subarray(0, cut), each.subarray(cut)]) transport.connection!.data(part);
+    }
+    expect(events.length).toBeLessThanOrEqual(1);
+    if (acceptor.received.length > 0) reached.add("delivered");
+    if (events.length > 0) reached.add("ended");
+  });
+  fc.assert(property, { numRuns: 300 });
+  expect(reached).toEqual(new Set(["resumed", "refused", "delivered", "ended"]));
+});
+
 test("the chunks of many accounts go to the socket in one write, each in a context that the peer holds", () => {
   const time = new Time();
   const dialer = new End(time, "", { compression: 1 }, INITIAL_LIMITS, () => false);
