@@ -266,6 +266,7 @@ export class Election {
 
   /** Makes at most one transition, and returns its event. Call it at least five times a second. */
   step(seen: Situation): RegionEvent | null {
+    this.#assertInvariants();
     this.#advanceTimers(seen);
     let happened: RegionEvent | null = null;
     for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
@@ -282,7 +283,19 @@ export class Election {
     this.#steppedAt = seen.now;
     this.#readUntil = seen.readUntil;
     if (seen.isForwarding) this.#forwardedAt = seen.now;
+    this.#assertInvariants();
     return happened;
+  }
+
+  /** Runs before a step, to check what the inputs have changed since the last one, and again after it. */
+  #assertInvariants(): void {
+    const { role, peer, replaced } = this;
+    assert(role !== "standby" || peer !== null, "a standby has a peer");
+    assert(role === "standby" || !this.isYielding, "only a standby waits for its peer to take over");
+    assert(role === "active" || this.#planned === null, "only the active server plans a yield");
+    assert(role === "active" || replaced === null, "only the active server has replaced its peer");
+    assert(replaced === null || replaced === peer, "only the current peer is fenced");
+    assert(peer === null || peer.heartbeatAt <= peer.seenAt, "a heartbeat counts as a sign of life");
   }
 
   /** A detector for each event. It returns the cause if the event has happened, else null. */
@@ -295,7 +308,6 @@ export class Election {
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
     const { peer, role: before } = this;
-    assert(peer !== null || role !== "standby", "this role needs a peer");
     assert(role !== "active" || !this.#isThird(now), "a third server stays out");
     this.replaced = role === "active" && before !== "candidate" && cause !== "gone" ? peer : null;
     if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
