@@ -33,7 +33,7 @@ interface GatewayHost<S> {
 }
 
 export interface InboundHost<S> extends GatewayHost<S> {
-  /** Write the start and complete commands that enclose an interest snapshot. All connections share them. */
+  /** The writers of the commands that start and complete an interest snapshot. All connections share them. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   /** Decides whether an account's name means the same account at both ends of a connection. */
@@ -80,7 +80,7 @@ export interface OutboundHost<S> extends GatewayHost<S> {
    *  closed with a TCP reset, which discards the data in the socket buffer. Otherwise that data could arrive
    *  after newer messages from the other server. */
   readonly mayBeReplaced: boolean;
-  /** The handshake is done. Returns false if there is already a connection to this cluster. */
+  /** Registers a connection whose CONNECT is written. Returns false if the cluster already has one. */
   outboundReady(session: S, info: GatewayInfo): boolean;
   /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
   outboundPaused(session: S, why: string, now: Millis): void;

@@ -122,7 +122,7 @@ export function nextInbound(
 /** The accounts of an inbound connection, by id. Their ids stay reserved until the connection is closed.
  *  Otherwise a removed account's id could be reused for another account, which would get the wrong rules. */
 export class InboundAccounts extends Map<number, InboundAccount> {
-  /** The last account that was used: the next message is probably for the same one. */
+  /** The most recently used account is cached, because the next message probably belongs to it too. */
   #recent = 0;
   #recentState: InboundAccount | null = null;
 

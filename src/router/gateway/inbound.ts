@@ -203,12 +203,12 @@ export class GatewayInbound extends GatewaySession {
     this.enforcePendingMax();
   }
 
-  /** Advertises the URLs of this cluster, which have changed. */
+  /** Advertises this cluster's URLs. Call it when they have changed. */
   announceUrls(): void {
     if (this.#isOpen) this.egress.bytes(this.host.info.plain);
   }
 
-  /** Sends gossip about all other gateways, or about the gateway `only`. */
+  /** Sends gossip about all other gateways. If `only` is given, it sends gossip about just that gateway. */
   announceGateways(only?: string): void {
     if (!this.#isOpen) return;
     for (const { serverId, name, urls } of this.host.gossip(this.gateway))
@@ -334,7 +334,7 @@ export class GatewayInbound extends GatewaySession {
     return true;
   }
 
-  /** Counts a message for the rule that denies this subject. */
+  /** Increments the hit count of the rule that denies the subject buf[from, to). */
   countDenied(account: number, buf: Uint8Array, from: number, to: number): void {
     const state = this.accounts.state(account);
     state.ruleHits = state.ruleHits.with(state.in.denyingRule(buf, from, to), 1);

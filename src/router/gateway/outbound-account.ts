@@ -15,7 +15,7 @@ export interface OutboundAccount {
   mode: OutboundMode;
   /** The last change of the mode. */
   changed: ModeChange | null;
-  /** Whether, until the remote's snapshot is complete, we send it every subject for which it has sent no RS-.
+  /** Whether we send every subject for which the remote has sent no RS-, until its snapshot is complete.
    *  For a peer with gateway_iom, it starts as false and becomes true only with an A+. */
   optimistic: boolean;
   noInterest: ReadonlySet<string>;
@@ -60,7 +60,7 @@ export function newAccount(account: number, optimistic: boolean, out: SubjectRul
   };
 }
 
-/** Counts one message to this subject for the rule that denies it. */
+/** Increments the hit count of the rule that denies the subject buf[from, to). */
 export function countDenied(state: OutboundAccount, buf: Uint8Array, from: number, to: number): void {
   state.ruleHits = state.ruleHits.with(state.out.denyingRule(buf, from, to), 1);
 }
@@ -81,7 +81,7 @@ const NUMBERS = 2;
 /** The accounts of an outbound connection. Most accounts become interest-only once and then do not change for
  *  hours. To save memory, such an account is stored as two numbers, and gets a state object on demand. */
 export class OutboundAccounts {
-  /** Accounts that need more than the two numbers. */
+  /** The accounts that have a state object, and are therefore not stored in `#numbers`. */
   readonly #kept = new Map<number, OutboundAccount>();
   #numbers = new Float64Array(0);
 

@@ -32,7 +32,7 @@ const UNLISTED = {
 export interface RegionUsage {
   readonly options: GatewayOptions;
   readonly remotes: { readonly all: ReadonlyMap<string, { readonly urls: RegionUrls }> };
-  /** `gateway` is "" before the login. */
+  /** The inbound connections. A connection's `gateway` is "" until it has logged in. */
   readonly inbounds: Iterable<{ readonly gateway: string }>;
 }
 
@@ -109,7 +109,7 @@ export class RegionLimits {
     return [...this.usage.inbounds].map(({ gateway }) => gateway).filter((name) => name !== "");
   }
 
-  /** Returns those of `names` that count against the same limits as the gateway. */
+  /** Returns the names that count against the same limits as the gateway. */
   #sharing(gateway: string, names: readonly string[]): string[] {
     const { options } = this.usage;
     const key = limitsKeyOf(options, gateway);

@@ -164,7 +164,7 @@ export class RemoteInterest {
     return state;
   }
 
-  /** @hot Handles the line in the frame, whose subject is valid. There may be a million of these in a row. */
+  /** @hot Handles the RS+ or RS- in the frame. The caller must have validated its subject. */
   line(added: boolean): void {
     const { frame, generations } = this.core;
     const { buf, subjectFrom, subjectTo, account } = frame;

@@ -133,7 +133,7 @@ export class RemoteRows {
     this.count--;
   }
 
-  /** Returns false if the row is new and a budget has no room for it. */
+  /** Adds a row, or updates its tag if it exists. Returns false if a budget has no room for a new row. */
   #addRow(state: OutboundAccount, interest: Interest, isPart: boolean): boolean {
     const { store } = this.core;
     const hasRoom = this.#take(interest);
@@ -400,7 +400,7 @@ function partOf(line: Interest, pattern: Uint8Array): Interest {
   return { ...line, buf: pattern, from: 0, to: pattern.length };
 }
 
-/** `queue` is the queue group's name, or "" for plain interest. */
+/** Returns a record's key. `queue` is the queue group's name, or "" for plain interest. */
 function keyOf(pattern: string, queue: string): string {
   return queue === "" ? pattern : `${pattern} ${queue}`;
 }

@@ -30,7 +30,7 @@ import { distinguishesRegions, trustsLogin, withLogin } from "./trust.ts";
  *  gateway.md §5.4), or if the peer could not resume our link. */
 const REDIAL_SOON_MILLIS: Millis = 20;
 
-/** Pause between two rounds while a resumable link waits for its next connection. */
+/** The pause between two rounds while a resumable link waits for its next connection. */
 const RESUME_MILLIS: Millis = 150;
 
 export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
@@ -226,7 +226,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.tick(now);
   }
 
-  /** The region accepted the connection. */
+  /** Called when the region has accepted the session's connection. */
   ready(session: GatewayOutbound, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote !== undefined) this.connected(remote, now);
