@@ -88,7 +88,7 @@ describe("a peer with gateway_iom", () => {
   });
 });
 
-test("interest that changes between CONNECT and INFO is sent once, in the list", () => {
+test("interest that changes between CONNECT and INFO is sent once, in the snapshot", () => {
   const server = new TestServer();
   const remote = server.rawInbound();
   remote.received();

@@ -119,7 +119,7 @@ test("a dialer that sends PING and never reads is closed at the pending limit", 
   expect(server.core.past.slowConsumers.gateways).toBe(1);
 });
 
-test("an acceptor that sends PING and never reads is limited too", () => {
+test("an acceptor that sends PING and never reads is closed at the pending limit", () => {
   const server = new TestServer({ gateway: { pendingMax: 512 * 1024 } });
   const remote = server.outbound("B");
   remote.readableBytes = 0;

@@ -60,7 +60,7 @@ function readAll(
   return readable(heard.join("").replace(/\r\n$/, "").split("\r\n"));
 }
 
-test("a list of 50,000 subjects is sent in slices and contains each subject once", () => {
+test("a snapshot of 50,000 subjects is sent in slices and contains each subject once", () => {
   const { server } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
   expect(remote.session.egress.pendingBytes).toBeGreaterThan(SNAPSHOT_SLICE_BYTES / 2);
@@ -73,7 +73,7 @@ test("a list of 50,000 subjects is sent in slices and contains each subject once
   expect([state.mode, state.transitions.count]).toEqual(["InterestOnly", 1]);
 });
 
-test("subscriptions that change while the list is sent are correct at its end", () => {
+test("subscriptions that change while the snapshot is sent are correct at its end", () => {
   const { server, client } = crowded(20_000);
   const random = new SeededRandom(11);
   const wanted = new Map<number, number>();
@@ -99,7 +99,7 @@ test("subscriptions that change while the list is sent are correct at its end", 
   expect([...known(heard)].sort()).toEqual([...wanted.keys()].map((subject) => `s.${subject}`).sort());
 });
 
-test("a message to another connection does not wait for a list", () => {
+test("a message to another connection does not wait for a snapshot", () => {
   const { server, client } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
   client.send("PUB s.7 2\r\nhi");
@@ -107,14 +107,14 @@ test("a message to another connection does not wait for a list", () => {
   expect(remote.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + SLACK_BYTES);
 });
 
-test("messages that arrive while the list is sent are delivered", () => {
+test("messages that arrive while the snapshot is sent are delivered", () => {
   const { server, client } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
   remote.send("RMSG $G s.49999 2\r\nhi");
   expect(client.received()).toEqual(["MSG s.49999 49999 2", "hi"]);
 });
 
-test("a connection that is lost during a list leaves no interest behind", () => {
+test("a connection that is lost during a snapshot leaves no interest behind", () => {
   const { server, client } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
   remote.disconnect();
@@ -138,7 +138,7 @@ test("queue groups that need several slices are sent once each, before their acc
   expect(heard.lastIndexOf(queues.at(-1)!)).toBeLessThan(heard.indexOf("complete $G"));
 });
 
-test("a list after too many subjects without interest is sent in slices too", () => {
+test("the snapshot that follows the interest-only threshold is sent in slices", () => {
   const { server } = crowded(SUBJECTS);
   const remote = stuckInbound(server, { gateway_iom: false });
   for (let i = 0; i <= 1_000; i++) {
@@ -161,7 +161,7 @@ test("a remote that does not read interest changes is disconnected, because they
   expect(server.core.past.slowConsumers.gateways).toBe(1);
 });
 
-test("a connection that is lost during a list leaves no cursor in the interest store", () => {
+test("a connection that is lost during a snapshot leaves no cursor in the interest store", () => {
   const { server } = crowded(SUBJECTS);
   const remote = stuckInbound(server);
   expect(server.core.store.hasOpenCursor).toBe(true);

@@ -81,7 +81,7 @@ describe("a remote without gateway_iom", () => {
     expect([gets(here, "foo"), gets(here, "bar")]).toEqual([false, true]);
   });
 
-  test("gets no messages on a subject with RS- after start, unless the list contains it", () => {
+  test("gets no messages on a subject with RS- after start, unless the snapshot contains it", () => {
     const here = link(OLD);
     here.remote.send("RS- ACC foo", "RS- ACC bar", start("B", "ACC"));
     expect([gets(here, "foo"), gets(here, "bar"), gets(here, "baz")]).toEqual([false, false, true]);
@@ -105,13 +105,13 @@ describe("a remote without gateway_iom", () => {
     },
   );
 
-  test("sends interest per account: lines of one do not affect another", () => {
+  test("does not change one account's interest by sending lines for another account", () => {
     const here = link(OLD);
     here.remote.send("A- ACC2", "RS- $G foo");
     expect(gets(here, "foo")).toBe(true);
   });
 
-  test("gets messages again on subjects with RS- that exceed the limit", () => {
+  test("still gets messages on a subject if its RS- exceeded the limit on stored subjects", () => {
     const here = link(OLD);
     for (let i = 0; i < 2_001; i++)
       here.remote.session.receive(Buffer.from(`RS- ACC m.${i}\r\n`), here.server.now);
@@ -127,7 +127,7 @@ describe("a remote with gateway_iom", () => {
     expect(gets(here, "foo")).toBe(false);
   });
 
-  test("gets messages on subjects in the list, even before complete", () => {
+  test("gets messages on subjects in the snapshot, even before complete", () => {
     const here = link(NEW);
     here.remote.send(start("B", "ACC"), "RS+ ACC foo", "RS+ ACC w.*");
     expect(["foo", "w.1", "bar"].map((subject) => gets(here, subject))).toEqual([true, true, false]);
@@ -172,14 +172,14 @@ describe("a remote with gateway_iom", () => {
     expect(gets(here, "bar")).toBe(false);
   });
 
-  test("gets messages according to a new list after A-, even on subjects of the previous list", () => {
+  test("gets messages according to a new snapshot after A-, even on subjects of the previous snapshot", () => {
     const here = link(NEW);
     here.remote.send(start("B", "ACC"), "RS+ ACC bar", complete("B", "ACC"), "A- ACC");
     here.remote.send(start("B", "ACC"), "RS+ ACC bar", complete("B", "ACC"));
     expect([gets(here, "bar"), gets(here, "foo")]).toEqual([true, false]);
   });
 
-  test("complete without start is ignored, so that an account without a list keeps its interest", () => {
+  test("complete without start is ignored, so that an account without a snapshot keeps its interest", () => {
     const here = link(OLD);
     here.remote.send(complete("B", "ACC"));
     expect(gets(here, "foo")).toBe(true);
@@ -199,7 +199,7 @@ describe("queue interest of a remote", () => {
     expect(line(here)).toBe("RMSG ACC foo | q 1");
   });
 
-  test("does not open the account for plain messages, because it is sent before the list", () => {
+  test("does not open the account for plain messages, because it is sent before the snapshot", () => {
     const here = link(NEW);
     here.remote.send("RS+ ACC foo q 1");
     expect(gets(here, "bar")).toBe(false);
@@ -245,7 +245,7 @@ describe("queue interest of a remote", () => {
     expect(line(here)).toBe("RMSG ACC foo 1");
   });
 
-  test("is kept when the account switches to interest-only, although the list does not repeat it", () => {
+  test("is kept when the account switches to interest-only, although the snapshot does not repeat it", () => {
     const here = link(NEW);
     here.remote.send("RS+ ACC foo q 1", start("B", "ACC"), complete("B", "ACC"));
     expect(line(here)).toBe("RMSG ACC foo | q 1");
@@ -262,7 +262,7 @@ describe("queue interest of a remote", () => {
     expect(line(here)).toBe("RMSG ACC foo | q 1");
   });
 
-  test("keeps the mode and the list of an interest-only account after A-", () => {
+  test("keeps the mode and the snapshot of an interest-only account after A-", () => {
     const here = link(NEW);
     here.remote.send(start("B", "ACC"), "RS+ ACC bar", complete("B", "ACC"), "RS+ ACC foo q 1", "A- ACC");
     expect(gets(here, "bar")).toBe(true);

@@ -31,7 +31,7 @@ const learnedUrls = ({ core }: TestServer): number =>
   [...core.remotes!.all.values()].reduce((sum, { urls }) => sum + urls.learnedCount, 0);
 
 describe("a listed region", () => {
-  test("gets a few names and one list of URLs, however many it invents, and others stay welcome", () => {
+  test("cannot exceed its limits on gateway names and URLs, or keep other regions from connecting", () => {
     const server = started();
     const peers = times(100, (at) => server.inbound(`us/${at}`, addresses(800, `h${at}`)));
     // The entry itself is one name.
@@ -42,7 +42,7 @@ describe("a listed region", () => {
     expect(["us/0", "us", "eu/1"].map((name) => server.inbound(name).ended)).toEqual([null, null, null]);
   });
 
-  test("gets no more copies of a message by leaving the connections that we opened behind", () => {
+  test("cannot gain extra outbound connections by logging in under new names and disconnecting", () => {
     const server = started();
     for (let at = 0; at < 20; at++) {
       const name = `us/${at}`;
@@ -54,13 +54,13 @@ describe("a listed region", () => {
     expect(server.core.outbounds).toHaveLength(REGION_NAMES_MAX - 1);
   });
 
-  test("gets no more names by answering with another one at each configured URL", () => {
+  test("cannot exceed its limit on names by answering with a different name at each configured URL", () => {
     const server = started({ remotes: [{ name: "us", urls: times(50, (at) => url(`h${at}`)) }] });
     for (let at = 0; server.dials.length > 0; at++) server.rawOutbound("us").send(infoOf(`us/${at}`), "PING");
     expect(server.core.outbounds).toHaveLength(REGION_NAMES_MAX - 1);
   });
 
-  test("may be a cluster of 50 servers that restarts while its connections look open", () => {
+  test("can reconnect all 50 of its servers while their old connections still appear to be open", () => {
     const server = started();
     const peers = times(300, (at) => server.inbound("us", { server_id: `N${at}`, ...addresses(50) }));
     expect(peers.findIndex(({ ended }) => ended === REFUSED)).toBe(REGION_CONNECTIONS_MAX);
@@ -96,7 +96,7 @@ test("regions that are not listed share their limits, and take nothing from list
   expect(server.dials.at(-1)!.remote).toBe("eu/1");
 });
 
-test("a name is refused if it is too long, or if its hash would draw the responses for another region", () => {
+test("a gateway name is refused if it is too long, or has the same hash as another region's name", () => {
   const [honest, thief] = ["eu/64461", "us/507993"];
   expect(hash6(thief)).toBe(hash6(honest));
   const server = started();

@@ -49,7 +49,7 @@ describe("another region", () => {
     ["two servers", BOTH, ["west/1", "west/2"], 2],
     ["one server at two addresses", { w1: "west/1", w2: "west/1" }, ["west/1"], 2],
     ["a cluster", { w1: "west", w2: "west" }, ["west"], 1],
-  ])("of %s gets one connection for each name", (_, names, wanted, dials) => {
+  ])("that consists of %s gets one connection for each gateway name", (_, names, wanted, dials) => {
     const server = started({ remotes: [WEST] });
     answer(server, names);
     server.wait(5_000);
@@ -57,7 +57,7 @@ describe("another region", () => {
     expect(server.logged("error")).toEqual([]);
   });
 
-  test("servers of other regions are refused at its URLs, and other servers at that of west/1", () => {
+  test("is refused if the server at its URL has a name that the configured entry does not cover", () => {
     const server = started({ remotes: [entry("west/1", "w1"), entry("north", "n")] });
     answer(server, { w1: "west/2", n: "northern/1" });
     expect([connected(server), known(server)]).toEqual([[], ["north", "west/1"]]);
@@ -75,7 +75,7 @@ describe("another region", () => {
     expect(gossip().sort()).toEqual(wanted);
   });
 
-  test("a URL that has never answered is dialed again, and is left out of gossip", () => {
+  test("is dialed again at a URL that has never answered, and that URL is left out of gossip", () => {
     const server = started({ remotes: [WEST] });
     answer(server, { w1: "west/1" });
     expect(server.logged('Error connecting to a server of region "west"')).toHaveLength(1);
@@ -86,7 +86,7 @@ describe("another region", () => {
     expect(connected(server)).toEqual(["west/1", "west/2"]);
   });
 
-  test("a server with a new name at each connection leaves no old names behind", () => {
+  test("leaves no old names behind if its server has a new name on each connection", () => {
     const server = started({ remotes: [entry("west", "w1")] });
     for (const name of ["west/1", "west/2", "west", "west/3"]) {
       expect(answer(server, { w1: name })).toEqual(["w1"]);
@@ -95,7 +95,7 @@ describe("another region", () => {
     }
   });
 
-  test("servers that exchange their addresses are both found again", () => {
+  test("is connected again after its two servers have swapped their addresses", () => {
     const server = started({ remotes: [WEST] });
     answer(server, BOTH);
     cut(server);
@@ -105,7 +105,7 @@ describe("another region", () => {
     expect(connected(server)).toEqual(["west/1", "west/2"]);
   });
 
-  test("a server that logs in is dialed, listed or not; one from gossip is not", () => {
+  test("has its unlisted server dialed if that server logs in, but not if only gossip names it", () => {
     const server = started({ remotes: [WEST], rejectUnknown: true });
     answer(server, { w1: "west" });
     server.core.remotes!.learn("west/9", ["w9:7222"], server.now);
@@ -114,7 +114,7 @@ describe("another region", () => {
     expect(connected(server)).toEqual(["west", "west/2", "west/3"]);
   });
 
-  test("a reload dials an added URL; the server of a removed one is forgotten when it stops", () => {
+  test("is dialed at a URL that a reload adds, and a server at a removed URL is forgotten when it stops", () => {
     const server = started({ remotes: [entry("west", "w1")] });
     answer(server, BOTH);
     reload(server, entry("west", "w2"));
@@ -125,7 +125,7 @@ describe("another region", () => {
     expect(known(server)).toEqual(["west/2"]);
   });
 
-  test("a reload from an entry for each server to one for all closes nothing; removing it closes all", () => {
+  test("stays connected when a reload merges its entries, and is disconnected when the entry is removed", () => {
     const server = started({ remotes: [entry("west/1", "w1"), entry("west/2", "w2")] });
     answer(server, BOTH);
     const sessions = [...server.core.outbounds, server.inbound("west/1").session];
@@ -149,7 +149,7 @@ describe("our own region", () => {
     expect(known(server)).toEqual(["east/2"]);
   });
 
-  test("is not joined by gossip or a login, also if our name has no slash", () => {
+  test("gains no server through gossip or a login, even if our name has no slash", () => {
     const server = started({});
     const gossip = (name: string) => infoOf(name, { gateway_cmd: 1, gateway_urls: ["x:7222"] });
     server.outbound("B").send(gossip("A/x"), gossip("C/x"));
@@ -157,13 +157,13 @@ describe("our own region", () => {
     expect(known(server)).toEqual(["B", "C/x"]);
   });
 
-  test("another address of this server is dialed once", () => {
+  test("is dialed only once at a URL that turns out to lead to this server", () => {
     const server = started({ identity, remotes: [EAST] });
     answer(server, { e2: "east/1" }, { server_id: SERVER_ID });
     expect([known(server), server.logged("error")]).toEqual([[], []]);
   });
 
-  test("a second server with our name is an error, until it has its own", () => {
+  test("cannot have a second server with our name, which is refused until it is renamed", () => {
     const server = started({ identity, remotes: [EAST] });
     answer(server, { e2: "east/1" });
     expect(server.logged("Error connecting", 'e2:7222 is "east/1" too')).toHaveLength(1);
@@ -187,7 +187,7 @@ test.each<[string, string, Partial<GatewayOptions>, string | null]>([
   ["east/2", "w2", HOSTS, "its certificate is for w2"],
   ["east/2", "no entry", { remotes: [WEST] }, "is in this region, which is not in gateways"],
   ["western/1", "no entry", { rejectUnknown: true }, "(reject_unknown)"],
-])("the login of %s with %s", (gateway, proof, options, refusal) => {
+])("the login of %s (%s) is checked against the entry of its region", (gateway, proof, options, refusal) => {
   const server = new TestServer({ gateway: { identity, remotes: [EAST, WEST], ...options } });
   const peer = server.rawInbound({ hosts: [proof], all: [proof] });
   peer.send(`CONNECT ${JSON.stringify({ gateway, user: proof, pass: "secret" })}`, infoOf(gateway));

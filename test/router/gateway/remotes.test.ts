@@ -347,7 +347,7 @@ describe("URLs", () => {
     expect(remoteB(server)!.urls.all.map(({ host }) => host)).toEqual(["b", "b1", "b2"]);
   });
 
-  test("URLs with the same host and port are one, whatever their format", () => {
+  test("URLs with the same host and port count as one URL, whatever their format", () => {
     const server = explicit(["b"]);
     server.inbound("B", { gateway_urls: ["b:7222", "nats://u:p@b:7222", "tls://b"] });
     expect(remoteB(server)!.urls.all).toHaveLength(1);

@@ -78,7 +78,7 @@ const anySteps = fc.array(
 );
 
 describe("after any changes of subscriptions and rules", () => {
-  test("a region has the interest that a new connection gets, also if it has read slowly", () => {
+  test("a region knows the same interest as it would after reconnecting, even if it reads slowly", () => {
     const property = fc.property(anyLists, anySteps, (first, steps) => {
       const server = serverWith(first);
       const [client, region] = [server.client(), server.inbound("B")];
@@ -109,7 +109,7 @@ describe("after any changes of subscriptions and rules", () => {
     fc.assert(property, { numRuns: 80 });
   });
 
-  test("a leaf node has the region's interest as from a new connection, and the budget gets all back", () => {
+  test("a leaf node knows the same interest as if the region had reconnected, and no budget leaks", () => {
     const property = fc.property(anyLists, anySteps, (first, steps) => {
       const server = serverWith(first);
       const [spoke, region] = [server.spoke("edge"), wanting(server)];
@@ -175,7 +175,7 @@ test("a region that does not read learns nothing of subscriptions that began und
   expect(region.received().filter((line) => line.startsWith("RS"))).toEqual(["RS- $G secret.old"]);
 });
 
-test("an optimistic region gets a snapshot, which takes back the refusal of a subject or an account", () => {
+test("new rules send an optimistic region a snapshot, which cancels earlier RS- and A- lines", () => {
   for (const first of [{ deny: ["a"] }, { accounts: ["ACC"] }]) {
     const server = serverWith(first);
     server.client().send("SUB a 1", "SUB a q 2");
@@ -188,7 +188,7 @@ test("an optimistic region gets a snapshot, which takes back the refusal of a su
   }
 });
 
-test("an optimistic region that was never refused gets an RS- first, to keep sending in the snapshot", () => {
+test("an optimistic region gets at least one RS- before a snapshot, so that it keeps sending during it", () => {
   const server = serverWith({});
   server.client().send("SUB a 1");
   const region = server.inbound("B", { gateway_iom: false });
@@ -211,7 +211,7 @@ test("an account that a reload both adds and opens has the interest that the reg
   expect(region.received()).toEqual(["RMSG NEW a 1", "x"]);
 });
 
-test.each([false, true])("cached receivers follow, and counts go on (fast path: %p)", (fastPath) => {
+test.each([false, true])("new rules update the cache and keep hit counts (fast path: %p)", (fastPath) => {
   const server = serverWith({ deny: ["a"] }, {}, fastPath);
   const [client, region, dialer] = [
     server.client({ echo: false }),
@@ -237,7 +237,7 @@ test.each([false, true])("cached receivers follow, and counts go on (fast path: 
   }
 });
 
-describe("of the messages that wait for a stalled region", () => {
+describe("when the rules change while messages wait for a stalled region", () => {
   /** Returns what arrives of `publish` if the rules change while it waits, and how many were denied. */
   function arriving(before: Lists, after: Lists, publish: (server: TestServer) => void, waitMillis = 0) {
     const server = serverWith(before);
@@ -255,7 +255,7 @@ describe("of the messages that wait for a stalled region", () => {
   }
 
   test.each([0, 500])(
-    "the denied ones are counted as denied, and the others keep their order (%d ms)",
+    "denied messages are removed and counted, and the others keep their order (%d ms)",
     (ms) => {
       const lines = ["a 1", "secret 1", "jobs 1", "jobs r 1", "secret r 1", "a 2"];
       const publish = (server: TestServer) =>
@@ -268,7 +268,7 @@ describe("of the messages that wait for a stalled region", () => {
     },
   );
 
-  test("those are denied that name a denied subject in a reply or a header", () => {
+  test("a message is removed if its reply subject or a header names a denied subject", () => {
     const header = "NATS/1.0\r\nNats-Trace-Dest: secret\r\n\r\n";
     const stored = (subject: string) => `$JS.ACK.S.C.1.1.1.1.0@${subject}`;
     const publish = (server: TestServer): void => {
@@ -279,7 +279,7 @@ describe("of the messages that wait for a stalled region", () => {
     expect(arriving({}, { allow: ["a", "jobs"] }, publish)).toEqual([[`RMSG $G a ${stored("a")} 0`], 3]);
   });
 
-  test("a response stays under another allow list, unless it is denied", () => {
+  test("a response is still sent under a new allow list, unless a rule denies its subject", () => {
     const respond = (server: TestServer): void => {
       const service = server.client();
       service.send("SUB a 1");
@@ -291,7 +291,7 @@ describe("of the messages that wait for a stalled region", () => {
   });
 });
 
-test("much interest follows in slices, and the region's later lines wait for that", () => {
+test("new rules are applied to stored interest in slices, before the region's next line is read", () => {
   const server = serverWith({});
   const region = wanting(server, ...Array.from({ length: 5_000 }, (_, i) => `a.${i}`));
   reload(server, { deny: ["a.>"] });
@@ -302,7 +302,7 @@ test("much interest follows in slices, and the region's later lines wait for tha
 });
 
 describe("a region reconnects", () => {
-  test("if denied interest had no room to be kept, and the rules of that account change", () => {
+  test("if an account's rules change after its denied interest was discarded for lack of memory", () => {
     const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 1024 ** 2 }, remotes: new Map() };
     const server = serverWith({ deny: ["a.>"] }, { budgets });
     const region = wanting(server, ...Array.from({ length: 1_000 }, (_, i) => `a.${i}`), "b");
@@ -313,7 +313,7 @@ describe("a region reconnects", () => {
     expect(region.ended).toBe("Configuration Changed");
   });
 
-  test("also if the room ends only after the next reload, in the review for the first", () => {
+  test("if applying one reload discards denied interest that a second reload has already allowed", () => {
     const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 4 * 1024 ** 2 }, remotes: new Map() };
     const server = serverWith({}, { budgets });
     const region = wanting(server, ...Array.from({ length: 3_000 }, (_, i) => `a.${i}`));
@@ -336,7 +336,7 @@ describe("a region reconnects", () => {
   });
 });
 
-test("a region is no longer trusted from its first allow list on", () => {
+test("a region's open connections become untrusted when a reload gives it an allow list", () => {
   const server = serverWith({});
   const [outbound, inbound] = [server.outbound("B").session, server.inbound("B").session];
   const budgets = { others: UNTRUSTED_BUDGET, remotes: new Map() };

@@ -53,7 +53,7 @@ describe("gossip", () => {
     ["rules", RULES],
     ["logins", LOGINS],
     ["certificates", HOSTS],
-  ])("adds no region where regions have %s of their own", (_, options) => {
+  ])("adds no region if regions have their own %s", (_, options) => {
     const server = started(options);
     for (const peer of [server.outbound("us"), server.outbound("eu"), server.route("other")])
       peer.send(gossip("new"), gossip("EU"), gossip("eu "));
@@ -67,7 +67,7 @@ describe("gossip", () => {
     expect([urlsOf(server, "early"), urlsOf(server, "new")]).toEqual([undefined, ["thief:7222"]]);
   });
 
-  test("names no other region to one with rules, and that one to no other", () => {
+  test("does not reveal a region that has its own rules to other regions, or other regions to it", () => {
     const server = started({ ...RULES, remotes: ["eu", "us", "asia"].map(entry) });
     for (const name of ["eu", "us", "asia"]) server.outbound(name);
     const heard = (name: string) =>
@@ -76,11 +76,11 @@ describe("gossip", () => {
   });
 });
 
-describe("the URLs of a login", () => {
+describe("the URLs that a gateway announces when it logs in", () => {
   test.each<[string, Options, string[]]>([
-    ["do not count with a login that a region with rules shares", RULES, ["eu:7222"]],
-    ["count with the region's own login", { ...RULES, ...LOGINS }, ["eu:7222", "more:7222"]],
-    ["count with the region's own certificate", { ...RULES, ...HOSTS }, ["eu:7222", "more:7222"]],
+    ["are ignored if it shares its login with a region that has rules", RULES, ["eu:7222"]],
+    ["are used if its region has its own login", { ...RULES, ...LOGINS }, ["eu:7222", "more:7222"]],
+    ["are used if its region has its own certificate", { ...RULES, ...HOSTS }, ["eu:7222", "more:7222"]],
   ])("%s", (_, options, urls) => {
     const server = started(options);
     for (const name of ["eu", "eu/2"]) {
@@ -98,13 +98,13 @@ describe("the URLs of a login", () => {
     return server.rawOutbound("us/2");
   }
 
-  test("get our login for that region, not the login of other regions", () => {
+  test("are dialed with our credentials for that region, not those for other regions", () => {
     const peer = dialsAnnounced("more");
     peer.send(infoOf("us/2"));
     expect(JSON.parse(peer.received()[0]!.slice(8))).toMatchObject({ user: "at-us", pass: "one" });
   });
 
-  test("get no login if another region answers there", () => {
+  test("are sent no credentials if another region answers there", () => {
     const peer = dialsAnnounced("eu");
     peer.send(infoOf("eu"));
     expect([peer.ended, peer.received().join().includes("CONNECT")]).toEqual(["Wrong Gateway", false]);
@@ -140,7 +140,7 @@ describe("a reload", () => {
     expect(server.outbound("eu").session.url.host).toBe("eu");
   });
 
-  test("that changes a region's password closes its connection, also after a second CONNECT", () => {
+  test("that changes a region's password closes its connection, even after a second CONNECT", () => {
     const server = started(LOGINS);
     const peer = server.rawInbound();
     peer.send(connect("eu"), infoOf("eu"), connect("us"));
