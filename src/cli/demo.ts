@@ -1,23 +1,36 @@
-// `isthmus demo`: runs the same load through plain gateways and through tunnels, side by side, until it is
-// interrupted. Every figure that it prints is measured, by its clients, its simulated WAN or the servers'
-// monitoring ports.
+// `isthmus demo`: shows a gateway box with a leaf node, and then runs the same load through plain gateways
+// and through tunnels, until it is interrupted. Every figure that it prints is measured, by its clients, its
+// simulated WAN or the servers' monitoring ports.
+//
+// Most modules in ./demo are imported on demand, so that a server never loads them or the client library.
 
 import { realpathSync } from "node:fs";
 import { isTestedNats } from "../lib/version.ts";
 import { bytes } from "../monitoring/api/format.ts";
 import type { Command, Invocation } from "./command.ts";
 import type { Comparison, OrderCounts } from "./demo/comparison.ts";
+import type { GatewayBox } from "./demo/gateway-box.ts";
 import { NatsServers, VERSION_MIN } from "./demo/nats-servers.ts";
 import { FreePorts, portOf } from "./demo/ports.ts";
+import type { ServerKind } from "./demo/server.ts";
 import type { Out } from "./output.ts";
 
+const ORDERS = 100;
+/** The third batch of clicks passes the box's threshold, and the fourth shows the effect. */
+const [CLICK_BATCHES, CLICKS_PER_BATCH] = [4, 400];
 const ARCHIVE_BYTES = 8_000_000;
 const SLOW_MILLIS = 1_000;
 const OUTAGE_MILLIS = 3_000;
 const LABEL_COLUMNS = 44;
 const CELL_COLUMNS = 16;
 
-const INTRODUCTION = `Two NATS super-clusters on this machine get the same load:
+const BOX_INTRODUCTION = `An Isthmus gateway box in east connects an edge server to the region west:
+
+                 leaf node                   gateway
+  shop ── edge ───────────── Isthmus ═════════ WAN ═════════ west ── warehouse`;
+
+const TUNNEL_INTRODUCTION = `Isthmus can also run as a tunnel, which carries the gateway connections between
+nats-servers. Two more super-clusters now get the same load:
 
   plain gateways   shop ── east ════════════ WAN ════════════ west ── warehouse
   with tunnels     shop ── east ── Isthmus ═ WAN ═ Isthmus ── west ── warehouse`;
@@ -34,7 +47,7 @@ const PORT_TAKEN = "Another program took this port after the demo had chosen it.
 type Say = (text: string) => void;
 
 export const DEMO: Command = {
-  help: "Compare tunnels with plain gateways on this machine",
+  help: "Show a gateway box on this machine, and compare tunnels with plain gateways",
   words: [],
   flags: [
     {
@@ -61,7 +74,7 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
   const say: Say = (text) => void (isOver || out.line(text));
   using ports = FreePorts.claim();
   try {
-    say(`${INTRODUCTION}\n\n${describeServers(found)}`);
+    say(`${BOX_INTRODUCTION}\n\n${describeServers(found)}`);
     await Promise.race([interrupted, show(real, ports, say).then(() => interrupted)]);
     return 0;
   } catch (error) {
@@ -76,52 +89,99 @@ async function demo({ flags }: Invocation, out: Out): Promise<number> {
 /** Takes the real servers, or the reason why there are none. */
 function describeServers(found: NatsServers | string): string {
   if (typeof found === "string") return `No real servers: ${found}.\n${SIMULATION_NOTE}`;
-  const using = `Each super-cluster has three real servers, which run nats-server ${found.version}.`;
+  const using = `The demo starts real servers, which run nats-server ${found.version}.`;
   return isTestedNats(found.version) ? using : `${using}\n${UNTESTED_NOTE}`;
 }
 
 async function show(real: NatsServers | null, ports: FreePorts, say: Say): Promise<void> {
-  // These modules are imported on demand, so that a server never loads them or the client library.
-  const { Comparison } = await import("./demo/comparison.ts");
   const { SIMULATED } = await import("./demo/server.ts");
-  const { DASHBOARD_PORT, KNOWS_RATE } = await import("./demo/super-cluster.ts");
   const { BYTES_PER_SECOND, ROUND_TRIP_MILLIS } = await import("./demo/wan.ts");
-  const rate = KNOWS_RATE
-    ? "The tunnels have this rate as their max_rate."
-    : "Fair queueing has no effect here, because max_rate needs Linux.";
-  say(`
-The WAN is simulated, at ${BYTES_PER_SECOND / 125_000} Mbit/s with a round trip of ${ROUND_TRIP_MILLIS} ms.
-${rate}
-The shop sends live traffic throughout: orders, and requests for stock levels.`);
-  const sides = await Comparison.start(real ?? SIMULATED, ports, ARCHIVE_BYTES);
-  const { dashboard } = sides;
-  if (portOf(dashboard) !== DASHBOARD_PORT)
-    say(`Port ${DASHBOARD_PORT} is in use, so the dashboard is on port ${portOf(dashboard)}.`);
-  say(`\n${row("", ["plain gateways", "with tunnels"])}`);
-  await showCongestedLink(sides, real !== null, say);
-  say("2. West has two servers. The one that receives the orders restarts.");
-  say(lostRow(await sides.restartRemoteServer()));
-  say(`3. The WAN drops all connections and stays down for ${OUTAGE_MILLIS / 1_000} s.`);
-  say(lostRow(await sides.disconnectWan(OUTAGE_MILLIS)));
-  say(row("4. Total bytes that crossed the WAN", sides.crossedBytes.map(bytes)));
-  await showModeTransition(ports, say);
+  const megabits = BYTES_PER_SECOND / 125_000;
+  say(`\nThe WAN is simulated, at ${megabits} Mbit/s with a round trip of ${ROUND_TRIP_MILLIS} ms.`);
+  const box = await showBox(real ?? SIMULATED, ports, say);
+  const sides = await showComparison(real ?? SIMULATED, ports, say);
   const program = programName();
   say(`
-The demo runs until you press Ctrl-C. Open http://${dashboard}/ui/,
-or try these commands in another terminal:
-
+The demo runs until you press Ctrl-C. Open a dashboard, or try these commands
+in another terminal.`);
+  for (const [name, { dashboard }] of Object.entries({ box, tunnels: sides }))
+    say(`
+The ${name}: http://${dashboard}/ui/
   ${program} status --url http://${dashboard}
   ${program} traffic --url http://${dashboard}`);
   if (real === null) return;
   say(`
-To survey the plain gateways, which now carry only the shop's light load:
-
+The plain gateways, which now carry only the shop's light load:
   ${program} survey --seconds 5 -s ${sides.plain.urlOf("east", "SYS")}`);
+}
+
+async function showBox(kind: ServerKind, ports: FreePorts, say: Say): Promise<GatewayBox> {
+  const { DASHBOARD_PORT, GatewayBox, THRESHOLD } = await import("./demo/gateway-box.ts");
+  const box = await GatewayBox.start(kind, ports);
+  if (portOf(box.dashboard) !== DASHBOARD_PORT)
+    say(`Port ${DASHBOARD_PORT} is in use, so the dashboard is on port ${portOf(box.dashboard)}.`);
+  await showInterest(box, say);
+  say("\n2. The shop sends a request to the warehouse, and the reply comes back.");
+  say(row("   round trip", [seconds(await box.openShop())]));
+  await showModeTransition(box, THRESHOLD, say);
+  return box;
+}
+
+async function showInterest(box: GatewayBox, say: Say): Promise<void> {
+  say("\n1. The shop publishes orders, which cross only while west has a subscriber.");
+  say(row("", ["crossed the WAN", "received"]));
+  for (const [label, isWanted] of [
+    ["nobody subscribes", false],
+    ["the warehouse subscribes", true],
+    ["the warehouse unsubscribes", false],
+  ] as const) {
+    const { crossed, received } = await box.publishOrders(ORDERS, isWanted);
+    say(row(`   ${label}`, [`${crossed} of ${ORDERS}`, received]));
+  }
+}
+
+async function showModeTransition(box: GatewayBox, threshold: number, say: Say): Promise<void> {
+  const subjects = `${threshold.toLocaleString("en-US")} subjects`;
+  say(`
+3. In another account, west publishes to subjects that have no subscribers. In
+   optimistic mode, it sends them anyway. After the box has rejected
+   ${subjects}, it switches west to interest-only mode. Servers since 2.9
+   start in that mode, so the demo edits the handshake to make both look older.
+${row("", ["crossed the WAN"])}`);
+  let before: string | undefined;
+  for (let batch = 0; batch < CLICK_BATCHES; batch++) {
+    const { crossed, mode } = await box.publishClicks(CLICKS_PER_BATCH);
+    const label = before === undefined || before === mode ? mode : `switching to ${mode}`;
+    say(row(`   ${label}`, [`${crossed} of ${CLICKS_PER_BATCH}`]));
+    before = mode;
+  }
+}
+
+async function showComparison(kind: ServerKind, ports: FreePorts, say: Say): Promise<Comparison> {
+  const { Comparison } = await import("./demo/comparison.ts");
+  const { KNOWS_RATE } = await import("./demo/super-cluster.ts");
+  const rate = KNOWS_RATE
+    ? "The tunnels have the WAN's rate as their max_rate."
+    : "Fair queueing has no effect here, because max_rate needs Linux.";
+  say(`
+${TUNNEL_INTRODUCTION}
+
+${rate}
+The shop sends live traffic throughout: orders, and requests for stock levels.`);
+  const sides = await Comparison.start(kind, ports, ARCHIVE_BYTES);
+  say(`\n${row("", ["plain gateways", "with tunnels"])}`);
+  await showCongestedLink(sides, kind.hasJetStream, say);
+  say("5. West has two servers. The one that receives the orders restarts.");
+  say(lostRow(await sides.restartRemoteServer()));
+  say(`6. The WAN drops all connections and stays down for ${OUTAGE_MILLIS / 1_000} s.`);
+  say(lostRow(await sides.disconnectWan(OUTAGE_MILLIS)));
+  say(row("7. Total bytes that crossed the WAN", sides.crossedBytes.map(bytes)));
+  return sides;
 }
 
 async function showCongestedLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {
   const means = hasMirror ? "with a JetStream mirror" : "in one burst of messages";
-  say(`1. Another tenant transfers ${bytes(ARCHIVE_BYTES)} of JSON ${means}.`);
+  say(`4. Another tenant transfers ${bytes(ARCHIVE_BYTES)} of JSON ${means}.`);
   const found = await sides.congestLink();
   const slow = found.map(({ requestMillis: all }) => {
     return `${all.filter((millis) => millis > SLOW_MILLIS).length} of ${all.length}`;
@@ -131,21 +191,6 @@ async function showCongestedLink(sides: Comparison, hasMirror: boolean, say: Say
   say(row("   transfer time", copy));
   say(row(`   shop's requests slower than ${SLOW_MILLIS / 1_000} s`, slow));
   say(row("   shop's slowest request", slowest));
-}
-
-async function showModeTransition(ports: FreePorts, say: Say): Promise<void> {
-  const { runModeTransition, THRESHOLD } = await import("./demo/mode-transition.ts");
-  const subjects = `${THRESHOLD.toLocaleString("en-US")} subjects`;
-  say(`
-5. Isthmus can also be a gateway itself. With servers older than 2.9, a gateway
-   starts in optimistic mode and forwards everything. After the peer has
-   rejected ${subjects}, it switches to interest-only mode. Here, two
-   Isthmus gateways pose as old servers, and the messages have no subscribers.
-
-${row("   messages in each second", ["forwarded", "suppressed"])}`);
-  await runModeTransition(ports, ({ mode, unwanted, suppressed }) =>
-    say(row(`   ${mode}`, [unwanted, suppressed])),
-  );
 }
 
 function lostRow(sides: readonly OrderCounts[]): string {

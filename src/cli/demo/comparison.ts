@@ -37,7 +37,8 @@ export class Comparison {
     const sides = await Promise.all(
       [false, true].map(async (hasTunnels) => {
         const cluster = await SuperCluster.start(kind, ports, hasTunnels);
-        const [shop, copy] = await Promise.all([Shop.open(cluster), prepare(cluster, messages)]);
+        const [east, west] = [await cluster.connect("east", "SHOP"), await cluster.connect("west", "SHOP")];
+        const [shop, copy] = await Promise.all([Shop.open(east, west), prepare(cluster, messages)]);
         return { cluster, shop, copy };
       }),
     );

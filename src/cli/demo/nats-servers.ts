@@ -54,7 +54,7 @@ export class NatsServers implements ServerKind {
   async start(settings: DemoSettings): Promise<Server> {
     // Ctrl-C can come while the demo is still starting servers, and `stop` would not wait for this one.
     if (this.#isStopped) throw new Error("the demo has ended");
-    const conf = JSON.stringify({ ...settings, jetstream: { store_dir: "." } });
+    const conf = JSON.stringify(settings);
     // Detached, so that a SIGKILL of the demo's process group spares the supervisor.
     const supervisor = Bun.spawn(["/bin/sh", "-c", SUPERVISOR, this.path, conf], {
       stdio: ["pipe", "ignore", "pipe"],

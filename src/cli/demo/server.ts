@@ -1,5 +1,6 @@
 // Defines the demo's interface to a server, and implements it with Isthmus servers that run in this process.
 
+import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { IsthmusServer } from "../../appliance/appliance.ts";
 import { loadText } from "../../config/load.ts";
 import type { Gatewayz } from "../../monitoring/api/shapes/gatewayz.ts";
@@ -9,7 +10,7 @@ import { STEP_MILLIS } from "./wait.ts";
 export interface DemoSettings {
   readonly server_name: string;
   readonly http: string;
-  readonly gateway: object;
+  readonly gateway?: object;
   readonly cluster?: object;
   readonly [key: string]: unknown;
 }
@@ -19,7 +20,7 @@ export interface Server {
   restart(): Promise<void>;
 }
 
-/** Starts the servers of a super-cluster, which are either real or simulated nats-servers. */
+/** Starts nats-servers, which are either real or simulated. */
 export interface ServerKind {
   readonly hasJetStream: boolean;
   /** Resolves when the server listens. */
@@ -32,9 +33,10 @@ export interface ServerKind {
 export const SIMULATED: ServerKind = {
   hasJetStream: false,
   async start(plain) {
-    const gateway = { ...plain.gateway, link: { compression: "off", resume: false } };
+    const gateway = plain.gateway && { ...plain.gateway, link: { compression: "off", resume: false } };
     // With route compression, the server would extract its compressor into the temporary folder.
-    const settings = { ...plain, gateway, cluster: { ...plain.cluster, compression: "off" } };
+    const cluster = plain.cluster && { ...plain.cluster, compression: "off" };
+    const settings = { ...plain, ...(gateway && { gateway }), ...(cluster && { cluster }) };
     let server = await startIsthmus(settings);
     return {
       async restart() {
@@ -52,6 +54,13 @@ export async function startIsthmus(settings: DemoSettings): Promise<IsthmusServe
   const server = new IsthmusServer(load(), async () => load());
   await server.start();
   return server;
+}
+
+/** Connects a client to the server at `address`. In the demo, each user's name is also its password. */
+export function connectAs(user: string, address: string): Promise<NatsConnection> {
+  // Reconnect forever, because a closed connection would throw at the next publish.
+  const retries = { maxReconnectAttempts: -1, ignoreClusterUpdates: true };
+  return connect({ servers: address, user, pass: user, ...retries });
 }
 
 /** Asks the monitoring port at `http` for the server's gateways, and their interest in one account. */

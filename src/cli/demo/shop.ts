@@ -3,7 +3,6 @@
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import { eventOf } from "./events.ts";
-import type { SuperCluster } from "./super-cluster.ts";
 import { STEP_MILLIS, until } from "./wait.ts";
 
 const TICK_MILLIS = 20;
@@ -18,14 +17,13 @@ export class Shop {
   onRequest: (millis: Promise<number>) => void = () => {};
 
   /** Resolves when the warehouse has answered a request. */
-  static async open(side: SuperCluster): Promise<Shop> {
-    const shop = new Shop(await side.connect("east", "SHOP"));
-    const warehouse = await side.connect("west", "SHOP");
+  static async open(client: NatsConnection, warehouse: NatsConnection): Promise<Shop> {
+    const shop = new Shop(client);
     warehouse.subscribe("orders.created", {
       callback: (_, order) => shop.onOrder(order.json<{ id: number }>().id),
     });
     warehouse.subscribe("stock.check", { callback: (_, request) => void request.respond('{"in_stock":42}') });
-    await until("the warehouse did not respond", async () => Number.isFinite(await shop.#request("", 2_000)));
+    await until("the warehouse did not respond", async () => Number.isFinite(await shop.request("", 2_000)));
     return shop;
   }
 
@@ -37,14 +35,15 @@ export class Shop {
       for (const shop of shops) {
         shop.client.publish("orders.created", event);
         shop.ordered = id;
-        if (id % TICKS_PER_REQUEST === 0) shop.onRequest(shop.#request(event, STEP_MILLIS));
+        if (id % TICKS_PER_REQUEST === 0) shop.onRequest(shop.request(event));
       }
     }, TICK_MILLIS);
   }
 
   private constructor(private readonly client: NatsConnection) {}
 
-  #request(event: string, timeout: number): Promise<number> {
+  /** Sends a request to the warehouse. Returns its latency in milliseconds, or infinity after `timeout`. */
+  request(event: string, timeout = STEP_MILLIS): Promise<number> {
     const from = performance.now();
     return this.client.request("stock.check", event, { timeout }).then(
       () => performance.now() - from,

@@ -1,17 +1,21 @@
-// Starts one side of the demo: a server in east and two in west, with plain gateways or with tunnels. The
-// tunnels have their own addresses (docs/how-to/tunnels.md), which needs neither Linux nor privileges.
+// Starts one side of the comparison: a server in east and two in west, with plain gateways or with tunnels.
+// The tunnels have their own addresses (docs/how-to/tunnels.md), which needs neither Linux nor privileges.
 // Messages take this path:
 //
 //   east-1 ── tunnel-east ═══ WAN ═══ tunnel-west ── west-1, west-2
 
-import { connect, type NatsConnection } from "@nats-io/transport-node";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
-import { type DemoSettings, gatewayzOf, type Server, type ServerKind, startIsthmus } from "./server.ts";
+import {
+  connectAs,
+  type DemoSettings,
+  gatewayzOf,
+  type Server,
+  type ServerKind,
+  startIsthmus,
+} from "./server.ts";
 import { until } from "./wait.ts";
 import { BYTES_PER_SECOND, Wan } from "./wan.ts";
-
-/** The monitoring port of east's tunnel, if it is free. */
-export const DASHBOARD_PORT = 8231;
 
 /** The name of each account's user, which is also its password. */
 const USERS = { SHOP: "shop", ARCHIVE: "archive", SYS: "sys" } as const;
@@ -44,7 +48,7 @@ export class SuperCluster {
     const startAll = (own: Region, other: Region): Promise<Server>[] =>
       own.hosts.map((_, at) => kind.start(serverSettings(own, other, at, kind)));
     const servers = await Promise.all([...startAll(west, east), ...startAll(east, west)]);
-    const dashboard = hasTunnels ? ports.preferring(DASHBOARD_PORT) : null;
+    const dashboard = hasTunnels ? ports.address() : null;
     if (dashboard !== null) {
       await startIsthmus(tunnelSettings(east, west, dashboard));
       await startIsthmus(tunnelSettings(west, east, ports.address()));
@@ -69,10 +73,7 @@ export class SuperCluster {
   }
 
   connect(region: RegionName, account: Account): Promise<NatsConnection> {
-    const login = { user: USERS[account], pass: USERS[account] };
-    // Reconnect forever, because a closed connection would throw at the next publish.
-    const retries = { maxReconnectAttempts: -1, ignoreClusterUpdates: true };
-    return connect({ servers: this.clientHosts[region].clients, ...login, ...retries });
+    return connectAs(USERS[account], this.clientHosts[region].clients);
   }
 }
 
@@ -107,6 +108,7 @@ function serverSettings(own: Region, other: Region, at: number, { hasJetStream }
     http: host.http,
     accounts: Object.fromEntries(accounts),
     system_account: "SYS",
+    ...(hasJetStream && { jetstream: { store_dir: "." } }),
     // JetStream requires a route even in a cluster of one server.
     cluster: { name: own.name, listen: host.route, routes: urlsOf(own.hosts.map(({ route }) => route)) },
     gateway: {

@@ -7,6 +7,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { compileExecutable } from "../../../packaging/executable.ts";
+import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Leafz } from "../../../src/monitoring/api/shapes/leafz.ts";
 import { readPage } from "../../lab/page.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -65,7 +67,7 @@ function fakeServer(text: string): string {
 
 /** Stops a demo after its introduction, and returns what it has printed. */
 async function introductionOf(command: readonly string[]): Promise<string> {
-  const demo = await start(command, /^The shop sends/m);
+  const demo = await start(command, /^The WAN is simulated/m);
   demo.signal("SIGINT");
   await until("the demo ends", () => !demo.running);
   expect(demo.exitCode).toBe(0);
@@ -79,7 +81,7 @@ beforeAll(async () => {
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
   // One demo at a time, so that each has the processor to itself while it measures.
-  demos.simulated = await start(SIMULATED, / traffic --url /);
+  demos.simulated = await start(SIMULATED, /^The tunnels: .* traffic --url /ms);
   if (found !== undefined) demos.real = await start(REAL, / survey --seconds /);
 }, 480_000);
 afterAll(async () => {
@@ -88,9 +90,38 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: unknown[]): void {
+function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: unknown[]): void {
+  test("orders from the edge cross the box only while west has a subscriber", () => {
+    // Each row has the orders that crossed, that were published, and that the warehouse received.
+    expect(rowsOf(demos[kind], "subscribes")).toEqual([
+      [0, 100, 0],
+      [100, 100, 100],
+      [0, 100, 0],
+    ]);
+  });
+
+  test("a reply comes back to the edge across the WAN", () => {
+    // The WAN's delay is a lower bound, which no load on the machine can break.
+    expect(rowsOf(demos[kind], "round trip")[0]![0]).toBeGreaterThanOrEqual(0.08);
+  });
+
+  test("unwanted messages cross until the box has rejected 1,000 subjects, and then no longer", () => {
+    expect(rowsOf(demos[kind], "Optimistic").flat()).toEqual([400, 400, 400, 400]);
+    expect(rowsOf(demos[kind], "switching to Interest-Only")[0]![0]).toBeGreaterThan(200);
+    expect(rowsOf(demos[kind], "  Interest-Only")).toEqual([[0, 400]]);
+  });
+
+  test("the box stays connected to the edge server and to west", async () => {
+    const [url] = /(?<=^The box: ).*(?=\/ui\/$)/m.exec(demos[kind].log)!;
+    const { leafs } = (await (await fetch(`${url}/leafz`)).json()) as Leafz;
+    const { outbound_gateways } = (await (await fetch(`${url}/gatewayz`)).json()) as Gatewayz;
+    const version = kind === "real" ? findNatsServer("2.15")!.version : expect.any(String);
+    expect(leafs).toMatchObject([{ name: "edge-1", version }]);
+    expect(outbound_gateways).toMatchObject({ west: { server_name: "west-1", version } });
+  });
+
   test("requests wait behind the transfer with gateways, and overtake it with tunnels", () => {
-    expect(demos[kind].log).toContain(firstScene);
+    expect(demos[kind].log).toContain(transfer);
     const [plainCopy] = rowsOf(demos[kind], "transfer time")[0]!;
     const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
     const [plainSlow, plainAll, , tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
@@ -107,27 +138,22 @@ function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: 
     expect(restart![2]).toBeLessThan(restart![0]! / 2);
     expect(cut![0]).toBeGreaterThan(cut![1]! / 2);
     expect(cut!.slice(2)).toEqual([0, cut![1]!]);
-    const [plain, tunnels] = rowsOf(demos[kind], "crossed the WAN")[0]!;
+    const [plain, tunnels] = rowsOf(demos[kind], "bytes that crossed the WAN")[0]!;
     expect([plain! > 8, tunnels! < plain! / 2]).toEqual([true, true]);
   });
 
-  test("unwanted messages cross in optimistic mode, and no longer after the switch", () => {
-    const optimistic = rowsOf(demos[kind], "Optimistic");
-    expect(optimistic.some(([unwanted]) => unwanted! > 0)).toBe(true);
-    expect(optimistic.filter(([, notSent]) => notSent! > 0)).toEqual([]);
-    const [unwanted, notSent] = rowsOf(demos[kind], "Interest-Only").at(-1)!;
-    expect([unwanted, notSent! > 0]).toEqual([0, true]);
-  });
-
-  test("its text fits 80 columns, and the dashboard and the commands work as printed", async () => {
+  test("its text fits 80 columns, and the dashboards and the commands work as printed", async () => {
     const lines = demos[kind].log.split("\n");
     const commands = lines.filter((line) => line.startsWith("  '"));
     expect(lines.filter((line) => line.length > 80 && !commands.includes(line))).toEqual([]);
     const [, port] = /^Port 8231 is in use, so the dashboard is on port (\d+)\.$/m.exec(demos[kind].log)!;
-    expect(demos[kind].log).toContain(`Open http://127.0.0.1:${port}/ui/`);
-    expect(await (await fetch(`http://127.0.0.1:${port}/ui/`)).text()).toContain("app.js");
+    expect(demos[kind].log).toContain(`The box: http://127.0.0.1:${port}/ui/`);
+    for (const url of demos[kind].log.match(/http:\S+\/ui\//g)!)
+      expect(await (await fetch(url)).text()).toContain("app.js");
     const results = await Promise.all(commands.map((each) => run(["env", "-i", "/bin/sh", "-c", each])));
     expect<unknown>(results).toEqual([
+      [0, expect.stringMatching(/^west +up /m)],
+      [0, expect.stringMatching(/^to west +SHOP +orders\.created +sent /m)],
       [0, expect.stringMatching(/^east → west +in time/m)],
       [0, expect.stringMatching(/^east → west +SHOP +orders\.created +sent /m)],
       ...moreCommands,
@@ -152,7 +178,7 @@ describe("without a nats-server on the PATH", () => {
         .replaceAll(/ *[\d.]*\d( [kM]?B)?/g, "0");
       return [...new Set(lines.split("\n"))].filter((line) => line !== "");
     };
-    const shown = /^```text\n(Two NATS.*?)^```/ms.exec(readPage("README.md"))![1]!;
+    const shown = /^```text\n(An Isthmus.*?)^```/ms.exec(readPage("README.md"))![1]!;
     expect(shapeOf(shown)).toEqual(shapeOf(demos.simulated.log));
   });
 
@@ -196,21 +222,21 @@ describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
 
   test("it runs that server, and says so", () => {
     const { version } = findNatsServer("2.15")!;
-    expect(demos.real.log).toContain(`three real servers, which run nats-server ${version}.\n\n`);
+    expect(demos.real.log).toContain(`real servers, which run nats-server ${version}.\n\n`);
     expect(demos.real.log).not.toContain("simulates");
     expect(leftovers()).toContainEqual(expect.stringContaining(natsServer));
   });
 
   test("Ctrl-C leaves no process and no file", async () => {
     const demo = demos.real;
-    expect(readdirSync(empty)).toHaveLength(6);
+    expect(readdirSync(empty)).toHaveLength(8);
     demo.signal("SIGINT");
     await until("the demo ends", () => !demo.running);
     expect([demo.exitCode, leftovers()]).toEqual([0, []]);
   });
 
   test.each(["SIGTERM", "SIGKILL"] as const)("nor does %s while the servers start", async (signal) => {
-    const demo = await start(REAL, /^The shop sends/m);
+    const demo = await start(REAL, /^The WAN is simulated/m);
     await until("a server starts", () => readdirSync(empty).length > 0);
     demo.signal(signal);
     await until("all is gone", () => !demo.running && leftovers().length === 0);
@@ -219,7 +245,7 @@ describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
 
   test("nor does a closed pipe", async () => {
     const [exitCode, output] = await run(["/bin/sh", "-c", '"$@" | head -n 1', "sh", ...REAL]);
-    expect([exitCode, output, leftovers()]).toEqual([0, expect.stringMatching(/^Two NATS.*\n$/), []]);
+    expect([exitCode, output, leftovers()]).toEqual([0, expect.stringMatching(/^An Isthmus.*\n$/), []]);
   });
 
   test("nor does a server whose port is in use, and the demo names it", async () => {
