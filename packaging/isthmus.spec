@@ -15,8 +15,8 @@ Provides: user(isthmus), group(isthmus)
 %global _binary_payload w6.gzdio
 
 %description
-Isthmus runs beside a cluster of nats-servers, and connects it to the clusters
-of other regions. Begin with /usr/share/doc/isthmus/docs/how-to/install.md.
+Isthmus connects NATS regions over a WAN, as a gateway box, a sidecar or a
+tunnel. Begin with /usr/share/doc/isthmus/docs/how-to/install.md.
 
 %install
 cp -a '%{tree}/.' '%{buildroot}'

@@ -19,7 +19,7 @@ const HEAD = `# Metrics
 
 <!-- Written by \`bun run generate\` from src/monitoring/metrics/catalogue.ts. -->
 
-This page lists the metrics of tunnels, sidecars and gateway boxes, for people who build dashboards and
+This page lists the metrics of gateway boxes, sidecars and tunnels, for people who build dashboards and
 [alerts](../how-to/monitoring.md#alerts). \`/metrics\` on the monitoring port returns them in the Prometheus
 text format. If your dashboards use the \`gnatsd_*\` metrics, point prometheus-nats-exporter at the same port,
 as you would for a nats-server.

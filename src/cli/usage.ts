@@ -5,11 +5,11 @@ import { HELP } from "./flags.ts";
 import { table } from "./output.ts";
 import { DEFAULT_SOCKETS, DEFAULT_URL } from "./server-client.ts";
 
-const INTRODUCTION = `Isthmus connects NATS regions over a WAN, either as a proxy for the gateways
-of your nats-servers (a tunnel) or as a gateway and leaf node server (a router).
+const INTRODUCTION = `Isthmus connects NATS regions over a WAN. It runs as a gateway box for clients and
+leaf nodes, as a sidecar of a cluster, or as a tunnel for a nats-server's gateways.
 
 Usage: isthmus <command> [options]
-       isthmus [server options]       Run a router
+       isthmus [server options]       Run a box or a sidecar
 `;
 
 /** The names of the commands, grouped by task. */
