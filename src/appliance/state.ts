@@ -78,7 +78,8 @@ function* generationsOf({ accounts, users, generations }: Core): Sliced<object> 
 }
 
 function sessionState(session: Session, now: number): object {
-  const { name, closing, egress, blockedSince, lastActivity, lastError } = session;
+  const { name, closing, egress, lastActivity, lastError } = session;
+  const { blockedSince } = session.link;
   return {
     name,
     closing,

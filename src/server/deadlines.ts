@@ -25,9 +25,9 @@ function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Mi
 export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, now: Millis): void {
   for (const session of sessions) {
     try {
-      if (session.deadline <= now && !session.isLoginQueued) session.tick(now);
+      if (session.deadline <= now && !session.link.isLoginQueued) session.tick(now);
       session.observeOutput(now);
-      if (now - session.blockedSince >= writeDeadlineOf(options, session)) session.closeBlocked();
+      if (now - session.link.blockedSince >= writeDeadlineOf(options, session)) session.closeBlocked();
     } catch (error) {
       session.onException(error);
     }
@@ -38,7 +38,11 @@ export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, 
 export function deadlineOfSessions(sessions: Iterable<Session>, options: CoreOptions): Millis {
   let earliest = NEVER;
   for (const session of sessions)
-    earliest = Math.min(earliest, session.deadline, session.blockedSince + writeDeadlineOf(options, session));
+    earliest = Math.min(
+      earliest,
+      session.deadline,
+      session.link.blockedSince + writeDeadlineOf(options, session),
+    );
   return earliest;
 }
 

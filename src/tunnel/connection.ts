@@ -266,7 +266,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     const { accepted, destination, tunnel } = this;
     const { serverName } = tunnel.options.identity;
     const target = destination.isOwnServer ? "its nats-server" : `any URL in ${destination.key}`;
-    accepted.lastError = why;
+    accepted.noteError(why);
     accepted.close("Destination Down", `tunnel "${serverName}" cannot reach ${target}`);
   }
 
@@ -292,7 +292,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (direction === "inbound") this.region = accepted.login.asked.gateway;
     const budget = tunnel.budgets.of(this.region);
     const wan = direction === "outbound" ? dialed : accepted;
-    wan.region = this.region;
+    wan.joinRegion(this.region);
     const relay = new Relay(this, accepted, dialed, budget);
     // Object.assign() returns this object with a type that includes the new fields.
     const common: Admitted = Object.assign(this, { accepted, dialed, wan, relay });

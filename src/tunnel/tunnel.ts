@@ -249,7 +249,7 @@ export class Tunnel {
       const input = Math.max(0, wan.reader.heldBytes - (accepted.arriving?.reservedBytes ?? 0));
       const unconfirmed = accepted.resumable?.sent?.unconfirmedBytes ?? 0;
       const output = accepted.egress.pendingBytes + unconfirmed + dialed.egress.bytesBeforeLines;
-      const heldBytes = CONNECTION_BYTES + input + output + wan.linkBytes();
+      const heldBytes = CONNECTION_BYTES + input + output + wan.link.heldBytes;
       yield { session: wan, gateway: region, budget: relay.budget, heldBytes };
     }
   }

@@ -55,7 +55,11 @@ test("a failed assertion ends the process, also in a socket handler", async () =
     import { socketHandlers } from "${ROOT}/connection/net/socket-handlers.ts";
     import { Link } from "${ROOT}/connection/link/link.ts";
     const session = { receive: () => assert(false, "one and one are two"), onException: (e) => { throw e; } };
-    const open = (socket) => { socket.data = Object.assign(new Link(log.clock, socket), { session }); };
+    Object.assign(session, { link: {}, attached() {}, allowance: { grant() {} } });
+    const open = (socket) => {
+      socket.data = new Link(log.clock, socket);
+      socket.data.attach(session, null);
+    };
     const handlers = { ...socketHandlers({ wake() {} }), open };
     const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: handlers });
     const socket = { data() {}, open: (peer) => void peer.write("x") };

@@ -76,7 +76,7 @@ test.each(["stop", "reload"] as const)("a %s waits for a backlog that clears wit
 
 test.each(["stop", "reload"] as const)("a %s does not wait for an untrusted region", async (cause) => {
   const scene = active();
-  scene.toRegion.session.isUntrusted = true;
+  scene.toRegion.session.memory.budget.isUntrusted = true;
   scene.fromRegion.answersPings = false;
   expect(await attempt(scene, cause)).toBeNull();
   expect(scene.server.logged("info", "Waiting up to")).toEqual([]);

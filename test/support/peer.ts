@@ -2,6 +2,7 @@
 
 import type { CloseReason } from "../../src/connection/session/close.ts";
 import type { Session } from "../../src/connection/session/session.ts";
+import { NO_LINK } from "../../src/connection/session/session-link.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { NEVER } from "../../src/lib/clock.ts";
 import { lend } from "./bytes.ts";
@@ -19,13 +20,17 @@ export class Peer<S extends Session> {
   answersPings = true;
   /** Number of bytes that it still reads; 0 simulates a blocked peer. */
   readableBytes = Number.POSITIVE_INFINITY;
+  /** What the session sees of its link. A test may change it. */
+  readonly link = { ...NO_LINK };
   #received = "";
   readonly #decoder = new TextDecoder("utf-8");
 
   constructor(
     private readonly world: World,
     readonly session: S,
-  ) {}
+  ) {
+    session.attached(this.link);
+  }
 
   /** Why the connection was closed; null while it is open. */
   get ended(): CloseReason | null {
@@ -88,8 +93,8 @@ export class Peer<S extends Session> {
         progress = true;
       }
     }
-    if (egress.pendingBytes === 0) session.blockedSince = NEVER;
-    else if (progress || session.blockedSince === NEVER) session.blockedSince = world.now;
+    if (egress.pendingBytes === 0) this.link.blockedSince = NEVER;
+    else if (progress || this.link.blockedSince === NEVER) this.link.blockedSince = world.now;
     session.flushed(world.now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) {
       session.lost(session.closing, world.now);

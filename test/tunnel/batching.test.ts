@@ -3,6 +3,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
+import { NO_LINK } from "../../src/connection/session/session-link.ts";
 import type { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
 import { BATCH_BYTES, BURST_WRITES } from "../../src/wan/queueing/constants.ts";
 import { wholeInterest } from "../lab/raw/raw-gateway.ts";
@@ -117,8 +118,11 @@ describe("a busy link", () => {
   test("does not hold back what has waited for the socket", () => {
     const world = new Batching(80).alwaysReading();
     for (let i = 0; i < 5; i++) {
-      world.busy().dialed.blockedSince = world.clock.now();
+      const { dialed } = world.busy();
+      const { link } = dialed;
+      dialed.attached({ ...NO_LINK, blockedSince: world.clock.now() });
       expect(world.delayOf(SMALL)).toBeLessThan(TURN_MILLIS);
+      dialed.attached(link);
     }
   });
 

@@ -144,13 +144,12 @@ export abstract class ResumableRemotes<
     remote.next = null;
     // This dial was only to renew the login. The resumable link still has its connection, and keeps it.
     if (earlier.disconnectedAt === NEVER) {
-      session.isReplaced = true;
-      session.close("Not Resumed", null, true);
+      session.retire("Not Resumed");
       this.dialFailed(remote, { reason: "Dial Failed", kind: "other", why }, now);
       return "elsewhere";
     }
     earlier.refuse("Not Resumed", why, null);
-    earlier.lastError = why;
+    earlier.noteError(why);
     super.opened(remote, session);
     return null;
   }
@@ -185,7 +184,7 @@ export abstract class ResumableRemotes<
     if (mayBeBalanced && failure.kind === "refused" && count < BALANCED_DIALS) return this.dial(remote);
     if (failedDials.outcome(all, mayBeBalanced) === "refused") {
       this.#failedDials.delete(session);
-      session.lastError = `"${this.serverOf(session).name}" has stopped: ${failure.why}`;
+      session.noteError(`"${this.serverOf(session).name}" has stopped: ${failure.why}`);
       session.refuse("Not Resumed", session.lastError, null);
     }
     super.dialFailed(remote, failure, now);

@@ -28,43 +28,144 @@ const UNPAUSED_BYTES_MAX = 4 * 1024 * 1024;
  *  because a peer that refuses us sends the reason last. */
 const LAST_INPUT_MILLIS = 5;
 
+/** The states of a link:
+ *  - Reading: input goes straight to the session.
+ *  - Deferring: the transport is paused, and new input is buffered until drain() has processed all of it.
+ *  - Finishing: the transport has closed, and the link stays open until its deferred input is processed.
+ *  - Discarding: the link has closed, and the next drain() frees its deferred input.
+ *  - Closed: the link has closed, and holds no input. */
+type State = "Reading" | "Deferring" | "Finishing" | "Discarding" | "Closed";
+type Event = "defer" | "drained" | "disconnected" | "close";
+
+/** An event that has no cell leaves the state unchanged. */
+const STATES: Readonly<Record<State, Partial<Record<Event, State>>>> = {
+  Reading: { defer: "Deferring", close: "Closed" },
+  Deferring: { drained: "Reading", disconnected: "Finishing", close: "Discarding" },
+  Finishing: { drained: "Reading", close: "Discarding" },
+  Discarding: { drained: "Closed" },
+  Closed: { defer: "Discarding" },
+};
+
+/** Receives a link's input. The chunk is valid only during the call. */
+type InputHandler = (chunk: Uint8Array) => void;
+
 export abstract class LinkInput {
-  session: Session | null = null;
-  isClosed = false;
-  /** Whether the peer opened the connection. */
-  isAccepted = false;
-  /** Limits the time that all links together spend on input in a turn. If it is null, only the number of
-   *  lines is limited. */
-  inputBudget: InputBudget | null = null;
-  /** If set, this function receives the input in place of the session. It handles whatever is not the NATS
-   *  protocol, such as a proxy's response or a resumable link's frames. The chunk is valid only during the
-   *  call. */
-  input: ((chunk: Uint8Array) => void) | null = null;
+  #state: State = "Reading";
+  #transport: Transport;
+  #session: Session | null = null;
+  /** If it is null, only the number of lines is limited, and not the time. */
+  #budget: InputBudget | null = null;
+  #diversion: InputHandler | null = null;
+  /** Whether the timer of rest() is running, which it may do in any state. */
   #isResting = false;
-  /** While true, the transport is paused, and any new input is deferred too. drain() resets it when no
-   *  deferred input is left. */
-  hasDeferredInput = false;
+  #resumedAt: Millis = Number.NEGATIVE_INFINITY;
+  #isLoginQueued = false;
   /** Deferred input that is not decoded yet, so it may still be compressed or in WebSocket frames. */
   readonly #encodedInput = new DeferredInput();
   /** Deferred input that is already decoded. It is processed before `#encodedInput`. */
   readonly #plainInput = new DeferredInput();
   /** How many more slow lines may be read in this turn. At 0, the remaining input is deferred. */
   #linesLeft = LINES_MAX;
-  /** Why the transport has closed; null while it is open. The link closes with this reason once its
-   *  deferred input is processed. */
-  protected closeReason: CloseReason | null = null;
+  /** The reason with which a Finishing link will close. */
+  #closeReason: CloseReason | null = null;
 
   constructor(
     protected readonly clock: Clock,
-    public transport: Transport,
-  ) {}
+    transport: Transport,
+    private readonly origin: "accepted" | "solicited" = "solicited",
+  ) {
+    this.#transport = transport;
+  }
 
   abstract flush(): void;
   abstract close(reason: CloseReason): void;
 
+  #on(event: Event): void {
+    this.#state = STATES[this.#state][event] ?? this.#state;
+  }
+
+  get hasDeferredInput(): boolean {
+    return this.#state !== "Reading" && this.#state !== "Closed";
+  }
+
+  get isClosed(): boolean {
+    return this.#state === "Closed" || this.#state === "Discarding";
+  }
+
+  protected get isFinishing(): boolean {
+    return this.#state === "Finishing";
+  }
+
+  /** Postpones the close until drain() has processed the deferred input. */
+  protected closeAfterInput(reason: CloseReason): void {
+    this.#closeReason = reason;
+    this.#on("disconnected");
+  }
+
+  protected markClosed(): void {
+    this.#on("close");
+  }
+
+  get transport(): Transport {
+    return this.#transport;
+  }
+
+  /** Continues on another layer of the same connection, such as TLS or WebSocket framing. */
+  switchTransport(transport: Transport): void {
+    this.#transport = transport;
+  }
+
+  get session(): Session | null {
+    return this.#session;
+  }
+
+  protected attachInput(session: Session, budget: InputBudget | null): void {
+    this.#session = session;
+    this.#budget = budget;
+    this.#resumedAt = Number.NEGATIVE_INFINITY;
+    this.#isLoginQueued = false;
+  }
+
+  /** Lets go of the session without ending it. */
+  detach(): void {
+    this.#session = null;
+  }
+
+  /** Passes the input to `handler` in place of the session. It is for whatever is not the NATS protocol, such
+   *  as a proxy's response or a resumable link's frames. */
+  divertInput(handler: InputHandler): void {
+    this.#diversion = handler;
+  }
+
+  /** Passes the input to the session again, or to an `earlier` diversion. */
+  restoreInput(earlier: InputHandler | null = null): void {
+    this.#diversion = earlier;
+  }
+
+  get diversion(): InputHandler | null {
+    return this.#diversion;
+  }
+
+  get canPause(): boolean {
+    return this.#transport.pause !== undefined;
+  }
+
+  get deferredAt(): Millis {
+    return this.hasDeferredInput ? NEVER : this.#resumedAt;
+  }
+
+  get isLoginQueued(): boolean {
+    return this.#isLoginQueued;
+  }
+
+  /** Called when neither the login nor our answer waits for a turn, so the handshake may time out again. */
+  protected loginHandled(): void {
+    this.#isLoginQueued = false;
+  }
+
   /** Handles the bytes of one read from the transport, after TLS has decrypted them. */
   data(chunk: Uint8Array): void {
-    if (this.input !== null) return this.input(chunk);
+    if (this.#diversion !== null) return this.#diversion(chunk);
     this.#linesLeft = LINES_MAX;
     this.dataPart(chunk);
   }
@@ -79,14 +180,14 @@ export abstract class LinkInput {
       return this.#defer(chunk);
     // Defer logins once the turn's time is spent: each is one slow line, and thousands may come together.
     const isLogin = this.isUnauthenticated && chunk.length <= UNKNOWN_LINE_BYTES;
-    if (isLogin && this.inputBudget?.isSpent) {
-      session.isLoginQueued = this.clock.now() < session.deadline;
+    if (isLogin && this.#budget?.isSpent) {
+      this.#isLoginQueued = this.clock.now() < session.deadline;
       return this.#defer(chunk);
     }
     const rest = this.#decode(session, chunk);
     if (rest > 0) this.#defer(chunk.subarray(-rest));
     // Check the time here too: decoding takes time even if it completes no line.
-    else if (!session.wantsTls && this.inputBudget?.isOver()) this.pauseInput();
+    else if (!session.wantsTls && this.#budget?.isOver()) this.pauseInput();
     // The session wants TLS, which only a flush starts. The peer sends nothing until it has our ClientHello,
     // so no other event would flush this link.
     if (session.wantsTls) this.flush();
@@ -94,16 +195,14 @@ export abstract class LinkInput {
 
   /** Whether the link must defer all input in this turn; see InputBudget.mustWait(). */
   get mustWait(): boolean {
-    return this.session !== null && this.inputBudget?.mustWait(this.session) === true;
+    return this.session !== null && this.#budget?.mustWait(this.session) === true;
   }
 
   /** Whether backpressure keeps the input paused, because there is no room for the session's messages. False
    *  once the transport has closed: little input is left then, and the session learns of the close only after
    *  reading that input. */
   get awaitsRoom(): boolean {
-    return (
-      this.session?.awaitsRoom === true && this.transport.pause !== undefined && this.closeReason === null
-    );
+    return this.session?.awaitsRoom === true && this.canPause && this.#closeReason === null;
   }
 
   /** The memory that deferred input and the transport's own buffers occupy, in bytes. */
@@ -113,7 +212,7 @@ export abstract class LinkInput {
 
   /** Whether the peer opened the connection and has not logged in. */
   get isUnauthenticated(): boolean {
-    return this.isAccepted && this.session?.isUnauthenticated === true;
+    return this.origin === "accepted" && this.session?.isUnauthenticated === true;
   }
 
   /** Processes deferred input for `millis`, but at least for DRAIN_MILLIS. It stops early if the turn's input
@@ -123,14 +222,14 @@ export abstract class LinkInput {
     const { session } = this;
     if (session === null || this.isClosed) return this.#clear(false);
     if (session.isLowPriority) this.#readChunk(session, CHUNK_BYTES);
-    else this.#read(session, Math.max(DRAIN_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
+    else this.#read(session, Math.max(DRAIN_MILLIS, millis), () => this.#budget?.isOver() ?? false);
     if (this.#hasWork || this.awaitsRoom) return;
-    session.isLoginQueued &&= Boolean(session.resumable?.request);
-    session.deferredAt = this.clock.now();
+    this.#isLoginQueued &&= session.wantsResumable;
+    this.#resumedAt = this.clock.now();
     this.#clear(session.isLowPriority);
-    if (this.closeReason !== null) return this.close(this.closeReason);
+    if (this.#closeReason !== null) return this.close(this.#closeReason);
     this.transport.resume?.();
-    if (session.wantsTls || session.resumable?.request || session.successor !== null) this.flush();
+    if (session.wantsTransportChange) this.flush();
   }
 
   /** Processes all deferred input at once. */
@@ -146,8 +245,8 @@ export abstract class LinkInput {
   /** Lets the session read this many lines, within the time of the turn. Returns the current time. */
   #allow(session: Session, lines: number): Millis {
     const now = this.clock.now();
-    session.linesLeft = lines;
-    this.inputBudget?.begin(session, now);
+    session.allowance.grant(lines, this.#budget);
+    this.#budget?.begin(session, now);
     return now;
   }
 
@@ -155,7 +254,7 @@ export abstract class LinkInput {
    *  allows. Returns the number of bytes at the end of the chunk that must be deferred. */
   protected decode(session: Session, chunk: Uint8Array): number {
     session.receive(chunk, this.clock.now());
-    return session.undecoded;
+    return session.undecodedBytes;
   }
 
   #decode(session: Session, chunk: Uint8Array): number {
@@ -198,25 +297,22 @@ export abstract class LinkInput {
   }
 
   #clear(isReused: boolean): void {
-    this.hasDeferredInput = false;
+    this.#on("drained");
     this.#linesLeft = LINES_MAX;
     this.#encodedInput.clear(isReused);
     this.#plainInput.clear();
   }
 
-  /** Defers the input that the session left unread, and lifts the session's limit on lines. The session also
-   *  reads outside this class, for example when a login check finishes. With a limit still set, it would then
-   *  leave input unread that nobody defers. */
+  /** Ends the session's allowance, and defers the input that it left unread. */
   #deferRest(session: Session): void {
-    this.#linesLeft = session.linesLeft;
+    this.#linesLeft = session.allowance.end();
     // Keep the handshake from timing out: the login continues on the resumable link, which the next flush
     // starts.
-    if (session.resumable?.request && session.egress.dirty) session.isLoginQueued = true;
-    session.linesLeft = Number.POSITIVE_INFINITY;
+    if (session.wantsResumable && session.egress.dirty) this.#isLoginQueued = true;
     if (this.#linesLeft > 0 && !this.awaitsRoom) return;
-    if (session.unread !== null) this.#plainInput.unshift(session.unread);
-    if (session.unread !== null && session.unread.length > CHUNK_BYTES) freeBytes(session.unread);
-    session.unread = null;
+    const unread = session.allowance.takeUnread();
+    if (unread !== null) this.#plainInput.unshift(unread);
+    if (unread !== null && unread.length > CHUNK_BYTES) freeBytes(unread);
     this.pauseInput();
   }
 
@@ -224,14 +320,13 @@ export abstract class LinkInput {
     this.pauseInput();
     this.#encodedInput.push(chunk);
     const isTooMuch = this.#encodedInput.length > UNPAUSED_BYTES_MAX;
-    if (isTooMuch && this.transport.pause === undefined) this.readAll();
+    if (isTooMuch && !this.canPause) this.readAll();
   }
 
   /** Defers all input until drain() finds none left. */
   pauseInput(): void {
     if (!this.hasDeferredInput) this.transport.pause?.();
-    this.hasDeferredInput = true;
-    if (this.session !== null) this.session.deferredAt = NEVER;
+    this.#on("defer");
   }
 
   /** Leaves the socket unread for `millis`, and then calls `done`. Does nothing if input is already

@@ -2,9 +2,9 @@
 // link when the session asks for it, and closes the transport and the session together. The input half is in
 // link-input.ts.
 
-import { NEVER } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
-import type { BatchWindow } from "../../wan/queueing/batch-window.ts";
+import { BatchWindow } from "../../wan/queueing/batch-window.ts";
 import { type Egress, OFFERED_BYTES_MAX } from "../../wan/queueing/egress.ts";
 import { isSlowFlush, type OutputBudget } from "../../wan/queueing/output-budget.ts";
 import { UNKNOWN_REGION } from "../../wan/queueing/turn-queue.ts";
@@ -12,9 +12,11 @@ import type { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
 import type { CloseReason } from "../session/close.ts";
 import { Kind } from "../session/kind.ts";
 import type { Session } from "../session/session.ts";
+import type { SessionLink } from "../session/session-link.ts";
 import type { CertificateNames } from "../session/transport.ts";
 import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
+import type { InputBudget } from "./input-budget.ts";
 import { LinkInput } from "./link-input.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
 import { closeInOrder, type Transport } from "./transport.ts";
@@ -22,7 +24,7 @@ import { closeInOrder, type Transport } from "./transport.ts";
 const IGNORE = (): void => {};
 
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
- *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
+ *  it passes its input to the resumable link, which may outlive it. */
 export interface CarriedLink {
   /** Called when the transport can accept output again. */
   drained(): void;
@@ -30,13 +32,21 @@ export interface CarriedLink {
   disconnected(reason: CloseReason): void;
 }
 
-export class Link extends LinkInput {
-  /** Limits the time that all links together spend on output in a turn. If it is null, no flush is
-   *  postponed. */
-  outputBudget: OutputBudget | null = null;
-  /** Briefly delays flushes so that messages share a write. It is set only if the peer may be in another
-   *  region. */
-  batchWindow: BatchWindow | null = null;
+/** Lets a session outlive its transport; see ../net/handover.ts. */
+export interface SocketHandover {
+  park(session: Session): void;
+  handOver(link: Link): void;
+}
+
+/** What all links of a driver share. */
+interface LinkHost {
+  readonly inputBudget: InputBudget;
+  readonly outputBudget: OutputBudget;
+  readonly handover: SocketHandover;
+  planTurn(): void;
+}
+
+export class Link extends LinkInput implements SessionLink {
   /** Keeps the socket's kernel send queue short. If it is null, the system's default applies. */
   unsentLimit: UnsentLimit | null = null;
   /** The kernel's view of the socket. It is set only for gateways and leaf nodes, on Linux. */
@@ -51,12 +61,55 @@ export class Link extends LinkInput {
   startTls: (() => void) | null = null;
   /** Begins the resumable link that the session requested. It is null if the transport cannot carry one. */
   startResumable: (() => void) | null = null;
-  carried: CarriedLink | null = null;
-  /** Lets a session outlive its transport; see ../net/handover.ts. The driver sets it. */
-  handover: { park(session: Session): void; handOver(link: Link): void } | null = null;
+  #host: LinkHost | null = null;
+  #carried: CarriedLink | null = null;
+  /** Briefly delays flushes so that messages share a write. It is set only if the peer may be in another
+   *  region. */
+  #batchWindow: BatchWindow | null = null;
+  #blockedSince: Millis = NEVER;
   #wasWritePartial = false;
   /** Set between startTls() and secured(), while nothing may be written. */
   #isSecuring = false;
+
+  /** Begins to carry the session. Without a host, the link's time in a turn is not limited. */
+  attach(session: Session, host: LinkHost | null): void {
+    this.attachInput(session, host?.inputBudget ?? null);
+    this.#host = host;
+    this.#batchWindow =
+      host !== null && session.isLongDistance ? new BatchWindow(this.clock, session, host) : null;
+    // The write deadline keeps running when a session moves to another link.
+    this.#blockedSince = session.link.blockedSince;
+    session.attached(this);
+  }
+
+  /** Begins to carry a resumable link, whose `handler` receives all further input. */
+  carry(carried: CarriedLink, handler: (chunk: Uint8Array) => void): void {
+    this.#carried = carried;
+    this.divertInput(handler);
+  }
+
+  /** Resets the transport without notifying the resumable link that it has carried. */
+  stopCarrying(): void {
+    this.#carried = null;
+    this.divertInput(() => {});
+    this.transport.terminate();
+  }
+
+  /** Resets the transport without ending the session. */
+  abandon(): void {
+    this.detach();
+    this.markClosed();
+    this.transport.terminate();
+  }
+
+  get blockedSince(): Millis {
+    return this.#blockedSince;
+  }
+
+  /** Whether the output should wait for more messages; see BatchWindow.gathers(). */
+  gathers(now: Millis): boolean {
+    return this.#batchWindow?.gathers(now) ?? false;
+  }
 
   /** Writes to the transport; see Transport.write. */
   write(buf: Uint8Array, from: number, length: number): number {
@@ -75,14 +128,15 @@ export class Link extends LinkInput {
   drained(): void {
     this.unsentLimit?.drained();
     this.transport.drained?.();
-    this.carried?.drained();
+    this.#carried?.drained();
     this.flush();
   }
 
   /** Writes as much output as the transport takes. A slow flush (see #isSlow) is charged to the output
    *  budget, and may be postponed to a later turn. `isSlow` treats the flush as slow whatever its size. */
   flush(isSlow = false): void {
-    const { session, outputBudget } = this;
+    const { session } = this;
+    const outputBudget = this.#host?.outputBudget ?? null;
     if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
       return this.#flushNow();
     // Never defer a flush that aborts a connection, detects a slow consumer, or sends heartbeats.
@@ -94,7 +148,7 @@ export class Link extends LinkInput {
   /** Whether the output budget has postponed this link's flush. The output then waits for our CPU time, not
    *  for the peer to read. */
   get isOutputQueued(): boolean {
-    return this.outputBudget?.isQueued(this.#flushNow) ?? false;
+    return this.#host?.outputBudget.isQueued(this.#flushNow) ?? false;
   }
 
   /** Whether the output waits for the network or the peer, because the transport takes no more. Read it only
@@ -109,7 +163,7 @@ export class Link extends LinkInput {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
     const isLarge = isSlowFlush(egress.sendableBytes, compresses);
-    return isLarge || Boolean(session.resumable?.request) || !session.isSnapshotSent;
+    return isLarge || session.wantsResumable || !session.isSnapshotSent;
   }
 
   readonly #flushNow = (): void => {
@@ -128,7 +182,7 @@ export class Link extends LinkInput {
     egress.inFlightBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
     const isDisconnected = session.disconnectedAt !== NEVER;
     if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
-    if (this.closeReason !== null && session.closing === null) return;
+    if (this.isFinishing && session.closing === null) return;
     if (this.#isSecuring) return session.closing === null ? undefined : this.#end();
     const progress = this.#writeOutput(session, isTls);
     if (progress === null) return this.close("Write Error");
@@ -137,15 +191,15 @@ export class Link extends LinkInput {
     if (progress && egress.isTakenUpToQueue) transport.tookMessages?.(session.sentMessages);
     const now = this.clock.now();
     const waits = egress.pendingBytes > 0;
-    if (!waits || isDisconnected) session.blockedSince = NEVER;
-    else if (progress || session.blockedSince === NEVER) session.blockedSince = now;
-    session.isLoginQueued &&= this.hasDeferredInput || this.isOutputQueued;
+    if (!waits || isDisconnected) this.#blockedSince = NEVER;
+    else if (progress || this.#blockedSince === NEVER) this.#blockedSince = now;
+    if (this.isLoginQueued && !this.hasDeferredInput && !this.isOutputQueued) this.loginHandled();
     session.flushed(now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
     else if (egress.sendableBytes > 0 || this.hasDeferredInput) return;
-    else if (session.successor !== null) this.handover!.handOver(this);
+    else if (session.successor !== null) this.#host!.handover.handOver(this);
     else if (session.wantsTls) this.#beginTls();
-    else if (session.resumable?.request) this.#startResumable();
+    else if (session.wantsResumable) this.#startResumable();
   }
 
   /** Writes until the transport takes no more, or the turn's time is spent. Returns whether the transport
@@ -155,8 +209,8 @@ export class Link extends LinkInput {
     const offered = offeredBytes(transport, egress, isTls);
     if (egress.queue !== null) egress.queue.inFlight.bytesMax = transport.unfinishedBytesMax ?? 0;
     for (let progress = false; ; progress = true) {
-      if (progress && this.outputBudget?.isOver && egress.sendableBytes > 0) {
-        this.outputBudget.queue(this.#flushNow, region);
+      if (progress && this.#host?.outputBudget.isOver && egress.sendableBytes > 0) {
+        this.#host.outputBudget.queue(this.#flushNow, region);
         return true;
       }
       const isReady = transport.isReady?.() ?? true;
@@ -180,7 +234,6 @@ export class Link extends LinkInput {
     if (session === null || this.isClosed) return;
     this.tls = tls;
     this.#isSecuring = false;
-    session.wantsTls = false;
     this.attempt(() => session.tlsEstablished(certificate, this.clock.now()));
   }
 
@@ -189,21 +242,19 @@ export class Link extends LinkInput {
   close(reason: CloseReason): void {
     if (this.isClosed) return;
     const { session } = this;
-    if (session !== null && this.hasDeferredInput && session.closing === null && !session.isLowPriority) {
-      this.closeReason = reason;
-      return;
-    }
+    if (session !== null && this.hasDeferredInput && session.closing === null && !session.isLowPriority)
+      return this.closeAfterInput(reason);
     if (session !== null) this.readLast(session);
-    this.isClosed = true;
-    this.attempt(() => session && this.#detach(session, reason));
+    this.markClosed();
+    this.attempt(() => session && this.#endOrPark(session, reason));
     this.transport.terminate();
-    this.carried?.disconnected(reason);
+    this.#carried?.disconnected(reason);
   }
 
-  #detach(session: Session, reason: CloseReason): void {
+  #endOrPark(session: Session, reason: CloseReason): void {
     if (!session.survives(reason, this.clock.now())) return session.lost(reason, this.clock.now());
-    this.session = null;
-    this.handover!.park(session);
+    this.detach();
+    this.#host!.handover.park(session);
   }
 
   #startResumable(): void {
@@ -219,7 +270,7 @@ export class Link extends LinkInput {
 
   #end(): void {
     const { session } = this;
-    this.isClosed = true;
+    this.markClosed();
     // To abort, reset the connection, which frees unsent messages at once. Before the login there are no such
     // messages, so the connection gets an orderly close.
     if (session?.abort && !session.isUnauthenticated) this.transport.terminate();
@@ -230,15 +281,16 @@ export class Link extends LinkInput {
   /** Ends a connection whose TLS handshake failed. `answer` is sent first, if there is one. */
   refuseTls(answer: Uint8Array | null): void {
     if (answer !== null) this.write(answer, 0, answer.length);
-    this.isClosed = this.#isSecuring = true;
+    this.markClosed();
+    this.#isSecuring = true;
     this.attempt(() => this.session?.lost("TLS Handshake Failure", this.clock.now()));
     this.endOutput();
   }
 
   /** Begins an orderly close of the transport, and ignores further input. */
   endOutput(): void {
-    if (this.input === IGNORE) return;
-    this.input = IGNORE;
+    if (this.diversion === IGNORE) return;
+    this.divertInput(IGNORE);
     closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
   }
 }

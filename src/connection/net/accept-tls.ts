@@ -88,9 +88,9 @@ export class TlsAcceptor {
     const timer = setTimeout(() => {
       if (sockets === undefined || link.isClosed) return;
       const { raw, secure } = sockets;
-      link.transport = raw;
+      link.switchTransport(raw);
       link.startTls = () => {
-        link.transport = secure;
+        link.switchTransport(secure);
       };
       this.accepting.begin(CLEAR);
     }, waitMillis);
@@ -100,12 +100,12 @@ export class TlsAcceptor {
   #acceptEither(waitMillis: Millis | null): void {
     const link = this.#link;
     let timer: Timer | undefined;
-    link.input = (chunk) => {
+    link.divertInput((chunk) => {
       clearTimeout(timer);
-      link.input = null;
+      link.restoreInput();
       if (link.session !== null && chunk[0] !== HANDSHAKE_RECORD) return link.data(chunk);
       if (this.accepting.mayHandshake()) this.#acceptInMemory(chunk);
-    };
+    });
     if (waitMillis === null) return this.accepting.begin(CLEAR);
     timer = setTimeout(() => {
       if (!link.isClosed) this.accepting.begin(CLEAR);
@@ -128,8 +128,8 @@ export class TlsAcceptor {
         driver.planTurn();
       },
     });
-    link.input = (chunk) => memory.feed(chunk);
-    link.transport = memory;
+    link.divertInput((chunk) => memory.feed(chunk));
+    link.switchTransport(memory);
     memory.feed(first);
   }
 }

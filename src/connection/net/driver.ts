@@ -4,14 +4,13 @@
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { configuredFor } from "../../lib/region-name.ts";
-import { BatchWindow } from "../../wan/queueing/batch-window.ts";
 import { LARGE_OUTPUT_BYTES } from "../../wan/queueing/constants.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { OutputBudget } from "../../wan/queueing/output-budget.ts";
 import type { LeafDialTarget, RouteDialTarget } from "../dialing/targets.ts";
 import type { DialRequest } from "../gateway/dial-request.ts";
 import { InputBudget } from "../link/input-budget.ts";
-import type { Link } from "../link/link.ts";
+import type { Link, SocketHandover } from "../link/link.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../link/sockets.ts";
 import type { CloseReason } from "../session/close.ts";
 import type { Session } from "../session/session.ts";
@@ -57,7 +56,7 @@ export class Driver implements SocketHost, TickerHost {
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
   readonly ticker: Ticker;
-  readonly #handover = handoverOf(this, this.#links);
+  readonly handover: SocketHandover = handoverOf(this, this.#links);
   #turnPlanned = false;
 
   /** It is set right after construction, because the core needs the driver's functions in order to be
@@ -210,7 +209,7 @@ export class Driver implements SocketHost, TickerHost {
       egress.dirty = false;
       const isSlow = this.outputBudget.isCrowded(i, count, startedAt);
       const link = this.#links.get(egress);
-      if (!link?.batchWindow?.gathers(startedAt)) link?.flush(isSlow);
+      if (!link?.gathers(startedAt)) link?.flush(isSlow);
       if (link?.session) this.#dueSessions.add(link.session);
       // A reload can leave a session with unfinished work although no input has arrived. Queue that work like
       // deferred input, so that later turns continue it.
@@ -292,15 +291,7 @@ export class Driver implements SocketHost, TickerHost {
 
   /** Connects a link with its session, whose output is flushed from now on. */
   bind(link: Link, session: Session): void {
-    link.session = session;
-    link.handover = this.#handover;
-    link.inputBudget = this.inputBudget;
-    link.outputBudget = this.outputBudget;
-    link.batchWindow = session.isLongDistance ? new BatchWindow(this.clock, session, this) : null;
-    session.isOutOfTime = this.inputBudget.isOver;
-    session.source.canPause = () => link.transport.pause !== undefined;
-    session.source.rest = (millis, done) => link.rest(millis, done);
-    session.linkBytes = () => link.heldBytes;
+    link.attach(session, this);
     this.#serverLinks.add(link, session);
     this.#links.set(session.egress, link);
     this.#dueSessions.add(session);

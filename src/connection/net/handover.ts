@@ -3,12 +3,12 @@
 // tunnel/failover/failover.ts.
 
 import type { Egress } from "../../wan/queueing/egress.ts";
-import { Link } from "../link/link.ts";
+import { Link, type SocketHandover } from "../link/link.ts";
 import type { Session } from "../session/session.ts";
 import type { SocketHost } from "./host.ts";
 import { ResumableTransport } from "./resumable-transport.ts";
 
-export function handoverOf(driver: SocketHost, links: ReadonlyMap<Egress, Link>): Link["handover"] {
+export function handoverOf(driver: SocketHost, links: ReadonlyMap<Egress, Link>): SocketHandover {
   return {
     park: (session) => park(driver, session),
     handOver: (link) => handOver(driver, link, links.get(link.session!.successor!.egress)),
@@ -33,22 +33,18 @@ function handOver(driver: SocketHost, link: Link, earlier: Link | undefined): vo
   const donor = link.session!;
   const successor = donor.successor!;
   const input = donor.release();
-  donor.successor = null;
   if (!successor.takesSocket) return donor.close("Client Closed", null, true);
   drop(earlier!);
   driver.unbind(donor);
   driver.bind(link, successor);
-  donor.isReplaced = true;
   successor.tookSocket(donor, driver.clock.now());
-  donor.lost("Client Closed", driver.clock.now());
+  donor.handedOver(driver.clock.now());
   if (input.length > 0) link.data(input);
 }
 
 /** Resets a transport without ending its session. */
 function drop(link: Link): void {
   const { transport } = link;
-  link.session = null;
-  link.isClosed = true;
-  transport.terminate();
+  link.abandon();
   if (transport instanceof ResumableTransport) transport.giveUp("");
 }

@@ -116,7 +116,6 @@ export class Listener implements PortOwner {
 
   #accept(socket: Socket<Link>): void {
     const link = this.linkOf(socket);
-    link.isAccepted = true;
     socket.data = link;
     if (!this.#mayConnect(link, socket)) return;
     const address = addressOf(socket);
@@ -143,12 +142,12 @@ export class Listener implements PortOwner {
    *  budget is used up, the connection gets its session, its INFO and its TLS in a later turn. */
   #withinBudget(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
     const { outputBudget } = this.driver;
-    const { input } = link;
+    const { diversion } = link;
     const begin = (): void =>
       this.#guarded(socket, () => {
         if (link.isClosed) return;
-        if (link.input !== input) socket.resume();
-        link.input = input;
+        if (link.diversion !== diversion) socket.resume();
+        link.restoreInput(diversion);
         start();
         // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
@@ -159,11 +158,11 @@ export class Listener implements PortOwner {
     socket.pause();
     // Even a paused socket may deliver input, if its peer has closed the connection. Without TLS, begin the
     // session at once to read that input. With TLS, just close, because the handshake can no longer finish.
-    link.input = (chunk) => {
+    link.divertInput((chunk) => {
       if (needsTls) return link.close("Client Closed");
       outputBudget.run(begin, true);
       link.data(chunk);
-    };
+    });
   }
 
   /** Runs `act`. If it throws, only this connection is closed. */
@@ -214,7 +213,7 @@ export class Listener implements PortOwner {
   }
 
   protected linkOf(socket: Socket<Link>): Link {
-    return new Link(this.driver.clock, socket);
+    return new Link(this.driver.clock, socket, "accepted");
   }
 
   /** Starts the session. If TLS comes before INFO, its handshake has already completed. */
@@ -242,7 +241,7 @@ export class Listener implements PortOwner {
     const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
     const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
     const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;
-    if (session !== null) session.lastError = `TLS handshake error: ${why}`;
+    if (session !== null) session.noteError(`TLS handshake error: ${why}`);
     const kind = this.kind === "websocket" ? "client" : this.kind;
     const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
     // Bun cannot abort a dial. After an outage, each dial that the peer has given up still connects, and is

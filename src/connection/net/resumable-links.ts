@@ -77,9 +77,7 @@ export class ResumableLinks {
    *  output has been sent. */
   begin(link: Link): void {
     const session = link.session!;
-    const resumable = session.resumable!;
-    const request = resumable.request!;
-    resumable.request = null;
+    const request = session.resumable!.takeRequest()!;
     const input = session.release();
     if (request.side === "dialer") this.#dialed(link, session, request);
     else this.#awaitOpening(link, session, request);
@@ -100,15 +98,15 @@ export class ResumableLinks {
   /** Waits for the dialer's first frame, which identifies the link. */
   #awaitOpening(link: Link, session: Session, request: Accepting): void {
     let first: Uint8Array = new Uint8Array(0);
-    link.input = (chunk) => {
+    link.divertInput((chunk) => {
       first = Buffer.concat([first, chunk]);
       if (first[0] === FrameType.Open && first.length < OPEN_BYTES) return;
-      link.input = null;
+      link.restoreInput();
       const opening = readOpening(first);
       if (opening === null) return session.transportFault("a link that does not begin with its id");
       this.#opened(link, session, request, opening);
       if (first.length > OPEN_BYTES) link.data(first.subarray(OPEN_BYTES));
-    };
+    });
   }
 
   #opened(link: Link, session: Session, request: Accepting, opening: Opening): void {
@@ -155,11 +153,10 @@ export class ResumableLinks {
   #replace(link: Link, session: Session, { link: above, session: earlier }: Entry): void {
     const { clock } = this.driver;
     above.tls = link.tls;
-    link.session = null;
+    link.detach();
     this.driver.unbind(session);
-    session.isReplaced = true;
     earlier.loggedInAgain(session);
-    session.lost("Client Closed", clock.now());
+    session.handedOver(clock.now());
   }
 
   /** Creates a resumable link between the connection and its session. The session moves to a new Link,
@@ -197,7 +194,7 @@ export class ResumableLinks {
         if (why !== "") {
           const fields = { ...session.fields, reason };
           driver.core.world.log.warn(`${session.name} - Link abandoned: ${why}`, fields);
-          session.lastError = why;
+          session.noteError(why);
         }
         driver.linkClosed(above, reason);
       },
@@ -208,14 +205,14 @@ export class ResumableLinks {
       pool: this.#pool,
     };
     const transport = new ResumableTransport(id, owner, request.options, clock, events, settings);
-    session.resumable!.sent = transport;
+    session.resumable!.began(transport);
     transport.keepsSilentSocket = request.keepsSilentSocket === true;
     transport.wireBytes = session.egress.wireBytes;
     transport.marks.acknowledged = session.sentMessages;
     const above = new Link(clock, transport);
     above.tls = link.tls;
     above.tlsPolicy = link.tlsPolicy;
-    link.session = null;
+    link.detach();
     const login = request.side === "acceptor" ? (request.login ?? owner) : null;
     this.#entries.set(id, { transport, session, link: above, login });
     driver.bind(above, session);

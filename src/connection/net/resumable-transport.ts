@@ -173,8 +173,9 @@ export class ResumableTransport implements Transport, CarriedLink {
   ask(link: Link): void {
     this.#dropAttempt();
     this.#attempt = { link, since: this.clock.now() };
-    link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
-    link.input = (input) => this.#answered(link, input);
+    link.carry({ drained() {}, disconnected: (reason) => this.#refused(reason) }, (input) =>
+      this.#answered(link, input),
+    );
     const opening = this.#resumable.ask();
     this.wireBytes += opening.length;
     if (link.write(opening, 0, opening.length) < opening.length) link.close("Write Error");
@@ -202,7 +203,7 @@ export class ResumableTransport implements Transport, CarriedLink {
   #dropAttempt(): void {
     const link = this.#attempt?.link;
     this.#attempt = null;
-    if (link !== undefined) release(link);
+    link?.stopCarrying();
   }
 
   /** Begins or resumes the link on a connection that we accepted. `received` is the number of the link's
@@ -217,10 +218,9 @@ export class ResumableTransport implements Transport, CarriedLink {
   }
 
   #attach(link: Link): void {
-    if (this.#connection !== null) release(this.#connection);
+    this.#connection?.stopCarrying();
     this.#connection = link;
-    link.carried = this;
-    link.input = (input) => this.#feed(input);
+    link.carry(this, (input) => this.#feed(input));
     this.#lossReason = null;
     if (this.#resumable.isPaused) link.transport.pause?.();
   }
@@ -317,7 +317,7 @@ export class ResumableTransport implements Transport, CarriedLink {
     if (link === null) return; // A late tick closed the connection. The peer will resend this input.
     // Instead of the first frame, the peer sent a line that says why it refuses the login.
     if (this.#isUnanswered && input[0] === MINUS) {
-      link.input = this.events.data;
+      link.divertInput(this.events.data);
       return this.events.data(input);
     }
     this.#isUnanswered = false;
@@ -450,11 +450,4 @@ export class ResumableTransport implements Transport, CarriedLink {
     this.#connection?.transport.resume?.();
     if (this.#lossReason !== null) this.disconnected(this.#lossReason);
   }
-}
-
-/** Closes a connection that the link no longer uses. */
-function release(link: Link): void {
-  link.carried = null;
-  link.input = () => {};
-  link.transport.terminate();
 }

@@ -87,7 +87,7 @@ export function startTls(
   }
   const [raw, secure] = sockets;
   raw.data = new Link(driver.clock, raw);
-  raw.data.input = () => handshake.received?.();
-  link.transport = secure;
+  raw.data.divertInput(() => handshake.received?.());
+  link.switchTransport(secure);
   return { raw, secure };
 }

@@ -109,8 +109,8 @@ class WebSocketLink extends Link {
     socket: Socket<Link>,
     private readonly options: () => WebSocketOptions,
   ) {
-    super(driver.clock, socket);
-    this.input = (chunk) => this.#read(chunk);
+    super(driver.clock, socket, "accepted");
+    this.divertInput((chunk) => this.#read(chunk));
   }
 
   /** Starts waiting for the HTTP request. Call it once the connection is open and any TLS handshake has
@@ -131,7 +131,7 @@ class WebSocketLink extends Link {
 
   override close(...reason: Parameters<Link["close"]>): void {
     clearTimeout(this.#timer);
-    this.input = DROP;
+    this.divertInput(DROP);
     super.close(...reason);
   }
 
@@ -146,9 +146,9 @@ class WebSocketLink extends Link {
     if (request === null) return this.#refuse({ status: 400, why: "invalid HTTP request" });
     let isEarly = this.#request.length > end + HEAD_END.length;
     this.#request = "";
-    this.input = () => {
+    this.divertInput(() => {
       isEarly = true;
-    };
+    });
     this.driver.outputBudget.run(() => {
       try {
         if (!this.isClosed) this.#check(request, isEarly);
@@ -187,14 +187,14 @@ class WebSocketLink extends Link {
         `${deflate ? `Sec-WebSocket-Extensions: ${DEFLATE}\r\n` : ""}\r\n`,
     );
     const framed = new AcceptedWebSocket(this.transport, deflate);
-    this.transport = framed;
-    this.input = null;
+    this.switchTransport(framed);
+    this.restoreInput();
     this.#frames = new FrameReader(deflate, {
       data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),
       close: () => session.close("Client Closed"),
       // Each frame, even an empty one, counts as one line towards the session's limit for this turn.
-      mayContinue: () => --session.linesLeft > 0,
+      mayContinue: () => session.allowance.spend(1),
       messageBytesMax: () => (session.isUnauthenticated ? S2_UNKNOWN_BLOCK_BYTES_MAX : MESSAGE_BYTES_MAX),
     });
     const transport = { ...this.#tls!, webSocket: true };

@@ -2,6 +2,7 @@
 // measures the round-trip time.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { SessionLink } from "./session-link.ts";
 
 export type KeepaliveAction = "none" | "ping" | "pong" | "stale";
 
@@ -10,19 +11,19 @@ const SAMPLES = 4;
 
 interface Input {
   readonly lastActivity: Millis;
-  readonly deferredAt: Millis;
+  readonly link: SessionLink;
   readonly awaitsRoom: boolean;
 }
 
 /** Returns when the peer last showed that it is alive; any received byte counts. Time during which we do not
  *  read the connection is not counted as silence of the peer. */
-export function aliveAt({ lastActivity, deferredAt, awaitsRoom }: Input, now: Millis): Millis {
-  return awaitsRoom ? now : Math.min(now, Math.max(lastActivity, deferredAt));
+export function aliveAt({ lastActivity, link, awaitsRoom }: Input, now: Millis): Millis {
+  return awaitsRoom ? now : Math.min(now, Math.max(lastActivity, link.deferredAt));
 }
 
 interface Output {
   readonly egress: Readonly<Record<"sentBytes" | "pendingBytes" | "bytesBeforeLines", number>>;
-  readonly blockedSince: Millis;
+  readonly link: SessionLink;
 }
 
 /** Returns the output position at which all control lines written so far will have been sent. */
@@ -32,8 +33,8 @@ export function endOfLines({ egress }: Output): number {
 
 /** Whether the output before `position` is still waiting for our own process to flush it, rather than for the
  *  peer to read it. Such a wait must not be counted as silence of the peer. */
-export function awaitsFlush({ egress, blockedSince }: Output, position: number): boolean {
-  return blockedSince === NEVER && egress.sentBytes < position && egress.pendingBytes > 0;
+export function awaitsFlush({ egress, link }: Output, position: number): boolean {
+  return link.blockedSince === NEVER && egress.sentBytes < position && egress.pendingBytes > 0;
 }
 
 export class Keepalive {

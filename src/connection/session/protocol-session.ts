@@ -19,10 +19,10 @@ import { OP_VERBS, Op } from "../../protocol/op.ts";
 import { STAGED_BYTES_MAX } from "../../protocol/scanner.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionBase, SessionCore } from "./core.ts";
-import { type ResumableRequest, ResumableState } from "./resumable-state.ts";
+import type { ResumableRequest } from "./resumable-state.ts";
 import { type Connection, HeldInput, type PingOptions, Session } from "./session.ts";
 
-/** The fast path is cheap, so 2^FAST_SHIFT of its messages use up only one line of `linesLeft`. With this
+/** The fast path is cheap, so 2^FAST_SHIFT of its messages use up only one line of the allowance. With this
  *  ratio, one socket read of the smallest messages is handled in one turn, while a decompressed block of
  *  several megabytes is spread over several turns. */
 const FAST_SHIFT = 8;
@@ -61,7 +61,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
   read(plain: Uint8Array, now: Millis): void {
     if (this.closing !== null) return;
     if (this.held === null) {
-      this.lastActivity = now;
+      this.noteActivity(now);
       this.reader.feed(plain);
       this.readLines(now);
       // A closing session stops in the middle of the chunk, which the caller is about to reuse.
@@ -94,7 +94,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.onMessage(now);
     const copies = backpressure.end();
     if (size > STAGED_BYTES_MAX) this.#flushIfDue(size * copies);
-    if (this.source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
+    if (this.source.wasPaused && this.allowance.isLimited) this.allowance.stop();
     else this.#tryFastPath(now);
   }
 
@@ -129,7 +129,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.reader.lineMax = lineMax;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.reader.onSkipped = (isMessage) => {
-      this.tooLargeAt = this.lastActivity;
+      this.noteTooLarge(this.lastActivity);
       if (!isMessage) return;
       this.counters[Count.Dropped]!++;
       this.counters[Count.TooLarge]!++;
@@ -138,7 +138,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
 
   /** Stops reading if the connection has used up its time in this turn. Call it after each line. */
   protected stopIfOutOfTime(): void {
-    if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
+    const { allowance } = this;
+    if (allowance.isLimited && allowance.isOutOfTime) allowance.stop();
   }
 
   /** @hot Tries to forward the next messages by the fast path. */
@@ -149,17 +150,16 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     if (!this.#fastPathBackoff.shouldTry(reader.stage())) return;
     const messages = this.fastPath(now);
     this.#fastPathBackoff.record(messages);
-    this.linesLeft -= messages >> FAST_SHIFT;
+    this.allowance.spend(messages >> FAST_SHIFT);
   }
 
-  /** Reports whether to read the next line now. When `linesLeft` is used up, it moves the rest of the input
-   *  to `unread` instead. The limit does not apply before a TLS upgrade, because all plaintext input must be
+  /** Reports whether to read the next line now. When the allowance is used up, it hands back the rest of the
+   *  input instead. The limit does not apply before a TLS upgrade, because all plaintext input must be
    *  read before TLS starts. */
   protected readsNext(): boolean {
     if (!this.reads) return false;
-    if (this.linesLeft-- > 0 || this.wantsTls) return true;
-    const left = this.reader.take();
-    if (left.length > 0) this.unread = left;
+    if (this.allowance.takeLine() || this.wantsTls) return true;
+    this.allowance.leave(this.reader.take());
     this.enforcePendingMax();
     return false;
   }
@@ -176,12 +176,10 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.held = new HeldInput(this.reader.take(), bytesMax, decide);
   }
 
-  /** Asks the driver to turn the rest of the connection into a resumable link. Until then, input is buffered
-   *  for that link. */
-  requestResumable(request: ResumableRequest): void {
+  /** Also buffers all further input for the resumable link, until that link begins. */
+  override requestResumable(request: ResumableRequest): void {
     this.hold();
-    this.resumable = new ResumableState(request);
-    this.egress.mark();
+    super.requestResumable(request);
   }
 
   /** @hot Whether each frame must be passed to trace(): for an observer, or because the log has trace
@@ -229,7 +227,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     const error = new WireError(fault, this.reader.where(this.name));
     this.log.error(error.message, { ...this.fields, reason: FAULTS[fault].close });
     this.close(FAULTS[fault].close, answer);
-    this.lastError = error.message;
+    this.noteError(error.message);
   }
 
   /** Returns the id of a subscription's queue group. If the account already has too many queue groups, it

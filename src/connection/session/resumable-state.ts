@@ -5,24 +5,58 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Carries } from "../../wan/compression/line-owners.ts";
 import type { Limits } from "../../wan/frame.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
-import type { Session } from "./session.ts";
 
-export class ResumableState {
-  /** When the resumable link lost its connection; NEVER while it has a connection. */
-  disconnectedAt: Millis = NEVER;
-  /** How many sent bytes the peer has not acknowledged, and how many messages it has acknowledged. It is null
-   *  until the link has begun, and after the session has ended. */
-  sent: { readonly unconfirmedBytes: number; readonly confirmedMessages: number } | null = null;
-
-  /** `request` asks the driver for the link. The driver then flushes pending bytes, starts the resumable link
-   *  and calls the session's resumableBegins(). */
-  constructor(public request: ResumableRequest | null = null) {}
+/** How many sent bytes the peer has not acknowledged, and how many messages it has acknowledged. */
+interface Sent {
+  readonly unconfirmedBytes: number;
+  readonly confirmedMessages: number;
 }
 
-/** A session that can replace its transport with another session's socket; see connection/net/handover.ts. */
-export interface Successor extends Session {
-  readonly takesSocket: boolean;
-  tookSocket(donor: Session, now: Millis): void;
+export class ResumableState {
+  #request: ResumableRequest | null;
+  #sent: Sent | null = null;
+  #disconnectedAt: Millis = NEVER;
+
+  constructor(request: ResumableRequest | null) {
+    this.#request = request;
+  }
+
+  /** The request for the link; null once the driver has taken it. */
+  get request(): ResumableRequest | null {
+    return this.#request;
+  }
+
+  /** It is null until the link has begun, and after the session has ended. */
+  get sent(): Sent | null {
+    return this.#sent;
+  }
+
+  /** When the link lost its connection; NEVER while it has a connection. */
+  get disconnectedAt(): Millis {
+    return this.#disconnectedAt;
+  }
+
+  takeRequest(): ResumableRequest | null {
+    const request = this.#request;
+    this.#request = null;
+    return request;
+  }
+
+  began(sent: Sent): void {
+    this.#sent = sent;
+  }
+
+  paused(now: Millis): void {
+    this.#disconnectedAt = Math.min(this.#disconnectedAt, now);
+  }
+
+  resumed(): void {
+    this.#disconnectedAt = NEVER;
+  }
+
+  ended(): void {
+    this.#sent = null;
+  }
 }
 
 /** How the resumable link begins. */
@@ -46,7 +80,7 @@ export type ResumableRequest = {
       readonly id: string;
       /** The earlier session that takes over this connection to continue its resumable link; null if a new
        *  link begins. */
-      readonly earlier: Session | null;
+      readonly earlier: { readonly id: number } | null;
     }
   | {
       readonly side: "acceptor";

@@ -16,8 +16,10 @@ import { MessageSource } from "../../wan/queueing/source.ts";
 import type { CloseReason } from "./close.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
-import type { ResumableState, Successor } from "./resumable-state.ts";
-import { RoutedReplies } from "./routed-replies.ts";
+import { type SessionStage, stageAfter } from "./life-cycle.ts";
+import { ReadAllowance } from "./read-allowance.ts";
+import { type ResumableRequest, ResumableState } from "./resumable-state.ts";
+import { NO_LINK, type SessionLink } from "./session-link.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
 
 /** The remote address, as text. */
@@ -51,6 +53,12 @@ export interface Observer {
   written(lines: Uint8Array): void;
 }
 
+/** A session that can replace its transport with another session's socket; see ../net/handover.ts. */
+export interface Successor extends Session {
+  readonly takesSocket: boolean;
+  tookSocket(donor: Session, now: Millis): void;
+}
+
 const NOTHING = new Uint8Array(0);
 
 export abstract class Session {
@@ -59,128 +67,85 @@ export abstract class Session {
   abstract readonly label: string;
   readonly id: number;
   readonly egress: Egress;
-  remote: Address;
   readonly transport: SessionTransport;
   readonly log: Log;
   readonly counters = makeCounters();
   readonly keepalive: Keepalive;
-  /** The routing prefixes that we removed from the reply subjects of requests to this client or hub. It stays
-   *  empty if the peer is a spoke, because spokes receive reply subjects with their prefix. */
-  readonly prefixed = new RoutedReplies();
-  startedAt: Millis = 0;
-  lastActivity: Millis = 0;
-  /** The protocol version of a peer that is a server, as nats-server numbers it. */
-  proto = 0;
-  /** Why the session is closing. It is set only once. The driver then flushes, closes the transport and calls
-   *  lost(). */
-  closing: CloseReason | null = null;
-  /** If true, a closing session does not wait for its pending output to be sent. */
-  abort = false;
-  /** Text of the last -ERR or fault, for monitoring. */
-  lastError = "";
-  ended = false;
-  /** Bytes that were pending when the transport closed. They are lost. */
-  lostBytes = 0;
-  /** Identifies where this connection's messages come from, to prevent loops. They are never sent to a
-   *  connection with the same key. If it is "", they are withheld only from this connection itself. */
-  originKey = "";
-  /** Set to request TLS. The driver then flushes pending bytes, starts TLS and calls tlsEstablished(). */
-  wantsTls = false;
-  /** The session's resumable link, from the time it is requested; null on a plain connection. */
-  resumable: ResumableState | null = null;
-  /** Whether the session is no longer needed. Usually it has passed its connection to an earlier session,
-   *  whose resumable link continues on that connection. */
-  isReplaced = false;
-  /** The session that takes over this session's socket at the next flush. */
-  successor: Successor | null = null;
+  readonly startedAt: Millis;
+  readonly allowance = new ReadAllowance();
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
   /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
   readonly progress = new LinkProgress();
-  /** Whether the peer is a region or leaf node that is restricted by an allow list. If such a peer reads
-   *  slowly, we never pause the connections that send messages to it. */
-  isUntrusted = false;
   readonly source = new MessageSource();
   /** If true, input is read in small chunks, and other connections are read in between. */
   readonly isLowPriority: boolean = false;
-  /** Whether the connection carries the heartbeats between two sidecars. If so, it never waits behind other
-   *  connections. */
-  isUrgent = false;
-  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
-   *  time budget in each turn. It is null if the peer is not another region, or has not logged in. */
-  region: string | null = null;
-  /** When reading last resumed after input was deferred; NEVER while it is deferred. Set by the driver. */
-  deferredAt: Millis = Number.NEGATIVE_INFINITY;
-  /** How many more lines may be read now. At 0, the session leaves the rest of its input in `unread` and
-   *  `undecoded`, so a caller that sets this limit must pass that input again later. */
-  linesLeft = Number.POSITIVE_INFINITY;
-  /** True while the peer's login has arrived in time but is still queued for handling, so the handshake must
-   *  not time out. Set by the driver. */
-  isLoginQueued = false;
-  /** Called after each line while `linesLeft` is finite. If it returns true, `linesLeft` is set to 0. */
-  isOutOfTime = (): boolean => false;
-  /** Returns the bytes that the network code holds for this connection's input and compression. */
-  linkBytes = (): number => 0;
-  /** Whether more input may be decoded now. */
-  protected readonly mayDecode = (): boolean => this.linesLeft > 0;
-  /** Decoded input that the caller must pass to read(), before anything newer; null for none. */
-  unread: Uint8Array | null = null;
-  /** Bytes at the end of the last chunk that were not decoded. The caller passes them to receive() again. */
-  undecoded = 0;
-  /** The time since which the transport has accepted none of the pending bytes; NEVER if it is not blocked.
-   *  Set and cleared by the driver. */
-  blockedSince: Millis = NEVER;
-  /** When a message or an interest line was last dropped for its size, in either direction. */
-  tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
-  #tooLargeSeen = 0;
+  /** Parses the input; null if the session does not read it as protocol lines. */
+  protected readonly reader: LineReader | null = null;
   /** Input that is buffered while the session waits for a decision; null if input is read as it arrives. */
   protected held: HeldInput | null = null;
   protected observer: Observer | null = null;
+
+  #stage: SessionStage = "Open";
+  #closeReason: CloseReason | null = null;
+  #link = NO_LINK;
+  /** What the link must do once the pending output is sent: start TLS, or pass the socket to a successor. */
+  #transportRequest: "tls" | Successor | null = null;
+  #resumable: ResumableState | null = null;
+  #remote: Address;
+  #region: string | null = null;
+  #isUrgent = false;
+  #lastActivity: Millis;
+  #lastError = "";
+  #lostBytes = 0;
+  #tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
+  #tooLargeSeen = 0;
 
   constructor(connection: Connection, { pingMillis, pingMax }: PingOptions) {
     const { egress } = connection;
     this.id = connection.id;
     this.egress = egress;
-    this.remote = connection.remote;
+    this.#remote = connection.remote;
     this.transport = connection.transport;
     this.log = connection.log;
-    this.startedAt = this.lastActivity = connection.now;
+    this.startedAt = this.#lastActivity = connection.now;
     this.keepalive = new Keepalive(pingMillis, pingMax);
     if (egress.queue === null) return;
     egress.queue.drops.counters = this.counters;
     egress.queue.warn = (text) => this.log.warn(`${this.name} - ${text}`, this.fields);
   }
 
-  /** Handles received bytes. The session copies what it keeps. */
-  receive(chunk: Uint8Array, now: Millis): void {
-    this.read(chunk, now);
+  // ---- the peer ----
+
+  get remote(): Address {
+    return this.#remote;
   }
 
-  /** Reads uncompressed bytes: straight from the transport, or from the decoder if there is one. */
-  abstract read(plain: Uint8Array, now: Millis): void;
-
-  /** Parses the input; null if the session does not read it as protocol lines. */
-  protected readonly reader: LineReader | null = null;
-
-  /** Whether the caller should pass no more input for now, because there is no room for its messages. */
-  get awaitsRoom(): boolean {
-    return this.closing === null && this.source.isPaused;
+  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
+   *  time budget in each turn. It is null if the peer is not another region, or has not logged in. */
+  get region(): string | null {
+    return this.#region;
   }
 
-  /** Whether the work for the last line did not fit into one turn. The next call of read() continues that
-   *  work, even if it passes no bytes. */
-  get hasUnfinishedLine(): boolean {
+  /** Called once it is known which region the peer belongs to. */
+  joinRegion(region: string | null): void {
+    this.#region = region;
+  }
+
+  /** Whether the connection never waits behind other connections. */
+  get isUrgent(): boolean {
+    return this.#isUrgent;
+  }
+
+  /** Makes the connection urgent, because it carries the heartbeats between two sidecars from now on. */
+  carryHeartbeats(): void {
+    this.#isUrgent = true;
+  }
+
+  /** Whether the peer is a region or leaf node that is restricted by an allow list. If such a peer reads
+   *  slowly, we never pause the connections that send messages to it. */
+  get isUntrusted(): boolean {
     return false;
-  }
-
-  /** Call it at or after `deadline`; calls that are early or repeated are harmless. */
-  abstract tick(now: Millis): void;
-
-  /** When to call tick next. */
-  get deadline(): Millis {
-    if (this.closing !== null) return NEVER;
-    const keepalive = this.disconnectedAt === NEVER ? this.keepalive.deadline : NEVER;
-    return Math.min(keepalive, this.prefixed.deadline);
   }
 
   /** Whether the peer may be in another region, judging by the kind of connection. */
@@ -194,152 +159,59 @@ export abstract class Session {
     return this.isLongDistance && this.kind !== Kind.Leaf;
   }
 
-  /** Called after each flush of the session's output. */
-  flushed(now: Millis): void {
-    if (this.egress.areLinesSent) this.keepalive.flushed(now);
-  }
-
-  /** Applies a new limit of pending bytes and new PING settings to an open connection. */
-  setLimits(pendingMax: number, pingMillis: Millis, pingMax: number, now: Millis): void {
-    this.egress.pendingMax = pendingMax;
-    this.keepalive.changeInterval(pingMillis, pingMax, now);
-  }
-
-  /** Called when TLS is established. `certificate` is null if the peer sent none. */
-  tlsEstablished(_certificate: CertificateNames | null, _now: Millis): void {}
-
-  /** When the resumable link lost its connection; NEVER while it has a connection, or if there is no such
-   *  link. */
-  get disconnectedAt(): Millis {
-    return this.resumable?.disconnectedAt ?? NEVER;
-  }
-
-  /** Called when the resumable link has begun. All further output is written to that link. */
-  resumableBegins(_now: Millis): void {}
-
-  /** Called when the resumable link has lost its connection, or an attempt to resume it has failed. `why` is
-   *  a human-readable reason, or "". */
-  linkPaused(_why: string, now: Millis): void {
-    this.resumable!.disconnectedAt = Math.min(this.disconnectedAt, now);
-    if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
-  }
-
-  /** Called with true when the peer's acknowledgement is overdue, and with false when it no longer is. */
-  linkOverdue(_isOverdue: boolean): void {}
-
-  /** Called when the peer has refused our renewed login. The resumable link continues over its current
-   *  connection. */
-  linkRefused(_why: string, _now: Millis): void {}
-
-  /** Called when the resumable link continues over a new connection. */
-  linkResumed(now: Millis): void {
-    this.resumable!.disconnectedAt = NEVER;
-    this.lastActivity = now;
-  }
-
-  /** Called when the resumable link continues over the connection of `later`, a newer session with the same
-   *  login. */
-  loggedInAgain(_later: Session): void {}
-
-  /** Ages the pending output, updates its statistics, and logs periods of message loss. Call it several times
-   *  per second. */
-  observeOutput(now: Millis): void {
-    this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
-    this.pendingAge.record(this.egress, now);
-    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
-    this.#tooLargeSeen = this.counters[Count.TooLarge]!;
-    const text = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
-    if (text !== null) this.log.warn(`${this.name} - ${text}`, { ...this.fields, reason: "Link Too Slow" });
-  }
-
-  /** Called when the transport has closed. If it returns true, the session continues without a transport, and
-   *  lost() is not called. */
-  survives(_reason: CloseReason, _now: Millis): boolean {
-    return false;
-  }
-
-  /** Ends the session after its transport has closed. The driver calls it once, even if the session requested
-   *  the close. */
-  lost(reason: CloseReason, now: Millis): void {
-    if (this.ended) return;
-    this.ended = true;
-    if (this.closing === null) {
-      this.closing = reason;
-      this.onClosing(reason);
-    }
-    this.keepalive.stop();
-    this.held = null;
-    // Release the buffers now: cached receivers may keep the session in memory for some more seconds.
-    this.reader?.drop();
-    this.#dropOutput();
-    this.onEnd(this.closing, now);
-  }
-
-  #dropOutput(): void {
-    const { egress, resumable } = this;
-    const { unconfirmedBytes = 0, confirmedMessages = 0 } = resumable?.sent ?? {};
-    if (resumable !== null) resumable.sent = null;
-    this.lostBytes = egress.pendingBytes + unconfirmedBytes;
-    egress.clear();
-    if (unconfirmedBytes > 0) egress.queue?.drops.unconfirmed(this.sentMessages - confirmedMessages);
-  }
-
-  /** The number of messages written, minus those that wait in the queue or were dropped there. */
-  get sentMessages(): number {
-    return this.counters[Count.OutMessages]! - (this.egress.queue?.unsentMessages ?? 0);
-  }
-
-  /** Closes the connection, and first sends `answer` as -ERR if there is one. */
-  close(reason: CloseReason, answer: string | null = null, abort = false): void {
-    if (this.closing !== null) return;
-    if (answer !== null) {
-      this.lastError = answer;
-      // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
-      if (this.egress.queue !== null) this.egress.queue.linesLast = true;
-      this.egress.text(errorLine(answer));
-    }
-    this.closing = reason;
-    this.abort = abort;
-    this.egress.mark();
-    this.onClosing(reason);
-  }
-
-  /** Logs `why` as an error, and then closes the connection like close(). */
-  refuse(reason: CloseReason, why: string, answer: string | null = why): void {
-    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason });
-    this.close(reason, answer);
-  }
-
   /** True before authentication: the limits for unauthenticated peers apply, whatever the transport. */
   get isUnauthenticated(): boolean {
     return this.reader?.messageFault === "message-early";
   }
 
-  /** Handles a fault in the transport's data, such as invalid compression. */
-  transportFault(why: string): void {
-    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason: "Protocol Violation" });
-    this.lastError = why;
-    this.close("Protocol Violation");
+  /** The peer's identity, for structured logs. */
+  get fields(): LogFields {
+    return { peer: `${this.remote.ip}:${this.remote.port}`, kind: KIND_WORDS[this.kind], id: this.id };
   }
 
-  /** Handles an exception caused by this connection's input: closes only this connection. An exception from a
-   *  failed assertion is thrown again. */
-  onException(error: unknown): void {
-    this.log.unexpected(this.name, error, { ...this.fields, reason: "Internal Error" });
-    this.reader?.drop();
-    this.close("Internal Error", null, true);
+  get name(): string {
+    return `${this.remote.ip}:${this.remote.port} - ${this.label}:${this.id}`;
   }
 
-  /** Closes a connection whose transport takes no more bytes. Pending bytes and the -ERR are dropped. */
-  closeBlocked(): void {
-    this.close("Slow Consumer (Write Deadline)");
-    this.abort = true;
-    this.egress.mark();
+  // ---- input ----
+
+  /** When the peer last sent anything. */
+  get lastActivity(): Millis {
+    return this.#lastActivity;
+  }
+
+  protected noteActivity(now: Millis): void {
+    this.#lastActivity = now;
+  }
+
+  /** Handles received bytes. The session copies what it keeps. */
+  receive(chunk: Uint8Array, now: Millis): void {
+    this.read(chunk, now);
+  }
+
+  /** Reads uncompressed bytes: straight from the transport, or from the decoder if there is one. */
+  abstract read(plain: Uint8Array, now: Millis): void;
+
+  /** The number of bytes at the end of the last chunk that were not decoded, because the allowance ran out.
+   *  The caller must pass them to receive() again. */
+  get undecodedBytes(): number {
+    return 0;
+  }
+
+  /** Whether the caller should pass no more input for now, because there is no room for its messages. */
+  get awaitsRoom(): boolean {
+    return this.closing === null && this.source.isPaused;
+  }
+
+  /** Whether the work for the last line did not fit into one turn. The next call of read() continues that
+   *  work, even if it passes no bytes. */
+  get hasUnfinishedLine(): boolean {
+    return false;
   }
 
   /** True if frames are read now; false during a login decision and after close. */
   protected get reads(): boolean {
-    return this.closing === null && this.held === null;
+    return this.#closeReason === null && this.held === null;
   }
 
   /** Makes the postponed decision and reads the held input. Does nothing if no decision is postponed or the
@@ -359,9 +231,18 @@ export abstract class Session {
     return held;
   }
 
+  // ---- timers and keepalive ----
+
+  /** Call it at or after `deadline`; calls that are early or repeated are harmless. */
+  abstract tick(now: Millis): void;
+
+  /** When to call tick next. */
+  get deadline(): Millis {
+    return this.closing === null && this.disconnectedAt === NEVER ? this.keepalive.deadline : NEVER;
+  }
+
   /** Sends a PING or PONG when it is due, and closes the connection if the peer is stale. */
   protected checkHeartbeat(now: Millis): void {
-    this.prefixed.expire(now);
     if (this.disconnectedAt !== NEVER) return;
     const action = this.keepalive.due(now, aliveAt(this, now));
     if (action === "stale") this.close("Stale Connection", "Stale Connection");
@@ -386,6 +267,44 @@ export abstract class Session {
     return this.closing !== null || this.keepalive.isSynced;
   }
 
+  // ---- output ----
+
+  /** Called after each flush of the session's output. */
+  flushed(now: Millis): void {
+    if (this.egress.areLinesSent) this.keepalive.flushed(now);
+  }
+
+  /** Applies a new limit of pending bytes and new PING settings to an open connection. */
+  setLimits(pendingMax: number, pingMillis: Millis, pingMax: number, now: Millis): void {
+    this.egress.pendingMax = pendingMax;
+    this.keepalive.changeInterval(pingMillis, pingMax, now);
+  }
+
+  /** When a message or an interest line was last dropped for its size, in either direction. */
+  get tooLargeAt(): Millis {
+    return this.#tooLargeAt;
+  }
+
+  noteTooLarge(at: Millis): void {
+    this.#tooLargeAt = at;
+  }
+
+  /** Ages the pending output, updates its statistics, and logs periods of message loss. Call it several times
+   *  per second. */
+  observeOutput(now: Millis): void {
+    this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
+    this.pendingAge.record(this.egress, now);
+    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.#tooLargeAt = now;
+    this.#tooLargeSeen = this.counters[Count.TooLarge]!;
+    const text = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
+    if (text !== null) this.log.warn(`${this.name} - ${text}`, { ...this.fields, reason: "Link Too Slow" });
+  }
+
+  /** The number of messages written, minus those that wait in the queue or were dropped there. */
+  get sentMessages(): number {
+    return this.counters[Count.OutMessages]! - (this.egress.queue?.unsentMessages ?? 0);
+  }
+
   /** Whether all snapshots of our interest are written; true for peers that get no interest. */
   get isSnapshotSent(): boolean {
     return true;
@@ -401,13 +320,241 @@ export abstract class Session {
     return this.observer !== null;
   }
 
-  /** The peer's identity, for structured logs. */
-  get fields(): LogFields {
-    return { peer: `${this.remote.ip}:${this.remote.port}`, kind: KIND_WORDS[this.kind], id: this.id };
+  // ---- the link and its transport ----
+
+  get link(): SessionLink {
+    return this.#link;
   }
 
-  get name(): string {
-    return `${this.remote.ip}:${this.remote.port} - ${this.label}:${this.id}`;
+  /** Called by the link that carries the session from now on. */
+  attached(link: SessionLink): void {
+    this.#link = link;
+    this.source.attached(link);
+  }
+
+  /** Asks the link to flush the pending output, start TLS, and then call tlsEstablished(). */
+  requestTls(): void {
+    this.#transportRequest = "tls";
+  }
+
+  get wantsTls(): boolean {
+    return this.#transportRequest === "tls";
+  }
+
+  /** Called when TLS is established. `certificate` is null if the peer sent none. */
+  tlsEstablished(certificate: CertificateNames | null, now: Millis): void {
+    this.#transportRequest = null;
+    this.onTls(certificate, now);
+  }
+
+  protected onTls(_certificate: CertificateNames | null, _now: Millis): void {}
+
+  /** Asks the link to pass the socket to `successor` at the next flush, which ends this session. */
+  protected requestHandover(successor: Successor): void {
+    this.#transportRequest = successor;
+    this.egress.mark();
+  }
+
+  /** The session that is to take over this session's socket, or null if there is none. */
+  get successor(): Successor | null {
+    return this.#transportRequest === "tls" ? null : this.#transportRequest;
+  }
+
+  /** Whether the session waits for TLS, a handover or a resumable link. Only a flush starts them. */
+  get wantsTransportChange(): boolean {
+    return this.#transportRequest !== null || this.wantsResumable;
+  }
+
+  /** Drops the unread input and the resumable link of a transport that the session has outlived. */
+  protected forgetTransport(): void {
+    this.#resumable = this.held = null;
+    this.allowance.takeUnread();
+  }
+
+  /** Called when the session continues on a socket that leads to another peer. */
+  protected movedTo(remote: Address, now: Millis): void {
+    this.#remote = remote;
+    this.#lastActivity = now;
+    this.#lastError = "";
+  }
+
+  // ---- the resumable link ----
+
+  /** The session's resumable link, from the time it is requested; null on a plain connection. */
+  get resumable(): ResumableState | null {
+    return this.#resumable;
+  }
+
+  /** Asks the link to flush the pending output, turn the rest of the connection into a resumable link, and
+   *  then call resumableBegins(). If TLS is requested too, it starts first. */
+  requestResumable(request: ResumableRequest): void {
+    this.#resumable = new ResumableState(request);
+    this.egress.mark();
+  }
+
+  get wantsResumable(): boolean {
+    return this.#resumable !== null && this.#resumable.request !== null;
+  }
+
+  /** When the resumable link lost its connection; NEVER while it has a connection, or if there is no such
+   *  link. */
+  get disconnectedAt(): Millis {
+    return this.resumable?.disconnectedAt ?? NEVER;
+  }
+
+  /** Called when the resumable link has begun. All further output is written to that link. */
+  resumableBegins(_now: Millis): void {}
+
+  /** Called when the resumable link has lost its connection, or an attempt to resume it has failed. `why` is
+   *  a human-readable reason, or "". */
+  linkPaused(_why: string, now: Millis): void {
+    this.resumable!.paused(now);
+    if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
+  }
+
+  /** Called with true when the peer's acknowledgement is overdue, and with false when it no longer is. */
+  linkOverdue(_isOverdue: boolean): void {}
+
+  /** Called when the peer has refused our renewed login. The resumable link continues over its current
+   *  connection. */
+  linkRefused(_why: string, _now: Millis): void {}
+
+  /** Called when the resumable link continues over a new connection. */
+  linkResumed(now: Millis): void {
+    this.resumable!.resumed();
+    this.#lastActivity = now;
+  }
+
+  /** Called when the resumable link continues over the connection of `later`, a newer session with the same
+   *  login. */
+  loggedInAgain(_later: Session): void {}
+
+  // ---- closing; see life-cycle.ts ----
+
+  /** Why the session is closing or has ended; null while it is open. The first reason is kept. */
+  get closing(): CloseReason | null {
+    return this.#closeReason;
+  }
+
+  /** Whether the session closes, or has closed, without waiting for its pending output to be sent. */
+  get abort(): boolean {
+    return this.#stage === "Aborting" || this.#stage === "Aborted" || this.isReplaced;
+  }
+
+  /** Whether another session serves the peer instead, so that this session's end is not a disconnect. */
+  get isReplaced(): boolean {
+    return this.#stage === "Retiring" || this.#stage === "Retired";
+  }
+
+  get ended(): boolean {
+    return this.#stage === "Closed" || this.#stage === "Aborted" || this.#stage === "Retired";
+  }
+
+  /** The number of bytes that were still pending or unconfirmed when the session ended. */
+  get lostBytes(): number {
+    return this.#lostBytes;
+  }
+
+  /** The text of the last -ERR or fault, for monitoring. */
+  get lastError(): string {
+    return this.#lastError;
+  }
+
+  noteError(text: string): void {
+    this.#lastError = text;
+  }
+
+  /** Called when the transport has closed. If it returns true, the session continues without a transport, and
+   *  lost() is not called. */
+  survives(_reason: CloseReason, _now: Millis): boolean {
+    return false;
+  }
+
+  /** Ends the session after its transport has closed. The driver calls it once, even if the session requested
+   *  the close. */
+  lost(reason: CloseReason, now: Millis): void {
+    if (this.ended) return;
+    this.#stage = stageAfter(this.#stage, "lost");
+    if (this.#closeReason === null) {
+      this.#closeReason = reason;
+      this.onClosing(reason);
+    }
+    this.keepalive.stop();
+    this.held = null;
+    // Release the buffers now: cached receivers may keep the session in memory for some more seconds.
+    this.reader?.drop();
+    this.#dropOutput();
+    this.onEnd(this.#closeReason, now);
+  }
+
+  #dropOutput(): void {
+    const { egress, resumable } = this;
+    const { unconfirmedBytes = 0, confirmedMessages = 0 } = resumable?.sent ?? {};
+    resumable?.ended();
+    this.#lostBytes = egress.pendingBytes + unconfirmedBytes;
+    egress.clear();
+    if (unconfirmedBytes > 0) egress.queue?.drops.unconfirmed(this.sentMessages - confirmedMessages);
+  }
+
+  /** Closes the connection, and first sends `answer` as -ERR if there is one. */
+  close(reason: CloseReason, answer: string | null = null, abort = false): void {
+    if (this.closing !== null) return;
+    if (answer !== null) {
+      this.#lastError = answer;
+      // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
+      if (this.egress.queue !== null) this.egress.queue.linesLast = true;
+      this.egress.text(errorLine(answer));
+    }
+    this.#closeReason = reason;
+    this.#stage = stageAfter(this.#stage, abort ? "abort" : "close");
+    this.egress.mark();
+    this.onClosing(reason);
+  }
+
+  /** Stops waiting for the pending output to be sent. Call it only when the session is already closing. */
+  protected abandonOutput(): void {
+    this.#stage = stageAfter(this.#stage, "abort");
+  }
+
+  /** Aborts a connection that is not needed, because another session serves the same remote. */
+  retire(reason: CloseReason): void {
+    this.#stage = stageAfter(this.#stage, "retire");
+    this.close(reason, null, true);
+  }
+
+  /** Ends the session after its connection has passed to another session. */
+  handedOver(now: Millis): void {
+    this.#stage = stageAfter(this.#stage, "retire");
+    this.#transportRequest = null;
+    this.lost("Client Closed", now);
+  }
+
+  /** Logs `why` as an error, and then closes the connection like close(). */
+  refuse(reason: CloseReason, why: string, answer: string | null = why): void {
+    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason });
+    this.close(reason, answer);
+  }
+
+  /** Handles a fault in the transport's data, such as invalid compression. */
+  transportFault(why: string): void {
+    this.log.error(`${this.name} - ${why}`, { ...this.fields, reason: "Protocol Violation" });
+    this.#lastError = why;
+    this.close("Protocol Violation");
+  }
+
+  /** Handles an exception caused by this connection's input: closes only this connection. An exception from a
+   *  failed assertion is thrown again. */
+  onException(error: unknown): void {
+    this.log.unexpected(this.name, error, { ...this.fields, reason: "Internal Error" });
+    this.reader?.drop();
+    this.close("Internal Error", null, true);
+  }
+
+  /** Closes a connection whose transport takes no more bytes. Pending bytes and the -ERR are dropped. */
+  closeBlocked(): void {
+    this.close("Slow Consumer (Write Deadline)");
+    this.abandonOutput();
+    this.egress.mark();
   }
 
   /** Removes interest and registrations. It is called once, whichever side closed; pending bytes may still be

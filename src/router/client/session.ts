@@ -18,6 +18,7 @@ import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
 import { ProtocolSession } from "../../connection/session/protocol-session.ts";
+import { RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import type { CertificateNames } from "../../connection/session/transport.ts";
 import { textOf } from "../../lib/bytes.ts";
@@ -59,6 +60,9 @@ export interface ClientHost {
 export class ClientSession extends ProtocolSession {
   readonly kind = Kind.Client;
   readonly label = "cid";
+  readonly originKey = "";
+  /** The routing prefixes that we removed from the reply subjects of requests to this client. */
+  readonly prefixed = new RoutedReplies();
   account = 0;
   user = "";
   clientName = "";
@@ -101,7 +105,7 @@ export class ClientSession extends ProtocolSession {
     const { transport } = connection;
     this.certificate = transport.certificate;
     // TLS starts after INFO. With WebSocket, it is already established or not used.
-    this.wantsTls = options.tls?.allowClear === false && !transport.secure && !transport.webSocket;
+    if (options.tls?.allowClear === false && !transport.secure && !transport.webSocket) this.requestTls();
     this.#authDeadline = connection.now + options.authTimeoutMillis;
     this.reader.lineMax = Math.max(options.maxControlLine, UNKNOWN_LINE_BYTES);
     this.limits = limitsOf(options, null);
@@ -118,7 +122,8 @@ export class ClientSession extends ProtocolSession {
   /** There is no deadline during the TLS handshake, which has a timeout of its own. */
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
-    if (this.#connected) return Math.min(super.deadline, endOf(this.identity, this.log.clock));
+    if (this.#connected)
+      return Math.min(super.deadline, this.prefixed.deadline, endOf(this.identity, this.log.clock));
     return this.wantsTls ? NEVER : this.#authDeadline;
   }
 
@@ -130,7 +135,7 @@ export class ClientSession extends ProtocolSession {
     return this.options.webSocket;
   }
 
-  override tlsEstablished(certificate: CertificateNames | null, now: Millis): void {
+  protected override onTls(certificate: CertificateNames | null, now: Millis): void {
     this.certificate = certificate;
     this.#hasSpoken = false;
     this.#authDeadline = now + this.options.authTimeoutMillis;
@@ -154,7 +159,10 @@ export class ClientSession extends ProtocolSession {
       this.close("Authentication Timeout", "Authentication Timeout");
     } else if (now >= endOf(this.identity, this.log.clock)) {
       this.close("Authentication Expired", "User Authentication Expired");
-    } else if (this.#connected) this.checkHeartbeat(now);
+    } else if (this.#connected) {
+      this.prefixed.expire(now);
+      this.checkHeartbeat(now);
+    }
   }
 
   /** Closes a slow consumer, so that it does not affect other clients. */

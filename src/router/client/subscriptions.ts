@@ -4,11 +4,14 @@ import type { ResponsePermissions } from "../../access/permissions/response-perm
 import type { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
 import type { Kind } from "../../connection/session/kind.ts";
 import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
+import type { RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { InterestStore } from "../../interest/store.ts";
 import { copyBytes, textOf } from "../../lib/bytes.ts";
 
 /** The client connection to which a subscription delivers. */
 export interface Subscriber extends ProtocolSession {
+  readonly originKey: string;
+  readonly prefixed: RoutedReplies;
   readonly kind: typeof Kind.Client;
   readonly account: number;
   readonly headers: boolean;

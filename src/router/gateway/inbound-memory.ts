@@ -46,7 +46,7 @@ export class InboundMemory {
     const buffered = this.message.awaitsRoom ? reader.to - reader.from : reader.heldBytes;
     const input = Math.max(0, buffered - this.message.reservedBytes);
     const output = egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
-    return SESSION_BYTES + accounts.size * ACCOUNT_BYTES + input + output + this.session.linkBytes();
+    return SESSION_BYTES + accounts.size * ACCOUNT_BYTES + input + output + this.session.link.heldBytes;
   }
 
   /** Records that A- is sent for an account. Returns false if A- was sent before, or if the name cannot be

@@ -46,6 +46,7 @@ const KEEPS_OPTIMISTIC = bytesOf("$LDS.OPTIMISTIC");
 
 export class GatewayInbound extends GatewaySession {
   readonly kind = Kind.GatewayInbound;
+  readonly originKey = "";
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
   readonly interestSender: GatewayInterestSender;
@@ -396,7 +397,7 @@ export class GatewayInbound extends GatewaySession {
     const { gateway } = login.asked;
     this.#login = login;
     this.#gateway = gateway;
-    this.region = sharingRegionOf(this.options, gateway);
+    this.joinRegion(sharingRegionOf(this.options, gateway));
     this.#rules = rulesOf(this.host.options, gateway, this.core);
     this.#memory = new InboundMemory(this, this.host.budgets.of(gateway));
   }

@@ -96,7 +96,7 @@ export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, 
       );
     }
     if (info.gateway === self && isOwnRegion(self, session.gateway)) {
-      session.lastError = `${urlKey(session.url)} is "${self}" too; give each server its own gateway.name`;
+      session.noteError(`${urlKey(session.url)} is "${self}" too; give each server its own gateway.name`);
       return session.refuse("Duplicate Server Name", session.lastError, null);
     }
     if (info.gateway !== session.gateway) {
@@ -110,7 +110,7 @@ export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, 
       return session.log.warn(`${session.name} - Unknown gateway command ${info.command}`);
     if (info.serverName !== "" && info.serverName === serverName) {
       const text = `remote server has a duplicate name: "${info.serverName}"`;
-      session.lastError = text;
+      session.noteError(text);
       return session.refuse("Duplicate Server Name", text, null);
     }
     this.#info = info;
@@ -121,7 +121,6 @@ export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, 
     const { session } = this;
     const info = this.#info!;
     session.identified(info);
-    session.proto = info.proto;
     const isResumable = info.resumableVersion > 0 && !isPlain(session.host.resumableOptions(session.gateway));
     const earlier = session.host.remotes.earlierSession(session, isResumable, now);
     if (earlier === "elsewhere") return;
@@ -168,6 +167,6 @@ export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, 
   override timeOut(): void {
     const { session } = this;
     session.close("Stale Connection", "Stale Connection");
-    session.lastError = `no INFO from ${urlKey(session.url)} within ${FIRST_INFO_MILLIS / 1_000} s`;
+    session.noteError(`no INFO from ${urlKey(session.url)} within ${FIRST_INFO_MILLIS / 1_000} s`);
   }
 }

@@ -26,7 +26,6 @@ export class OutboundMemory {
     this.interest = new InterestCharge(budget);
     this.tables = new Charge(budget.tables);
     this.withheld = new Charge(budget.withheld);
-    session.isUntrusted = budget.isUntrusted;
   }
 
   /** Bytes that the connection holds in addition to those already charged to the budget: an incomplete line,

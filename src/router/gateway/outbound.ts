@@ -69,7 +69,7 @@ export class GatewayOutbound extends GatewaySession {
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
     this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
-    this.region = sharingRegionOf(options, gateway);
+    this.joinRegion(sharingRegionOf(options, gateway));
     const rules = rulesOf(options, gateway, core);
     this.memory = new OutboundMemory(this, host.budgets.of(gateway));
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));
@@ -231,12 +231,16 @@ export class GatewayOutbound extends GatewaySession {
     this.#unfinished.push(work);
   }
 
+  override get isUntrusted(): boolean {
+    return this.memory.budget.isUntrusted;
+  }
+
   override get hasUnfinishedLine(): boolean {
     return this.#unfinished.length > 0 && this.reads;
   }
 
   protected override readsNext(): boolean {
-    while (this.hasUnfinishedLine && this.linesLeft > 0) {
+    while (this.hasUnfinishedLine && this.allowance.hasLines) {
       this.#step();
       this.stopIfOutOfTime();
     }
@@ -393,7 +397,7 @@ export class GatewayOutbound extends GatewaySession {
   }
 
   protected onClosing(): void {
-    this.abort ||= this.host.mayBeReplaced;
+    if (this.host.mayBeReplaced) this.abandonOutput();
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {

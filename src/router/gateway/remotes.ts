@@ -150,8 +150,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       to.outage.begin(now);
       this.opened(to, session);
     } else {
-      session.isReplaced = true;
-      session.close("Duplicate Remote Gateway", null, true);
+      session.retire("Duplicate Remote Gateway");
     }
     this.tick(now);
   }

@@ -33,6 +33,11 @@ export abstract class GatewaySession extends ProtocolSession {
     return this.#peer.version;
   }
 
+  /** The peer's protocol version, as nats-server numbers it. */
+  get proto(): number {
+    return this.#peer.proto;
+  }
+
   /** Called by the handshake when it has accepted the peer's first INFO. */
   identified(info: GatewayInfo): void {
     this.#peer = peerInfoOf(info);
@@ -40,7 +45,7 @@ export abstract class GatewaySession extends ProtocolSession {
 
   /** Handles the -ERR in the frame. */
   protected refusedByPeer(): void {
-    this.lastError = this.errorText;
+    this.noteError(this.errorText);
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 }

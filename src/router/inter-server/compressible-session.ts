@@ -17,24 +17,30 @@ import {
 const MINUS = 0x2d;
 
 export abstract class CompressibleSession extends ProtocolSession {
+  /** The peer's protocol version, as nats-server numbers it. */
+  proto = 0;
   /** The compression that the peer announced, or the level that we use, for monitoring. */
   compression = "off";
   decoder: S2Decoder | null = null;
   encoder: S2Encoder | null = null;
   /** The options by which s2_auto selects a level from the round-trip time; null if the level is fixed. */
   #levels: CompressionOptions | null = null;
+  readonly #mayDecode = (): boolean => this.allowance.hasLines;
+
+  override get undecodedBytes(): number {
+    return this.decoder?.unread ?? 0;
+  }
 
   override receive(chunk: Uint8Array, now: Millis): void {
-    this.lastActivity = now;
+    this.noteActivity(now);
     // A first byte of "-" is an uncompressed -ERR from a peer that gave up before it read our INFO. No S2
     // stream begins with this byte.
     if (this.decoder?.inBytes === 0 && chunk[0] === MINUS) this.decoder = null;
     if (this.decoder === null) return this.read(chunk, now);
-    const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.mayDecode);
-    this.undecoded = this.decoder.unread;
+    const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.#mayDecode);
     if (fault === null || this.closing !== null) return;
     this.log.error(`${this.name} - Invalid compression: ${fault}`, { ...this.fields, reason: "Parse Error" });
-    this.lastError = fault;
+    this.noteError(fault);
     this.close("Parse Error");
   }
 

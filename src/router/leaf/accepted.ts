@@ -36,6 +36,7 @@ export class LeafAccepted extends LeafSession {
   protected readonly handshake: AcceptedHandshake;
   certificate: CertificateNames | null;
   readonly offersResumable: boolean;
+  #isUntrusted = false;
 
   constructor(
     connection: Connection,
@@ -51,7 +52,11 @@ export class LeafAccepted extends LeafSession {
     this.handshake = new AcceptedHandshake(this);
     // TLS normally starts after the first INFO. A WebSocket connection has already settled whether it uses
     // TLS.
-    this.wantsTls = options.tlsRequired && !transport.secure && !transport.webSocket;
+    if (options.tlsRequired && !transport.secure && !transport.webSocket) this.requestTls();
+  }
+
+  override get isUntrusted(): boolean {
+    return this.#isUntrusted;
   }
 
   protected get handshakeDeadline(): Millis {
@@ -62,7 +67,7 @@ export class LeafAccepted extends LeafSession {
     this.handshake.on("Late", now);
   }
 
-  override tlsEstablished(certificate: CertificateNames | null): void {
+  protected override onTls(certificate: CertificateNames | null): void {
     this.certificate = certificate;
   }
 
@@ -114,7 +119,7 @@ export class LeafAccepted extends LeafSession {
   protected onError(text: string): void {
     const said = reasonOfError(text);
     if (!this.ready && said === null) return this.close("Authentication Failure", "Authorization Violation");
-    this.lastError = text;
+    this.noteError(text);
     // An -ERR can come before CONNECT, if our INFO has shown the peer that it dialed the wrong address.
     const ends = said !== null && (!this.ready || ENDINGS.has(said));
     const reason = ends ? said : null;
@@ -152,7 +157,7 @@ export class LeafAccepted extends LeafSession {
     this.answers = responses && new ResponsePermissions(responses, () => this.core.now());
     this.groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
     this.out = this.groups.plain.alsoDenying({ deny: asked.denyPub });
-    this.isUntrusted = this.out.hasAllowList;
+    this.#isUntrusted = this.out.hasAllowList;
     this.host.replaceDuplicate(this);
     this.welcome(login);
     this.handshakeDone(now);

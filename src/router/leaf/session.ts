@@ -10,7 +10,7 @@ import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind, Kind } from "../../connection/session/kind.ts";
-import type { ReplyPath } from "../../connection/session/routed-replies.ts";
+import { type ReplyPath, RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -79,6 +79,12 @@ export interface LeafHost {
 export abstract class LeafSession extends CompressibleSession {
   readonly kind = Kind.Leaf;
   readonly label = "lid";
+  /** Identifies where this connection's messages come from, to prevent loops. They are never sent to a
+   *  connection with the same key. */
+  originKey = "";
+  /** The routing prefixes that we removed from the reply subjects of requests to this hub. It stays empty if
+   *  the peer is a spoke, because spokes receive reply subjects with their prefix. */
+  readonly prefixed = new RoutedReplies();
   /** The local account of the connection; 0 until it is known. */
   account = 0;
   /** Whether this server is the hub and the peer is a spoke. */
@@ -329,7 +335,12 @@ export abstract class LeafSession extends CompressibleSession {
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
     if (!this.ready) return this.handshakeDeadline;
-    return Math.min(super.deadline, this.#replyInterest.deadline, this.#disconnectedQueues.deadline);
+    return Math.min(
+      super.deadline,
+      this.prefixed.deadline,
+      this.#replyInterest.deadline,
+      this.#disconnectedQueues.deadline,
+    );
   }
 
   tick(now: Millis): void {
@@ -338,6 +349,7 @@ export abstract class LeafSession extends CompressibleSession {
       this.#replyInterest.expire(now);
       this.#disconnectedQueues.tick(now);
       this.payload.expire(now);
+      this.prefixed.expire(now);
       this.checkHeartbeat(now);
     } else if (now >= this.handshakeDeadline) this.onHandshakeDue(now);
   }
@@ -360,7 +372,7 @@ export abstract class LeafSession extends CompressibleSession {
       return this.host.leafPaused(this, why, now);
     }
     this.close("Client Closed");
-    this.abort = true;
+    this.abandonOutput();
     this.egress.mark();
   }
 

@@ -108,7 +108,7 @@ export class SolicitedHandshake extends Handshake<SolicitedLeaf, SolicitedStep, 
 
   startTls(now: Millis): void {
     this.#waitUntil(now + TLS_MILLIS, "TLS handshake timeout");
-    this.session.wantsTls = true;
+    this.session.requestTls();
   }
 
   negotiate(now: Millis): void {

@@ -57,20 +57,22 @@ export class LeafSolicited extends HubSession {
 
   protected onHandshakeDue(now: Millis): void {
     if (!this.handshake.isDone) this.handshake.on("Late", now);
-    else if (this.isStandby) this.checkHeartbeat(now);
-    else {
+    else if (this.isStandby) {
+      this.prefixed.expire(now);
+      this.checkHeartbeat(now);
+    } else {
       this.timeLogin(now);
       this.fail("Stale Connection", "no PONG from the hub after its subscriptions");
     }
   }
 
-  override tlsEstablished(_certificate: CertificateNames | null, now: Millis): void {
+  protected override onTls(_certificate: CertificateNames | null, now: Millis): void {
     this.handshake.on("TransportReady", now);
   }
 
   protected onError(text: string): void {
     const isRepeated = text === this.lastError;
-    this.lastError = text;
+    this.noteError(text);
     if (/maximum subscriptions exceeded/i.test(text)) {
       this.refusedInterest.refused();
       // The hub sends this error for every refused line and every retry, so do not log repeats. Monitoring

@@ -92,10 +92,7 @@ function changeRules(session: GatewaySession, options: GatewayOptions): void {
   const { core, gateway, memory } = session;
   const rules = rulesOf(options, gateway, core);
   core.generations.moved();
-  if (session instanceof GatewayOutbound) {
-    session.isUntrusted = memory.budget.isUntrusted;
-    return session.rulesChanged(rules);
-  }
+  if (session instanceof GatewayOutbound) return session.rulesChanged(rules);
   session.source.isUntrustedRegion = memory.budget.isUntrusted;
   session.rulesChanged(rules);
   // A region gets no gossip while it has rules, so send the gossip now that they are gone.

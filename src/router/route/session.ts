@@ -78,8 +78,11 @@ export interface RouteHost {
 
 export class RouteSession extends CompressibleSession {
   readonly kind = Kind.Route;
-  override readonly prefixed: RoutedReplies;
   readonly label = "rid";
+  /** The routing prefixes that we removed from the reply subjects of requests. All routes share them. */
+  readonly prefixed: RoutedReplies;
+  /** The leaf node cluster from which the current message came, or "" if it came from no leaf node. */
+  originKey = "";
   serverId = "";
   serverName = "";
   version = "";
@@ -145,7 +148,8 @@ export class RouteSession extends CompressibleSession {
 
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
-    return this.ready ? Math.min(super.deadline, this.#replyInterest.deadline) : this.#handshake.deadline;
+    if (!this.ready) return this.#handshake.deadline;
+    return Math.min(super.deadline, this.prefixed.deadline, this.#replyInterest.deadline);
   }
 
   protected override fastPath(now: Millis): number {
@@ -187,6 +191,7 @@ export class RouteSession extends CompressibleSession {
     if (!this.ready && now >= this.#handshake.deadline) this.#handshake.on("Late", now);
     else if (this.ready) {
       this.#replyInterest.expire(now);
+      this.prefixed.expire(now);
       this.checkHeartbeat(now);
     }
   }
@@ -299,7 +304,7 @@ export class RouteSession extends CompressibleSession {
   }
 
   #refusedByPeer(): void {
-    this.lastError = this.errorText;
+    this.noteError(this.errorText);
     // Do not log a refused dedicated route as an error. A server that is configured with dedicated routes
     // tries to open them, and does without them if the other end has none.
     if (/dedicated route/.test(this.lastError)) return this.close("Protocol Violation");

@@ -77,7 +77,7 @@ export class Dial implements SocketDial {
     if (this.#isOver) return;
     const fault = this.#faultOf(session);
     if (fault !== null) {
-      session.lastError = fault;
+      session.noteError(fault);
       return session.close("Wrong Gateway");
     }
     this.#isOver = true;

@@ -324,7 +324,8 @@ export class TunnelFailover implements SocketFailover {
     const isExpired = this.state === "Broken" && now >= this.#lateAt;
     const obstacle = isExpired ? null : this.#obstacle(now);
     if (obstacle !== null) {
-      if (session.confirmed) session.lastError ||= `${CANNOT_FAIL_OVER}: ${obstacle}`;
+      if (session.confirmed && session.lastError === "")
+        session.noteError(`${CANNOT_FAIL_OVER}: ${obstacle}`);
       return false;
     }
     this.sent.settle();
@@ -390,7 +391,7 @@ export class TunnelFailover implements SocketFailover {
 
   #close(detail: string): void {
     this.#finalFailure = this.dialFailure;
-    this.session.lastError = `${this.#cause}; ${detail}`;
+    this.session.noteError(`${this.#cause}; ${detail}`);
     this.session.close("Not Resumed", null, true);
   }
 
@@ -435,7 +436,7 @@ export class TunnelFailover implements SocketFailover {
   get #silentAt(): Millis {
     const { session } = this;
     if (!PASSING.has(this.state) || session.resumable !== null) return NEVER;
-    const waitingSince = Math.min(this.relay.toAcceptor.unansweredSince, session.blockedSince);
+    const waitingSince = Math.min(this.relay.toAcceptor.unansweredSince, session.link.blockedSince);
     return Math.max(waitingSince, session.lastAliveAt) + SUSPECT_MILLIS;
   }
 

@@ -111,7 +111,8 @@ export class RemoteEnd {
   }
 
   get deadline(): Millis {
-    if (this.#isAbandoned && this.dialed.blockedSince !== NEVER && this.dialed.closing === null) return 0;
+    if (this.#isAbandoned && this.dialed.link.blockedSince !== NEVER && this.dialed.closing === null)
+      return 0;
     return this.#isReleased ? NEVER : this.#returningSince + RELEASE_MILLIS;
   }
 

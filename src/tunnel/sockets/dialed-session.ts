@@ -12,8 +12,7 @@ import { type CloseReason, reasonOfError } from "../../connection/session/close.
 import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
 import { Kind } from "../../connection/session/kind.ts";
-import type { Successor } from "../../connection/session/resumable-state.ts";
-import type { Address, Connection, Session } from "../../connection/session/session.ts";
+import type { Address, Connection, Session, Successor } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
@@ -238,7 +237,7 @@ export class DialedSession extends TunnelSession implements Successor {
    *  in TIME_WAIT for a minute, so 500 per second would use up all ports. */
   reset(reason: CloseReason): void {
     this.close(reason);
-    this.abort = true;
+    this.abandonOutput();
   }
 
   // ---- failing over to another peer ----
@@ -246,8 +245,7 @@ export class DialedSession extends TunnelSession implements Successor {
   /** Ends this session at the next flush, and lets `successor` log in on its socket. */
   giveSocketTo(successor: DialedSession): void {
     this.hold();
-    this.successor = successor;
-    this.egress.mark();
+    this.requestHandover(successor);
   }
 
   get takesSocket(): boolean {
@@ -262,15 +260,16 @@ export class DialedSession extends TunnelSession implements Successor {
    *  from `donor`. */
   adoptPeer(donor: GreetedSession, now: Millis): void {
     const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
-    this.#forgetTransport();
-    Object.assign(this, { dial, local, remote, greeting, peerTunnel, serverId, serverName, version });
-    Object.assign(this, { report: null, confirmed: false, lastError: "", lastActivity: now });
+    this.forgetTransport();
+    Object.assign(this, { dial, local, greeting, peerTunnel, serverId, serverName, version });
+    Object.assign(this, { report: null, confirmed: false });
+    this.movedTo(remote, now);
     this.#restrictReader();
   }
 
   override survives(reason: CloseReason, now: Millis): boolean {
     if (this.closing !== null || !this.failover?.survives(reason, now)) return false;
-    this.#forgetTransport();
+    this.forgetTransport();
     return true;
   }
 
@@ -285,12 +284,11 @@ export class DialedSession extends TunnelSession implements Successor {
     super.lost(reason, now);
   }
 
-  #forgetTransport(): void {
+  protected override forgetTransport(): void {
+    super.forgetTransport();
     this.reader.drop();
     this.reader = new LineReader(GATEWAY, this.core);
-    this.resumable = this.held = this.unread = null;
-    this.deferredAt = Number.NEGATIVE_INFINITY;
-    this.isOpen = this.isLoginQueued = false;
+    this.isOpen = false;
   }
 
   /** Handles a message from the acceptor's side. Only a remote tunnel may send one, either to return it or to
@@ -403,7 +401,7 @@ class GreetingHandshake extends Handshake<DialedSession, GreetingStep, DialedRes
 
   override timeOut(): void {
     const { session } = this;
-    session.lastError = `no INFO within ${greetingMillisOf(session.dial) / 1_000} s`;
+    session.noteError(`no INFO within ${greetingMillisOf(session.dial) / 1_000} s`);
     session.close("Stale Connection", null, true);
   }
 }

@@ -131,7 +131,8 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   /** Closes the connection because the peer has sent an -ERR. */
   protected closeForError(): void {
     const text = this.errorText.replace(/^'(.*)'$/, "$1");
-    this.lastError = this.peerError = text;
+    this.peerError = text;
+    this.noteError(text);
     this.close(reasonOfError(text) ?? "Client Closed");
   }
 }

@@ -20,7 +20,7 @@ interface Sender {
   readonly keepalive: { readonly shortestMillis: Millis };
   readonly progress: { readonly tcp: { readonly shortestRttMillis: Millis } | null };
   readonly closing: string | null;
-  readonly blockedSince: Millis;
+  readonly link: { readonly blockedSince: Millis };
 }
 
 export class BatchWindow {
@@ -106,7 +106,7 @@ function windowMillisOf({ keepalive, progress }: Sender): Millis {
 
 /** Whether the pending output consists only of new messages, which may wait for a batch. Control lines such
  *  as PONG, a closing connection's output and a backlog are all sent without delay. */
-function hasOnlyMessages({ egress, closing, blockedSince }: Sender): boolean {
-  const hasBacklog = blockedSince !== NEVER || (egress.queue?.bytes ?? 0) > 0;
+function hasOnlyMessages({ egress, closing, link }: Sender): boolean {
+  const hasBacklog = link.blockedSince !== NEVER || (egress.queue?.bytes ?? 0) > 0;
   return egress.pendingBytes > 0 && egress.areLinesSent && closing === null && !hasBacklog;
 }

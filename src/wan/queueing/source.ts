@@ -18,12 +18,17 @@ export interface Receiver {
   readonly isLongDistance: boolean;
 }
 
-export class MessageSource {
-  /** Whether the transport can stop reading. Set by the driver. */
-  canPause = (): boolean => false;
+/** The link from which a source reads. */
+export interface SourceInput {
+  /** Whether the transport can stop reading. */
+  readonly canPause: boolean;
   /** Leaves the socket unread for this time, and then calls `done`. It does nothing if the socket is already
-   *  paused. The driver sets it. */
-  rest = (_millis: Millis, _done: () => void): void => {};
+   *  paused. */
+  rest(millis: Millis, done: () => void): void;
+}
+
+export class MessageSource {
+  #input: SourceInput | null = null;
   /** True if the connection carries several accounts, as a gateway or route does. Pausing it for one account
    *  would hold up all the others. */
   isShared = false;
@@ -39,8 +44,17 @@ export class MessageSource {
   #latestAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #pauses: Pause[] = [];
 
+  attached(input: SourceInput): void {
+    this.#input = input;
+  }
+
+  /** See SourceInput.rest(). */
+  rest(millis: Millis, done: () => void): void {
+    this.#input?.rest(millis, done);
+  }
+
   get isPausable(): boolean {
-    return !this.isShared && this.canPause();
+    return !this.isShared && this.#input?.canPause === true;
   }
 
   /** @hot Whether a pause is recorded. It may already be over, because only `isPaused` removes ended

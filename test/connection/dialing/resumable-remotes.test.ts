@@ -2,10 +2,10 @@
 // exactly one dial or session afterwards. Regions stand for hubs too: they share the code.
 
 import { describe, expect, test } from "bun:test";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import { resumableField } from "../../../src/protocol/resumable-field.ts";
 import { PLAIN_LINK } from "../../../src/wan/options.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose resumable link to region B was just cut. Its first dial is under way. */
@@ -15,7 +15,7 @@ function cut(hosts = ["b"], why = "Read Error", name = "B") {
     gateway: { remotes: [{ name, urls: hosts.map((host) => url(host)) }], resumable },
   });
   const disconnected = server.outbound(name);
-  disconnected.session.resumable ??= new ResumableState();
+  makeResumable(disconnected.session);
   disconnected.session.linkPaused(why, server.now);
   server.wait(1);
   /** The dial reaches the same process, and hands its connection to the resumable link, as the network
@@ -24,8 +24,8 @@ function cut(hosts = ["b"], why = "Read Error", name = "B") {
     const next = server.rawOutbound("B");
     next.send(infoOf("B", resumableField(true)));
     expect(next.session.resumable?.request).toHaveProperty("earlier.id", disconnected.session.id);
-    next.session.isReplaced = true;
-    next.disconnect();
+    next.session.handedOver(server.now);
+    server.settle();
   };
   return { server, disconnected, transfer, remote: server.core.remotes!.all.get(name)! };
 }
@@ -35,7 +35,7 @@ test("a failed handshake and a refused resumption are failed dials, and the link
   server.rawOutbound("B").disconnect();
   server.wait(250);
   transfer();
-  disconnected.session.resumable ??= new ResumableState();
+  makeResumable(disconnected.session);
   disconnected.session.linkPaused("Read Error", server.now);
   expect([remote.state, remote.outage.attempts, remote.lastClose]).toEqual(["waiting", 2, ""]);
   server.wait(250);
@@ -80,7 +80,7 @@ test("a refused login is a failed attempt, also if the connection ends before th
   disconnected.disconnect();
   const refused = server.rawOutbound("B");
   refused.send(infoOf("B"));
-  refused.session.resumable ??= new ResumableState();
+  makeResumable(refused.session);
   refused.session.receive(Buffer.from("-ERR 'Authorization Violation'\r\n"), server.now);
   refused.session.linkPaused("Client Closed", server.now);
   server.wait(900);

@@ -112,7 +112,7 @@ describeUnless(why, "clients of our listener", () => {
     rig = new Rig({}, null, { context, handshakeFirst: false, ...tls });
     rig.core.onClient = (session) => {
       session.says("INFO {}");
-      session.wantsTls = !tls.allowClear && session.transport?.secure === false;
+      if (!tls.allowClear && session.transport?.secure === false) session.requestTls();
     };
     return rig.driver.listeners.listen("client", "127.0.0.1", 0);
   }

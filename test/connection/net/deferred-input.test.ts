@@ -32,7 +32,7 @@ function reading(
     pause: () => said.push("pause"),
     resume: () => said.push("resume"),
   });
-  link.session = peer.session;
+  link.attach(peer.session, null);
   return { server, link, said, rows: () => server.core.store.rows() };
 }
 

@@ -23,9 +23,8 @@ export class MemorySocket implements Transport {
     private readonly driver: Driver,
     readonly session: Session,
   ) {
-    this.link = new Link(driver.clock, this);
+    this.link = new Link(driver.clock, this, "accepted");
     this.link.startResumable = () => driver.resumableLinks.begin(this.link);
-    this.link.isAccepted = true;
     driver.bind(this.link, session);
   }
 

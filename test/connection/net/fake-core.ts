@@ -53,7 +53,7 @@ export class FakeSession extends Session {
     for (const line of lines) this.onLine(line);
   }
 
-  override tlsEstablished(certificate: CertificateNames | null): void {
+  protected override onTls(certificate: CertificateNames | null): void {
     this.certificate = certificate;
     this.onSecured(certificate);
   }

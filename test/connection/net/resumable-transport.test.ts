@@ -220,7 +220,7 @@ test("a link that makes progress between its cuts goes on", () => {
 test("a violation of the protocol ends the link, and both ends know this reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];
-  first.far.input = (bytes) => void said.push(...bytes);
+  first.far.divertInput((bytes) => void said.push(...bytes));
   dialer.write(Buffer.from("kept"));
   first.near.data(acknowledgeFrame(99));
   first.move();

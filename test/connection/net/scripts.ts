@@ -24,7 +24,7 @@ const HUB = {
 export function actAsHub(session: FakeSession, more: { tls?: boolean; interest?: string } = {}): void {
   const wantsTls = more.tls === true && session.transport?.secure === false;
   session.says(`INFO ${JSON.stringify({ ...HUB, tls_required: more.tls === true, compression: "off" })}`);
-  session.wantsTls = wantsTls;
+  if (wantsTls) session.requestTls();
   session.onLine = (line) => {
     if (line === "PING") session.says("PONG");
     if (!line.startsWith("CONNECT ")) return;
@@ -52,7 +52,7 @@ export function actAsSpoke(session: FakeSession, interest?: string): void {
       if (interest !== undefined) session.says(`LS+ ${interest}`);
       session.says("PING");
     } else if (info.tls_required === true && !transport?.secure && !transport?.webSocket)
-      session.wantsTls = true;
+      session.requestTls();
     else connect();
   };
 }

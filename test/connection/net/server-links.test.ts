@@ -47,8 +47,9 @@ function linksWith(algorithm: string, isLongDistance = true) {
     const log = { info: (line: string) => logged.push(line) };
     const prefersBbr = isLongDistance;
     const session = { kind: Kind.GatewayOutbound, isLongDistance, prefersBbr, disconnectedAt: Infinity };
-    link.session = { ...session, progress, keepalive, log, egress } as unknown as Session;
-    links.add(link, link.session);
+    const parts = { progress, keepalive, log, egress, link, attached() {} };
+    link.attach({ ...session, ...parts } as unknown as Session, null);
+    links.add(link, link.session!);
     return progress;
   });
   /** Lets seconds pass in which the counts grow by this much, and messages wait or not. */

@@ -69,7 +69,7 @@ test("a tick between two reads sends its heartbeats at once, and leaves other ou
   timers.pop()!();
   const sessions = [1, 2].map((port) => core.acceptGateway({ ip: "10.0.0.1", port }));
   const sockets = sessions.map((session) => new MemorySocket(driver, session));
-  sessions[0]!.isUrgent = true;
+  sessions[0]!.carryHeartbeats();
   core.tick = () => {
     for (const session of sessions) session.says("alive");
   };

@@ -39,7 +39,7 @@ class SlowServer extends DrivenServer {
 
   webSocket(): MemorySocket {
     const socket = this.slowWrites(this.client("SUB big 1\r\n"));
-    socket.link.transport = new AcceptedWebSocket(socket, true);
+    socket.link.switchTransport(new AcceptedWebSocket(socket, true));
     return socket;
   }
 
@@ -80,7 +80,7 @@ test("so does the rest of any output that takes long, but not the heartbeats of 
   const hub = new SlowServer();
   const sockets = Array.from({ length: 200 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
   const [publisher, urgent] = [hub.client(), hub.client()];
-  urgent.session.isUrgent = true;
+  urgent.session.carryHeartbeats();
   publisher.send("PUB news 2\r\nhi\r\n");
   urgent.send("PING\r\n");
   const before = hub.server.now;
@@ -195,7 +195,7 @@ test("however many connections have deferred input, each reads one slow line bey
 test("heartbeats that have queued up are read together, although the turn has no time left", () => {
   const hub = new SlowServer();
   const [busy, urgent] = [hub.slowLines(hub.client()), hub.slowLines(hub.client())];
-  urgent.session.isUrgent = true;
+  urgent.session.carryHeartbeats();
   busy.send("PING\r\n".repeat(300));
   urgent.send("PING\r\n".repeat(4));
   expect([busy.isPaused, urgent.isPaused]).toEqual([true, false]);

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import type { CloseReason } from "../../../src/connection/session/close.ts";
 import { Kind } from "../../../src/connection/session/kind.ts";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import { Session } from "../../../src/connection/session/session.ts";
 import { CLEAR } from "../../../src/connection/session/transport.ts";
 import { Arena } from "../../../src/lib/arena.ts";
@@ -10,6 +9,7 @@ import { Log, SILENT } from "../../../src/lib/log.ts";
 import { DirtyList, Egress } from "../../../src/wan/queueing/egress.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { latin } from "../../support/bytes.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 
 const arena = new Arena(1024 * 1024);
 const log = new Log(SILENT, { now: () => 0 });
@@ -89,7 +89,7 @@ test("a session that closes and loses its connection meanwhile does not wait for
   session.close("Client Closed");
   session.dirties.list.length = 0;
   session.egress.dirty = false;
-  session.resumable ??= new ResumableState();
+  makeResumable(session);
   session.linkPaused("Read Error", 1);
   expect(session.dirties.list).toEqual([session.egress]);
 });

@@ -66,7 +66,7 @@ const EXCHANGES: Readonly<Record<Way["kind"], Pick<Call, "request" | "response">
 function script(session: FakeSession, isOptional: boolean): void {
   session.says("INFO {}");
   // A gateway's session begins after the TLS handshake, and does not learn of it.
-  session.wantsTls = !isOptional && session.of !== "gateway" && !session.transport.secure;
+  if (!isOptional && session.of !== "gateway" && !session.transport.secure) session.requestTls();
   session.onLine = (line) => line === "PING" && session.says("PONG");
 }
 

@@ -331,14 +331,14 @@ describe("a connection to the WebSocket listener", () => {
     const total = 32 * 1024 * 1024;
     session.egress.bytes(new Uint8Array(total));
     rig.flush();
-    await until("it is blocked", () => session.blockedSince < Number.POSITIVE_INFINITY);
+    await until("it is blocked", () => session.link.blockedSince < Number.POSITIVE_INFINITY);
     const held = session.egress.pendingBytes;
     expect(held).toBeGreaterThan(total / 2);
     expect(bytes).toBe(0);
     socket.resume();
     await until("all is gone", () => session.egress.pendingBytes === 0);
     await until("all is here", () => bytes > total);
-    expect(session.blockedSince).toBe(Number.POSITIVE_INFINITY);
+    expect(session.link.blockedSince).toBe(Number.POSITIVE_INFINITY);
     expect(bytes - total).toBeLessThan(total / 1_000);
   });
 });

@@ -62,7 +62,6 @@ test("the auth timeout starts when TLS is established", () => {
   expect(waiting.deadline).toBe(NEVER);
   waiting.tick(server.now + 3_600_000);
   expect(waiting.closing).toBeNull();
-  waiting.wantsTls = false;
   waiting.tlsEstablished(null, server.now + 5_000);
   expect(waiting.deadline).toBe(server.now + 7_000);
   waiting.tick(server.now + 7_000);

@@ -1,8 +1,8 @@
 // Thousands of isolated leaf nodes in one account: what one of them does costs no work for each other one.
 
 import { expect, spyOn, test } from "bun:test";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import { interest } from "../../support/leaf-peer.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 import { connectOf, TestServer } from "../../support/test-server.ts";
 
 /** A server with a hub and isolated leaf nodes. Each wants a subject of its own, and one that all want. */
@@ -52,7 +52,7 @@ test("the number of an account's leaf nodes leaves out those that are disconnect
   const count = () => server.core.leafs!.linkedCount(server.account("$G"));
   const [back, gone] = others.map(({ session }) => session);
   for (const session of [back!, gone!]) {
-    session.resumable ??= new ResumableState();
+    makeResumable(session);
     session.linkPaused("Read Error", server.now);
   }
   expect(count()).toBe(2);

@@ -2,7 +2,7 @@
 // with another login.
 
 import { expect, test } from "bun:test";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 import { infoOf, TestServer } from "../../support/test-server.ts";
 
 const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));
@@ -12,7 +12,7 @@ const as = (user: string) => ({ user, pass: user });
 test("the resumable link of a leaf node that is disconnected ends only when the same user takes its name", () => {
   const server = new TestServer({ accounts });
   const disconnected = server.spoke("edge", as("owner"));
-  disconnected.session.resumable ??= new ResumableState();
+  makeResumable(disconnected.session);
   disconnected.session.linkPaused("Read Error", server.now);
   server.spoke("edge", as("other"));
   expect(disconnected.ended).toBeNull();
@@ -28,7 +28,7 @@ test("the link of a gateway that is disconnected ends only when the same certifi
     return peer;
   };
   const disconnected = connect("owner", "N1");
-  disconnected.session.resumable ??= new ResumableState();
+  makeResumable(disconnected.session);
   disconnected.session.linkPaused("Read Error", server.now);
   connect("other", "N2");
   expect(disconnected.ended).toBeNull();

@@ -1,8 +1,8 @@
 // A JetStream consumer in a leaf node delivers to a peer whose resumable link has lost its connection.
 
 import { describe, expect, test } from "bun:test";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const ACK = "$JS.ACK.ORDERS.A.1.1.1.1.0";
@@ -34,7 +34,7 @@ describe.each(["region", "leaf node"] as const)("a disconnected %s", (kind) => {
       return changes();
     };
     send("inbox.a");
-    peer.session.resumable ??= new ResumableState();
+    makeResumable(peer.session);
     peer.session.linkPaused(why, server.now);
     server.wait(1_100);
     const resume = (): string[] => {
@@ -63,7 +63,7 @@ describe.each(["region", "leaf node"] as const)("a disconnected %s", (kind) => {
     const server = new TestServer();
     const { peer } = connect(server, kind, "FAR", SUBSCRIPTIONS);
     const cluster = server.spoke("CLUSTER");
-    peer.session.resumable ??= new ResumableState();
+    makeResumable(peer.session);
     begin(peer.session, server.now);
     const storedAt = BigInt(Math.round(server.core.dateOf(server.now) + 1_000)) * 1_000_000n;
     server.wait(8_000);
@@ -88,7 +88,7 @@ describe.each(["region", "leaf node"] as const)("a disconnected %s", (kind) => {
   test("does not keep a deliver group alive together with another disconnected peer", () => {
     const { server, send } = outage("Read Error", ["jobs crew 1"]);
     const { session } = connect(server, kind, "NEAR", ["jobs crew 1"]).peer;
-    session.resumable ??= new ResumableState();
+    makeResumable(session);
     session.linkPaused("Read Error", server.now);
     server.wait(1_100);
     expect(send("jobs", `+ ${ACK} crew`)).toContain("LS- jobs crew");
@@ -144,7 +144,7 @@ describe("a leaf node whose inbox has been withdrawn", () => {
     const server = new TestServer();
     const [edge, cluster] = [server.spoke("EDGE"), server.spoke("CLUSTER")];
     edge.send("LS+ inbox", "LS+ news");
-    edge.session.resumable ??= new ResumableState();
+    makeResumable(edge.session);
     edge.session.linkPaused("Read Error", server.now);
     server.wait(1_100);
     cluster.send("LS+ service", `LMSG inbox ${ACK} 2\r\nhi`);
@@ -170,7 +170,7 @@ test("a leaf node can change the size of a queue group in its first line after a
   const server = new TestServer();
   const [edge, other] = [server.spoke("EDGE"), server.spoke("OTHER")];
   edge.send("LS+ jobs crew 3");
-  edge.session.resumable ??= new ResumableState();
+  makeResumable(edge.session);
   edge.session.linkPaused("Read Error", server.now);
   server.wait(1_100);
   edge.send("LS+ jobs crew 5");

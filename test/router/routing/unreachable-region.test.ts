@@ -1,9 +1,9 @@
 // A region whose connection is disconnected and may come back: messages wait for it, requests don't.
 
 import { expect, test } from "bun:test";
-import { ResumableState } from "../../../src/connection/session/resumable-state.ts";
 import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
 import type { Peer } from "../../support/peer.ts";
+import { makeResumable } from "../../support/resumable-session.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 import { service, traffic } from "../../support/traffic.ts";
 
@@ -29,7 +29,7 @@ test("requests fail once a region has been unreachable for a second, but message
     return reached === 4;
   };
   expect(answerTo("PUB service inbox")).toBe(true);
-  region.session.resumable ??= new ResumableState();
+  makeResumable(region.session);
   region.session.linkPaused("", server.now);
   server.wait(900);
   expect(answerTo("PUB service inbox")).toBe(true);
@@ -50,7 +50,7 @@ test("another region serves a queue group that also has members in the unreachab
     return [near, far].map((region) => region.received().filter((line) => line.startsWith("RMSG")).length);
   };
   expect(served()).toEqual([4, 0]);
-  near.session.resumable ??= new ResumableState();
+  makeResumable(near.session);
   near.session.linkPaused("", server.now);
   server.wait(1_100);
   expect(served()).toEqual([0, 4]);
@@ -88,7 +88,7 @@ test("a request to an unreachable region through a service import fails at once"
   });
   const region = regionWith(server, "B", "service");
   const client = server.client({ user: "a", pass: "a" });
-  region.session.resumable ??= new ResumableState();
+  makeResumable(region.session);
   region.session.linkPaused("", server.now);
   server.wait(1_100);
   region.received();

@@ -33,7 +33,7 @@ const dropped = ({ session }: Peer<Session>): number => session.counters[Count.D
 
 /** As the driver does for a TCP connection. */
 function pausable<P extends Peer<Session>>(peer: P): P {
-  peer.session.source.canPause = () => true;
+  peer.link.canPause = true;
   return peer;
 }
 

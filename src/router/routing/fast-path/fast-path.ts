@@ -286,7 +286,7 @@ export class FastPath {
     this.#untimedCost += 1 + this.host.interest.matchBudget.of(this.#account);
     if (this.#untimedCost < UNTIMED_COST_MAX) return true;
     this.#untimedCost = 0;
-    return !this.#from!.isOutOfTime();
+    return !this.#from!.allowance.isOutOfTime;
   }
 
   /** @hot Reports whether the slow path would forward this reply of the current sender unchanged. Conditions
@@ -391,5 +391,5 @@ function mayTake(
   if (imports !== null || gateways.some(isUnreachable) || leafs.some(isUnreachable)) return false;
   for (let i = 0; i < leafs.length; i++)
     if (leafs[i]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
-  return sender.prefixed.find(hash, buf, from, to, now) === null;
+  return sender.kind === Kind.GatewayInbound || sender.prefixed.find(hash, buf, from, to, now) === null;
 }

@@ -8,7 +8,7 @@ import type { LeafSession } from "../../leaf/session.ts";
 import type { Sender } from "./sender.ts";
 import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
-/** The sender of a message. Every session implements this interface. */
+/** The sender of a message. Every session that receives messages implements this interface. */
 export interface Origin {
   readonly kind: Kind;
   /** The cluster of the leaf node that sent the message, directly or through a route. It is "" for other

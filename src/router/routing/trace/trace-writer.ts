@@ -85,7 +85,7 @@ export class TraceWriter extends MessageWriter {
    *  get it. The changes do not make the message larger than `sizeMax` bytes. */
   #toServer(
     frame: Frame,
-    session: Session,
+    session: Session & { readonly proto: number },
     account: number,
     sizeMax = Number.POSITIVE_INFINITY,
   ): Frame | null {

@@ -46,7 +46,7 @@ interface Check {
    *  hub. */
   waitedMillis: Millis;
   quietMillis: Millis;
-  /** `session.blockedSince` at the previous step. It advances when the hub reads. */
+  /** `session.link.blockedSince` at the previous step. It advances when the hub reads. */
   blockedSince: Millis;
   /** The number of the probe round that was sent just before the last PING; 0 for none. */
   round: number;
@@ -183,15 +183,15 @@ export class Cluster {
       const { session } = check;
       if (!session.isChecking) continue;
       // The PING may be queued behind other output, so any progress of that output shows that the hub reads.
-      const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
-      check.blockedSince = session.blockedSince;
+      const isRead = session.link.blockedSince > check.blockedSince && session.link.blockedSince !== NEVER;
+      check.blockedSince = session.link.blockedSince;
       if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
       check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
       // A late PONG is not the hub's fault while we leave its input unread. If backpressure has paused our
       // input, count only the time in which the hub was silent. Do the same if the peer cannot confirm our
       // probes. If we have put off reading for lack of time, count nothing.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
-      else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
+      else if (session.link.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
       if (this.#isStale(check)) session.close("Stale Connection", null, true);
       else if (check.waitedMillis >= SUSPECT_MILLIS && check.quietMillis < SUSPECT_MILLIS) late.push(check);
     }

@@ -78,7 +78,7 @@ export class LeafLogins {
       this.#count = count;
       this.#shrankAt = now;
     }
-    const hasUnreadInput = hubs.some(({ deferredAt }) => deferredAt === NEVER);
+    const hasUnreadInput = hubs.some(({ link }) => link.deferredAt === NEVER);
     return hasUnreadInput || (count > 0 && now - this.#shrankAt < FORGET_MILLIS);
   }
 }

@@ -30,7 +30,7 @@ export class PeerLinks {
   #time: Millis = 0;
 
   add(session: PeerSession): void {
-    session.isUrgent = true;
+    session.carryHeartbeats();
     this.#links.set(session, { received: null, receivedState: "", sent: "", sentAt: 0 });
   }
 

@@ -79,7 +79,7 @@ test.each(["shrinks", "is unread"])("a leaf node waits at most 5 s while the int
   for (let i = 0; i < 10; i++) {
     expect(leaf.session.ready).toBe(false);
     if (what === "shrinks") remove(100);
-    else scene.hub.session.deferredAt = NEVER;
+    else scene.hub.link.deferredAt = NEVER;
     scene.pass(500);
   }
   expect(leaf.session.ready).toBe(true);

@@ -1,6 +1,7 @@
 // How often a server with a thousand accounts checks its connections to the cluster.
 
 import { expect, test } from "bun:test";
+import { NO_LINK } from "../../../../src/connection/session/session-link.ts";
 import { Cluster } from "../../../../src/router/sidecar/failover/cluster.ts";
 import { Election } from "../../../../src/router/sidecar/failover/election.ts";
 import type { Hub } from "../../../../src/router/sidecar/failover/hub.ts";
@@ -14,7 +15,16 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
   const entry = { stallMillis: 0 };
   for (let i = 0; i < 1_000; i++) {
     const remoteServerId = i < 500 ? "one" : "two";
-    const session = { remoteServerId, ready: true, lastActivity: 0, isChecking: false, egress, entry, check };
+    const session = {
+      remoteServerId,
+      ready: true,
+      lastActivity: 0,
+      isChecking: false,
+      egress,
+      entry,
+      check,
+      link: NO_LINK,
+    };
     function check(): void {
       pings++;
       session.isChecking = remoteServerId === lost;

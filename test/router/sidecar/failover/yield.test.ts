@@ -81,7 +81,7 @@ test.each([
   const scene = Scene.active();
   const { session } = scene.toRegion;
   Object.defineProperty(session.keepalive, "rttMillis", { value: rttMillis });
-  session.isUntrusted = isUntrusted;
+  session.memory.budget.isUntrusted = isUntrusted;
   scene.toRegion.answersPings = false;
   expect(yielded(scene).pass(millis - 50).heartbeat?.role).toBe("active");
   expect([scene.pass(100).heartbeat?.role, session.abort]).toEqual(["standby", true]);

@@ -1,0 +1,27 @@
+// Describes what a session may know about its link. The link owns this state, and the session only reads it.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { SourceInput } from "../../wan/queueing/source.ts";
+
+export interface SessionLink extends SourceInput {
+  /** When reading last resumed after input was deferred, or NEVER while input is deferred. */
+  readonly deferredAt: Millis;
+  /** The time since which the transport has accepted none of the pending bytes, or NEVER if it is not
+   *  blocked. */
+  readonly blockedSince: Millis;
+  /** True while the peer's login has arrived in time but still waits to be handled. The handshake must not
+   *  time out meanwhile. */
+  readonly isLoginQueued: boolean;
+  /** The memory that deferred input and the transport's own buffers occupy, in bytes. */
+  readonly heldBytes: number;
+}
+
+/** Stands in for the link until the driver attaches one. */
+export const NO_LINK: SessionLink = {
+  deferredAt: Number.NEGATIVE_INFINITY,
+  blockedSince: NEVER,
+  isLoginQueued: false,
+  heldBytes: 0,
+  canPause: false,
+  rest() {},
+};
