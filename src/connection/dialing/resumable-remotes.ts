@@ -180,7 +180,7 @@ export abstract class ResumableRemotes<
       return super.dialFailed(remote, failure, now);
     const { all, dialed, mayBeBalanced } = this.addressesOf(remote);
     const count = failedDials.failed(dialed, failure.kind);
-    // The dials that judge a load balancer follow each other without a pause, and count as one attempt.
+    // A load balancer may have other servers, so dial it several times in a row. That counts as one attempt.
     if (mayBeBalanced && failure.kind === "refused" && count < BALANCED_DIALS) return this.dial(remote);
     if (failedDials.outcome(all, mayBeBalanced) === "refused") {
       this.#failedDials.delete(session);

@@ -49,7 +49,7 @@ function nameFault(options: GatewayOptions, gateway: string): string | null {
   const isListed = entryOf(options, gateway) !== undefined;
   if (!isListed && gateway !== own && regionOf(gateway) === own)
     return `is in this region, but the name "${own}" implies a region with one gateway; rename one of them`;
-  // As an unlisted region, a further pair would escape the rules and the login of its region.
+  // Otherwise an unlisted pair of sidecars would bypass its region's rules and login.
   if (!isListed && namesServer(gateway) && options.remotes.some(({ name }) => areInOtherPairs(name, gateway)))
     return `is another pair of a listed region; use the same pairs block here, or list ${regionOf(gateway)} with that region's rules`;
   if (!isOwnRegion(own, gateway))

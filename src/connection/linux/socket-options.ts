@@ -67,8 +67,8 @@ export class SocketOptions {
     this.#setNumber(fd, TCP_NOTSENT_LOWAT, bytes);
   }
 
-  /** Makes TCP pace its payload, with any congestion control and queueing discipline. 0: no limit. Returns
-   *  false if the system refuses. */
+  /** Makes TCP pace its payload, with any congestion control and queueing discipline. A rate of 0 means no
+   *  limit. Returns false if the system refuses. */
   limitRate(fd: number, bytesPerSecond: number): boolean {
     return this.#setNumber(fd, SO_MAX_PACING_RATE, bytesPerSecond || UNLIMITED_RATE);
   }

@@ -15,7 +15,7 @@ import type { CertificateNames, SessionTransport } from "../session/transport.ts
 export interface RouterCore extends ServerCore {
   readonly routes: RouteCore;
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
-  /** The connection is open; `transport` says whether TLS is done. */
+  /** Called when a connection to a hub has opened. `transport` says whether TLS is established. */
   leafDialed(request: LeafDialTarget, remote: Address, now: Millis, transport: SessionTransport): Session;
   leafDialFailed(request: LeafDialTarget, failure: DialFailure, now: Millis): void;
   acceptClient(remote: Address, now: Millis, transport?: SessionTransport): Session;
@@ -24,7 +24,7 @@ export interface RouterCore extends ServerCore {
 }
 
 interface RouteCore {
-  /** A route is open; `remote` is null if the other server opened it. */
+  /** Called when a route has opened. `remote` is null if the other server opened it. */
   opened(remote: RouteDialTarget | null, address: Address, now: Millis): Session;
   dialFailed(remote: RouteDialTarget, failure: DialFailure, now: Millis): void;
 }
@@ -44,7 +44,7 @@ interface GatewayCore {
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void;
 }
 
-/** What a router and a tunnel both offer. */
+/** The methods that both a router and a tunnel implement. */
 export interface ServerCore extends GatewayCore {
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;

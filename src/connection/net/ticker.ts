@@ -21,7 +21,7 @@ const LATE_MILLIS: Millis = 250;
 const SLOW_TICK_MILLIS: Millis = 750;
 
 export interface TickerHost {
-  /** Runs what is due. */
+  /** Runs the timers that are due. */
   tick(now: Millis): void;
   /** Flushes the output of a tick. */
   turn(): void;

@@ -26,7 +26,7 @@ import { Listener } from "./listener.ts";
 export interface WebSocketOptions extends OriginRules {
   readonly host: string;
   readonly port: number;
-  /** null: no TLS. */
+  /** It is null if the listener does not use TLS. */
   readonly tls: TlsContext | null;
   /** Accepts permessage-deflate if the client offers it. */
   readonly compression: boolean;

@@ -52,7 +52,7 @@ interface Answer {
 export class PasswordChecks {
   readonly #waiting = new FairQueue<Check>(WAITING_LOGINS_MAX);
   #running = 0;
-  /** Results, kept until the login that needs them is repeated. */
+  /** The results of finished checks. Each is kept until its login is repeated. */
   readonly #answers = new WeakMap<Waiter, Answer>();
   /** For each configured gateway password, the digest of the last password that matched it. */
   readonly #matched = new Map<string, string>();

@@ -37,7 +37,7 @@ function elementsIn(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
   for (let at = 0; at < bytes.length; ) {
     const first = bytes.readUInt8(at + 1);
-    // From 128 on, the first byte says how many further bytes hold the length.
+    // If the first byte is 128 or more, it says how many further bytes hold the length.
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     const from = at + 2 + lengthBytes;
     const to = from + (first < 0x80 ? first : bytes.readUIntBE(at + 2, lengthBytes));

@@ -17,7 +17,7 @@ const CONTROL_BYTES_MAX = 125;
 /** This bit must be 0 in an 8-byte payload length. Source: RFC 6455 §5.2. */
 const TOP_BIT = 0x80;
 
-/** Two bytes, a length of 8 bytes, and a mask. */
+/** The longest frame header has two fixed bytes, an 8-byte length and a 4-byte mask. */
 const HEADER_BYTES_MAX = 14;
 
 export interface FrameEvents {
@@ -41,7 +41,7 @@ export class FrameReader {
   #opcode = 0;
   #isFinal = true;
   readonly #mask = new Uint8Array(4);
-  /** Position in the payload, for the mask. */
+  /** The offset in the payload, which selects the byte of the mask. */
   #at = 0;
   /** Whether a fragmented message has begun and is not complete. */
   #isOpen = false;
