@@ -53,7 +53,7 @@ test("a resumable link that ends during the dial causes no second dial", () => {
   expect([remote.state, remote.reconnects]).toEqual(["connected", 1]);
 });
 
-test("a resumable link that ends during the handshake leaves its place to the new session", () => {
+test("the new session takes over if the resumable link ends during its handshake", () => {
   const { server, disconnected, remote } = cut();
   const next = server.rawOutbound("B");
   disconnected.disconnect();
@@ -75,7 +75,7 @@ test("another server at the same address is accepted at once, and the resumable 
   expect([disconnected.ended, server.dials]).toEqual(["Not Resumed", []]);
 });
 
-test("a refused login is a failed attempt, also if the connection ends before the session", () => {
+test("a refused login counts as a failed attempt, even if the connection ends before the session", () => {
   const { server, disconnected, remote } = cut();
   disconnected.disconnect();
   const refused = server.rawOutbound("B");
@@ -131,7 +131,7 @@ describe("a link whose peer has stopped", () => {
     expect(disconnected.ended).toBeNull();
   });
 
-  test("is judged only by the dials of the present outage", () => {
+  test("is not given up because of dials that failed in an earlier outage", () => {
     const { server, disconnected, transfer } = cut();
     for (let i = 0; i < 7; i++) server.failDial("B");
     transfer();

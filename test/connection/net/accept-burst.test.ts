@@ -88,6 +88,6 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
     expect(listener.turnsWithStarts()).toBeGreaterThanOrEqual(CLIENTS / 4);
   });
 
-  test("that allows clients without it, those lose nothing", async () =>
+  test("a burst of unencrypted clients loses no input if TLS is optional", async () =>
     expectBurstInClear({ context: await contextOf("either"), handshakeFirst: false, allowClear: true }));
 });

@@ -46,7 +46,7 @@ const list = (count: number): Uint8Array =>
     ].join("\r\n"),
   );
 
-test("the time in which the socket is paused is no silence of the peer", () => {
+test("a peer does not count as silent while its socket is paused", () => {
   const { link } = reading();
   link.data(list(10_000));
   expect(aliveAt(link.session!, 60_000)).toBe(60_000);

@@ -63,7 +63,7 @@ describe.each(["nats", "ws"] as const)("a %s:// URL with a host name", (scheme) 
     if (scheme === "ws") expect(hosts).toEqual([`hub.test:${port}`, `hub.test:${port}`]);
   });
 
-  test("keeps its address, and after each failure takes the next, in whatever order they come", async () => {
+  test("keeps its address until a dial fails, and then uses the next, however DNS orders them", async () => {
     const addresses = [ONE, THREE, TWO];
     const { reached, outage } = dialer(listen().port, async () => [...addresses.reverse()]);
     expect([await reached(), await reached()]).toEqual([TWO, TWO]);
@@ -77,7 +77,7 @@ describe.each(["nats", "ws"] as const)("a %s:// URL with a host name", (scheme) 
   });
 });
 
-test("an address without a route is reported after the call that dials it, and not inside", async () => {
+test("an unroutable address is reported only after the call that dials it has returned", async () => {
   const { driver } = rigWith({});
   const failures: DialFailure[] = [];
   const attempt = new DialAttempt(driver, { outage: new Outage() }, (failure) => failures.push(failure));
@@ -165,19 +165,19 @@ function dialWithTls(
   return rig;
 }
 
-test("a silent host does not get the time of the TLS handshake", async () => {
+test("the TLS timeout does not extend the wait for a host that does not answer", async () => {
   const rig = dialWithTls(7422, { tcp: 1, tls: 600_000 }, { connect: () => new Promise(() => {}) });
   expect(await rig.core.failure()).toEndWith("i/o timeout");
 });
 
-test("the upgrade to a WebSocket has the time of first_info_timeout", async () => {
+test("first_info_timeout limits the upgrade to a WebSocket", async () => {
   const rig = rigWith({});
   const { port } = listen(ONE, 300);
   rig.driver.dialLeaf(dialOf("ws", port, { dialTimeoutMillis: 100, firstInfoTimeoutMillis: 5_000 }));
   await rig.core.session();
 });
 
-test("a name that the system does not know is reported as such", async () => {
+test("a dial to an unknown host name reports that the host was not found", async () => {
   const rig = rigWith({});
   const { url, ...rest } = dialOf("nats", 7422);
   // A label of this length is refused without a name server.

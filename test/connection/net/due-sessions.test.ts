@@ -19,20 +19,20 @@ function looks(session: Session, act: (due: DueSessions, now: number) => void = 
   });
 }
 
-test("an idle session is looked at once a second, and at the tick after its input", () => {
+test("an idle session is checked once per second, and at the first tick after it has input", () => {
   const session = sessionWith();
   expect(looks(session, (due, now) => now === 300 && due.add(session))).toEqual([0, 300, 1_000]);
 });
 
-test("a session is looked at by the tick of its deadline", () => {
+test("a session is checked at the tick in which its deadline falls", () => {
   expect(looks(sessionWith({ deadline: 1_450 }))).toContain(1_500);
 });
 
 test.each([{ egress: { pendingBytes: 1 } }, { isLongDistance: true }, { resumable: {} }])(
-  "each tick looks at a session with %j",
+  "every tick checks a session with %j",
   (state) => expect(looks(sessionWith(state))).toHaveLength(20),
 );
 
-test("no tick looks at a session that has ended", () => {
+test("a session that has ended is no longer checked", () => {
   expect(looks(sessionWith({ ended: true, isLongDistance: true }))).toEqual([]);
 });

@@ -199,7 +199,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
 
       // Gateways have TLS from the first byte on, or none.
       const ways = [true, ...(kind === "gateway" ? [] : [false])];
-      test.each(ways)("that is required: %p", async (isForAll) => {
+      test.each(ways)("when TLS is required: %p", async (isForAll) => {
         const tls = { context, handshakeFirst: isForAll || 5_000, allowClear: !isForAll };
         start({ ...ALL_CLEAR, clients: tls, gateways: context, leafs: { ...ALL_CLEAR.leafs, ...tls } });
         const port = driver.listeners.listen(kind, "127.0.0.1", 0);

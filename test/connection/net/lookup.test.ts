@@ -88,13 +88,13 @@ async function cases(): Promise<void> {
     return rig.stop();
   });
 
-  test("the hosts file comes before the name server", async () => {
+  test("the hosts file takes precedence over the name server", async () => {
     writeFileSync("/etc/hosts", "10.0.0.1 other West.test\n::1\twest.test.\n10.0.0.2 other # west.test\n");
     server.zone.set("west.test", ["10.0.0.3"]);
     expect([await lookup("west.TEST"), server.asked]).toEqual([["10.0.0.1", "::1"], []]);
   });
 
-  test("a name has all its addresses, and is dialed over IPv6 too", async () => {
+  test("a lookup returns all addresses of a name, and IPv6 addresses are dialed too", async () => {
     server.zone.set("west.test", ["10.0.0.1", "127.0.0.2", "::1"]).set("six.test", ["::1"]);
     expect((await lookup("west.test")).toSorted()).toEqual(["10.0.0.1", "127.0.0.2", "::1"]);
     expect(await dial("six.test")).toBe("connected");
@@ -106,13 +106,13 @@ async function cases(): Promise<void> {
     ["a.b", "options ndots:2", ["a.b.one.test", "a.b.two.test", "a.b"]],
     ["a.", "", ["a"]],
     ["a", "domain three.test", ["a.three.test", "a"]],
-  ])("%p with %p is searched as %j", async (host, line, expected) => {
+  ])("the name %p with the settings %p is looked up as %j", async (host, line, expected) => {
     configure("nameserver 127.0.0.1", "search one.test two.test.", line);
     expect(await dial(host)).toMatchObject({ kind: "other", why: expect.stringContaining("no such host") });
     expect(server.asked).toEqual(expected);
   });
 
-  test("a silent search domain or name server is passed over", async () => {
+  test("a lookup skips a search domain or name server that does not answer", async () => {
     configure(
       "nameserver 127.0.0.9",
       "nameserver 127.0.0.1",
@@ -133,12 +133,12 @@ async function cases(): Promise<void> {
     expect(await dial("west.test")).toMatchObject({ kind: "other" });
   });
 
-  test("a silent name server is a timeout", async () => {
+  test("a lookup times out if the name server does not answer", async () => {
     configure("nameserver 127.0.0.1", "options timeout:1 attempts:1");
     expect(await dial("a.silent.test.")).toMatchObject({ kind: "timeout" });
   });
 
-  test("silent names are asked once, and hold up neither other dials nor Bun's thread pool", async () => {
+  test("unanswered lookups are shared, and block neither other dials nor Bun's thread pool", async () => {
     const names = Array.from({ length: 4 * availableParallelism() }, (_, i) => `n${i}.silent.test`);
     let endedCount = 0;
     for (const name of [...names, ...names]) void dial(name).then(() => endedCount++);

@@ -50,7 +50,7 @@ test("a connection for which no descriptor is free ends without a reset", async 
 test.each([
   ["an orderly end", "end", "Client Closed"],
   ["a reset", "resetAndDestroy", "Read Error"],
-] as const)("%s of the peer has its own reason", async (_what, how, reason) => {
+] as const)("%s by the peer is reported with its own close reason", async (_what, how, reason) => {
   rig.core.onAccept = (session) => session.egress.text("INFO {}\r\n");
   const socket = connect({ host: "127.0.0.1", port: rig.driver.listeners.listen("leaf", "127.0.0.1", 0) });
   await once(socket, "data");

@@ -21,7 +21,7 @@ test("a CONNECT request has the hub's host and port, IPv6 in brackets, and crede
   );
 });
 
-test("a proxy's address is that in its URL, with the default port of the scheme", () => {
+test("a proxy's address comes from its URL, and the port defaults to the scheme's", () => {
   const at = (url: string) => proxyAddress(proxyAt(1, { url }));
   expect(at("http://proxy.example:3128")).toEqual({ isSecure: false, host: "proxy.example", port: 3128 });
   expect(at("http://proxy.example")).toEqual({ isSecure: false, host: "proxy.example", port: 80 });

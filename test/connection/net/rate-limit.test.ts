@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { RateLimit } from "../../../src/connection/net/rate-limit.ts";
 
-test("the limit starts again after a second, and refusals are reported without a later connection", () => {
+test("the rate limit resets after a second, and refusals are reported even if no connection follows", () => {
   const rate = new RateLimit(2);
   const told: number[] = [];
   const timers: (() => void)[] = [];
@@ -21,7 +21,7 @@ test("the limit starts again after a second, and refusals are reported without a
   expect(told).toEqual([3, 1]);
 });
 
-test("no second accepts more than twice the limit, and none is refused below it", () => {
+test("at most twice the limit is accepted in any second, and no connection below the limit is refused", () => {
   const steps = fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 100 });
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (gaps, max) => {

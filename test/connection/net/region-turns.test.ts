@@ -70,7 +70,7 @@ class RegionServer extends DrivenServer {
 const numbered = (count: number, text: (i: number) => string): string[] =>
   Array.from({ length: count }, (_, i) => text(i));
 
-test("the items of a region take turns at one place of a queue", () => {
+test("all items of a region share one place in the turn queue", () => {
   const queue = new TurnQueue<string[]>();
   for (const name of ["b1", "b2", "b3", "x", "c1", "y", "c2"])
     queue.add([name], name.length > 1 ? name[0]! : null);
@@ -82,7 +82,7 @@ test("the items of a region take turns at one place of a queue", () => {
   expect([order, queue.size]).toEqual([["b1", "x", "c1", "y", "b2", "c2", "b3"], 0]);
 });
 
-test("a slow line on each connection of a region takes no longer turns than all of them on one", () => {
+test("a region cannot lengthen a turn by spreading slow lines over many connections", () => {
   const [ofOne, ofMany] = [1, CONNECTIONS].map((count) => {
     const hub = new RegionServer();
     const sockets = hub.region("B", count);
@@ -120,7 +120,7 @@ test("the servers of another region are answered in the turn in which they ask",
   expect(honest.map((socket) => socket.take())).toEqual(Array(9).fill("PONG\r\n"));
 });
 
-test("the snapshot for a region does not wait behind those for all connections of another one", () => {
+test("one region's snapshot does not wait for the snapshots of all of another region's connections", () => {
   const hub = new RegionServer();
   hub.client(numbered(20_000, (i) => `SUB subject.${i} ${i}\r\n`).join(""));
   hub.region("B", 50);
@@ -154,7 +154,7 @@ test.each([start("B", "$G"), "A- $G", "A+ $G"])("old interest is removed in slic
   expect([store.rows() - before, store.hasOpenCursor, socket.isPaused]).toEqual([0, false, false]);
 });
 
-test("the lines behind a repeated start wait for that, and keep their interest", () => {
+test("interest that follows a restarted snapshot is added only after the old interest is removed", () => {
   const hub = new RegionServer();
   const socket = hub.outbound(numbered(100, (i) => `s.${i}`));
   const publisher = hub.client();
@@ -166,7 +166,7 @@ test("the lines behind a repeated start wait for that, and keep their interest",
   expect(socket.take()).toBe("PONG\r\nRMSG $G s.99 0\r\n\r\n");
 });
 
-test("a connection that ends in the middle of it leaves no interest and no cursor", () => {
+test("a connection that ends while its old interest is being removed leaves no interest and no cursor", () => {
   const hub = new RegionServer();
   const { store } = hub.server.core;
   const before = store.rows();

@@ -37,13 +37,13 @@ function connected() {
   return { dialer, acceptor, wire, limitAtFirst, move, send, reconnect };
 }
 
-test("an end sends fragments only to a peer that has announced room for them", () => {
+test("fragments are sent only to a peer that has announced room for them", () => {
   const { dialer, acceptor, limitAtFirst } = connected();
   const limits = [dialer, acceptor].map(({ transport }) => transport.unfinishedBytesMax);
   expect([limitAtFirst, ...limits]).toEqual([0, 200_000, 0]);
 });
 
-test("a message enters the byte stream at its last fragment, also after a resumption, and frees its room", () => {
+test("a message is delivered and its buffer freed at its last fragment, even across a resumption", () => {
   const { dialer, acceptor, send, reconnect } = connected();
   const [one, other] = [seededBytes(80_000), Buffer.alloc(50_000, "other")];
   for (let round = 0; round < 3; round++) {
@@ -61,7 +61,7 @@ test("a message enters the byte stream at its last fragment, also after a resump
   }
 });
 
-test("a session that pauses gets the rest of a message later, before what follows it", () => {
+test("a session that pauses in the middle of a message gets the rest before any later input", () => {
   const { dialer, acceptor, move, send, reconnect } = connected();
   const message = seededBytes(150_000);
   acceptor.onData = () => acceptor.received.length > 0 && acceptor.transport.pause();

@@ -17,7 +17,7 @@ function hubWith(compression: LinkCompression): DrivenServer {
   return new DrivenServer({ leaf: { resumable } });
 }
 
-test("leaf nodes that all got the offer before one logged in begin no more than 1,000 links", () => {
+test("a hub begins at most 1,000 resumable links, even if it has offered one to more leaf nodes", () => {
   const hub = hubWith("off");
   const leafs = Array.from({ length: 1_005 }, () => hub.leaf());
   for (const leaf of leafs) hub.resumable("PING\r\n", {}, leaf);
@@ -40,7 +40,7 @@ test("a hub with more than 500 leaf nodes offers no resumable link", () => {
   expect(isOffered()).toBe(false);
 });
 
-test("links that are disconnected hold 128 MiB beside the largest; the login with most bytes loses its own", () => {
+test("above 128 MiB, not counting the largest link, disconnected links of the largest login are evicted", () => {
   const hub = hubWith("off");
   const otherLogin = { user: "a", pass: "a" };
   const other = hub.resumable("LS+ big\r\n", otherLogin);
@@ -67,7 +67,7 @@ test("two disconnected leaf nodes are not given up for a backlog that max_backlo
   expect(hub.server.core.backlogBound.usedBytes).toBeGreaterThan(2 * 128 * 1024 * 1024);
 });
 
-test("a link that is given up releases its messages, although cached receivers name its session", () => {
+test("an abandoned link frees its messages, even while cached receivers refer to its session", () => {
   const hub = hubWith("off");
   const leafs = Array.from({ length: 10 }, () => hub.resumable("LS+ big\r\n"));
   for (const leaf of leafs) leaf.cut();

@@ -30,7 +30,7 @@ function connected() {
   return { time, dialer, acceptor, first, move };
 }
 
-test("a login that is refused leaves the connection that works", () => {
+test("a link keeps its working connection if a renewed login is refused", () => {
   const { time, dialer, acceptor, first, move } = connected();
   const refused = new Connection(time, acceptor.transport, REFUSAL);
   dialer.transport.ask(refused.near);
@@ -55,7 +55,7 @@ test("a login that is refused leaves the connection that works", () => {
   expect(`${dialer.received}`).toBe("eins zwei drei");
 });
 
-test("what arrives while the peer is asked to go on elsewhere is acknowledged when it has come again", () => {
+test("data that arrives during a move to a new connection is acknowledged once it has been resent", () => {
   const { time, dialer, acceptor, first, move } = connected();
   const content = seededBytes(1_000_000);
   let left = acceptor.write(content);
@@ -74,7 +74,7 @@ test("what arrives while the peer is asked to go on elsewhere is acknowledged wh
   expect(dialer.received.equals(content)).toBe(true);
 });
 
-test("a link that is closed at once while its input is paused is over", () => {
+test("a link ends if it is aborted while its input is paused", () => {
   const { dialer, acceptor, first, move } = connected();
   dialer.transport.pause();
   acceptor.write(Buffer.from("unread"));
@@ -110,7 +110,7 @@ test("a connection on which the peer does not answer is closed after ten seconds
   expect(silent.isClosed).toBe(true);
 });
 
-test("a large chunk takes longer than ten seconds over a thin link, and arrives", () => {
+test("a large chunk arrives even if it takes more than ten seconds on a slow link", () => {
   const time = new Time();
   const [dialer, acceptor] = [new End(time, ""), new End(time, "peer")];
   const thin = new Connection(time, acceptor.transport, null, 4_000);
@@ -145,7 +145,7 @@ test.each([
   expect(acceptor.received.equals(content)).toBe(true);
 });
 
-test("a peer that is silent while it owes an acknowledgement is left after ten seconds", () => {
+test("a connection is closed after ten seconds of silence while an acknowledgement is due", () => {
   const { dialer, first, move } = connected();
   dialer.write(Buffer.from("x"));
   for (let i = 0; i < 60; i++) move();
@@ -170,7 +170,7 @@ test("input of a connection that was closed just before it is read does not end 
   expect(`${acceptor.received}`).toBe("late");
 });
 
-test("a peer is not silent while we do not read", () => {
+test("a peer does not count as silent while our input is paused", () => {
   const { dialer, move } = connected();
   dialer.write(Buffer.from("x"));
   dialer.transport.pause();
@@ -178,7 +178,7 @@ test("a peer is not silent while we do not read", () => {
   expect(dialer.events).toEqual([]);
 });
 
-test("a peer that does not read, because it has no room, is not silent", () => {
+test("a peer that has paused its input for backpressure does not count as silent", () => {
   const { dialer, acceptor, first, move } = connected();
   acceptor.transport.pause();
   dialer.write(Buffer.from("x"));
@@ -204,7 +204,7 @@ test("a link that resumes again and again without progress ends like one that do
   expect(dialer.events.at(-1)).toBe("over: Not Resumed: resumed, but nothing was acknowledged within 30 s");
 });
 
-test("a link that makes progress between its cuts goes on", () => {
+test("a link survives repeated disconnects if it makes progress between them", () => {
   const { time, dialer, acceptor } = connected();
   for (let connections = 0; connections < 9; connections++) {
     dialer.write(Buffer.from("x"));
@@ -217,7 +217,7 @@ test("a link that makes progress between its cuts goes on", () => {
   expect(`${acceptor.received}`).toBe("xxxxxxxxx");
 });
 
-test("a violation of the protocol ends the link, and both ends know this reason", () => {
+test("a protocol violation ends the link, and the peer is told the reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];
   first.far.divertInput((bytes) => void said.push(...bytes));
@@ -231,7 +231,7 @@ test("a violation of the protocol ends the link, and both ends know this reason"
   expect(dialer.transport.unconfirmedBytes).toBe(7);
 });
 
-test("what was sent before an orderly end is not taken for lost", () => {
+test("bytes that were sent before an orderly close are not counted as lost", () => {
   const { dialer, acceptor, first, move } = connected();
   dialer.write(Buffer.from("last words"));
   dialer.transport.end();

@@ -87,13 +87,16 @@ test.each([
     "send buffer",
   ],
   ["only the unsent bytes are limited", "bbr", { ...SOUND, bufferLimitedMillis: 500 }, true, undefined],
-] as const)("the bottleneck if %s", (_what, algorithm, growth, hasBacklog, cause) => {
-  const { progress, pass } = linksWith(algorithm);
-  pass(10, growth, hasBacklog);
-  expect(progress.bottleneck?.cause).toBe(cause);
-});
+] as const)(
+  "a link's bottleneck is diagnosed correctly if %s",
+  (_what, algorithm, growth, hasBacklog, cause) => {
+    const { progress, pass } = linksWith(algorithm);
+    pass(10, growth, hasBacklog);
+    expect(progress.bottleneck?.cause).toBe(cause);
+  },
+);
 
-test("one period that differs neither begins nor ends a bottleneck", () => {
+test("a single unusual sampling period neither begins nor ends a bottleneck", () => {
   const { progress, pass } = linksWith("cubic");
   const found = [LOSSY, SOUND, LOSSY, LOSSY, SOUND, LOSSY, SOUND, SOUND].map((growth) => {
     pass(5, growth);
@@ -102,7 +105,7 @@ test("one period that differs neither begins nor ends a bottleneck", () => {
   expect(found).toEqual([0, 0, 0, 1, 1, 1, 1, 0]);
 });
 
-test("a link is stalled while its segments stay unacknowledged, and not while it has none under way", () => {
+test("a link is stalled while its segments stay unacknowledged, but not while none are in flight", () => {
   const { progress, state, pass } = linksWith("bbr");
   pass(19, {});
   expect(progress.isStalled).toBe(false);
@@ -144,7 +147,7 @@ test("max_rate limits links between regions, and not those of a sidecar to its c
   expect(limited).toEqual([[65_536, 65_536], []]);
 });
 
-test("the max_rate of a reload holds before the next check of the link", () => {
+test("a reloaded max_rate takes effect without waiting for the next check of the link", () => {
   const { queue, rates, links } = linksWith("bbr");
   queue.rateMax = 65_536;
   links.limitRates();

@@ -9,7 +9,7 @@ import { ALL_CLEAR, FakeCore } from "./fake-core.ts";
 test.each([
   [10, "old\r\n"],
   [3_000, ""],
-])("stopped for %d ms between a read and its flush, it sends %j", (millis, sent) => {
+])("a process that is stopped for %d ms between a read and its flush sends %j", (millis, sent) => {
   let now = 0;
   const planned: (() => void)[] = [];
   const sockets = { ...SYSTEM_SOCKETS, afterReads: (act: () => void) => void planned.push(act) };
@@ -35,7 +35,7 @@ test.each([
 test.each([
   [400, 1],
   [1_400, 2],
-])("a tick of %d ms and the read behind it make %d ticks", (millis, count) => {
+])("if a read follows a tick of %d ms, %d ticks run in total", (millis, count) => {
   let [now, ticks] = [0, 0];
   const timers: (() => void)[] = [];
   const after = (_: number, act: () => void) => {

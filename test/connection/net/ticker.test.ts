@@ -53,7 +53,7 @@ test("slow ticks that each ask for another do not keep the sockets unread", () =
   }
 });
 
-test("each timer that is due after the last tick has its own", () => {
+test("each timer that becomes due after the last tick runs a tick of its own", () => {
   const loop = new EventLoop();
   const ticks: Millis[] = [];
   loop.core.tick = () => {
@@ -63,7 +63,7 @@ test("each timer that is due after the last tick has its own", () => {
   expect(ticks).toEqual([100, 100, 110, 200]);
 });
 
-test("a long series of reads counts when it is over, and only for the input from before its start", () => {
+test("after a long series of reads, only input from before its start is known to have been read", () => {
   const loop = new EventLoop();
   const ticks: string[] = [];
   loop.core.tick = () => void ticks.push(`${loop.driver.readUntil} at ${loop.now}`);

@@ -68,7 +68,7 @@ test("compressed WebSockets share the output time of a turn, and get every byte"
     expect(inflated(written) === `MSG big 1 1000000\r\n${PAYLOAD}\r\n`).toBe(true);
 });
 
-test("so does a short message to more than a thousand connections", () => {
+test("the fan-out of a short message to over a thousand connections shares the output time of a turn", () => {
   const hub = new SlowServer();
   const sockets = Array.from({ length: 1_100 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
   const publisher = hub.client();
@@ -76,7 +76,7 @@ test("so does a short message to more than a thousand connections", () => {
   expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
 });
 
-test("so does the rest of any output that takes long, but not the heartbeats of the election", () => {
+test("slow output continues in a later turn, but the election's heartbeats are never postponed", () => {
   const hub = new SlowServer();
   const sockets = Array.from({ length: 200 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
   const [publisher, urgent] = [hub.client(), hub.client()];
@@ -90,7 +90,7 @@ test("so does the rest of any output that takes long, but not the heartbeats of 
   expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
 });
 
-test("so do resumable links", () => {
+test("resumable links share the output time of a turn", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
   expect(hub.longestTurn(() => publisher.send(PUBLISH, PUBLISH))).toBe(4);
@@ -229,14 +229,14 @@ test("a login that arrived in time does not time out while it waits for its turn
   );
 });
 
-test("at most 100 connections keep much input for later before they log in", () => {
+test("at most 100 unauthenticated connections may hold a large amount of deferred input", () => {
   const hub = new SlowServer();
   const sockets = Array.from({ length: 103 }, () => hub.unauthenticated());
   for (const unauthenticated of sockets) unauthenticated.send("PONG\r\n".repeat(20_000));
   expect(sockets.filter(({ session }) => session.closing === null).length).toBe(100);
 });
 
-test("a resumable link ends if its peer floods it with acknowledgements of nothing", () => {
+test("a resumable link ends if its peer floods it with acknowledgements that make no progress", () => {
   const leaf = new SlowServer().resumable();
   const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));
   for (let i = 0; i < 3; i++) leaf.send(repeated(1_000));

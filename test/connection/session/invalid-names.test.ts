@@ -39,7 +39,7 @@ for (const kind of ["hub", "spoke", "inbound", "route"] as const) {
 }
 
 test.each(["a\rb", "a q\rr 1", "a..b", ".a", "a.>.b q 1"])(
-  "interest in %j is dropped, and the connection stays",
+  "interest in %j is dropped, and the connection stays open",
   (names) => {
     const server = new TestServer({ route: {} });
     const [region, route] = [server.outbound("B"), server.route("R")];
@@ -55,7 +55,7 @@ test.each(["a\rb", "a q\rr 1", "a..b", ".a", "a.>.b q 1"])(
 );
 
 test.each(["\f", "\v", "\0", "\x01"])(
-  "%j is a part of a subject or queue group, as in nats-server",
+  "%j is allowed inside a subject or queue group, as in nats-server",
   (byte) => {
     const server = new TestServer();
     const [subject, group] = [`a${byte}b`, `q${byte}r`];
@@ -69,7 +69,7 @@ test.each(["\f", "\v", "\0", "\x01"])(
   },
 );
 
-test("a client gets an error for each such line", () => {
+test("a client gets an error for each line with an invalid name", () => {
   const client = new TestServer().client();
   client.send("SUB > 1", "PUB a\rb 2\r\nhi", "SUB a 2\r3", "PING");
   expect(client.received()).toEqual(["-ERR 'Invalid Publish Subject'", "-ERR 'Invalid Subject'", "PONG"]);
@@ -82,13 +82,13 @@ test("an error that quotes a peer is one line", () => {
   expect(region.received()).toEqual([expect.stringMatching(/^-ERR 'INFO names gateway "x.u000d.u000aA- /)]);
 });
 
-test("the cluster name of a leaf node, which routes get as a word, has no white space", () => {
+test("a leaf node's cluster name must not contain white space, because routes send it as one argument", () => {
   const leaf = new TestServer().rawLeaf();
   leaf.send('CONNECT {"cluster":"a\\u0085b"}');
   expect(leaf.received().at(-1)).toBe("-ERR 'cluster name cannot contain spaces'");
 });
 
-test("a name in the server's own message begins no other line", () => {
+test("a name cannot inject a protocol line into the server's own message", () => {
   const server = new TestServer({ route: {} });
   const route = server.route("R");
   route.send(`RS+ ${server.core.accounts.text(server.core.system.account)} >`);
@@ -103,16 +103,19 @@ test("a name in the server's own message begins no other line", () => {
   expect(route.received()).toEqual([expect.stringMatching(/ a b 2$/), "hi"]);
 });
 
-test.each(["a.*", "a.>", "a\u00a0b"])("the reply %j of a region is no interest at the hub", (reply) => {
-  const server = new TestServer({ leaf: { remotes: [{}] } });
-  const [hub, region] = [server.hub("H"), server.inbound("B")];
-  server.outbound("B");
-  hub.send("LS+ a");
-  hub.received();
-  for (const each of [reply, "b"]) region.send(`RMSG $G a _GR_.${hash6("B")}.bbbbbb.${each} 0`, "");
-  expect(hub.received().filter((line) => line.startsWith("LS+"))).toEqual(["LS+ b"]);
-});
+test.each(["a.*", "a.>", "a\u00a0b"])(
+  "the reply subject %j from a region is not advertised to the hub",
+  (reply) => {
+    const server = new TestServer({ leaf: { remotes: [{}] } });
+    const [hub, region] = [server.hub("H"), server.inbound("B")];
+    server.outbound("B");
+    hub.send("LS+ a");
+    hub.received();
+    for (const each of [reply, "b"]) region.send(`RMSG $G a _GR_.${hash6("B")}.bbbbbb.${each} 0`, "");
+    expect(hub.received().filter((line) => line.startsWith("LS+"))).toEqual(["LS+ b"]);
+  },
+);
 
-test("a name with a byte order mark is another name", () => {
+test("a name with a byte order mark differs from the same name without it", () => {
   expect(textOf(bytesOf("\ufeffA"))).toBe("\ufeffA");
 });

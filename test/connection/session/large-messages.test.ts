@@ -43,7 +43,7 @@ for (const kind of ["hub", "inbound", "route"] as const) {
   });
 }
 
-test("interest with a line over the limit is left out", () => {
+test("interest is skipped if its line exceeds the size limit", () => {
   const server = new TestServer();
   const region = server.outbound("B");
   region.send(`RS+ $G ${LONG}`, "PING");

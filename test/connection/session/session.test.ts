@@ -77,13 +77,13 @@ test("a session reports its first close reason once, and then only its end", () 
   expect(session.seen).toEqual(["closing", "end: Parse Error"]);
 });
 
-test("a session that closes without -ERR is still listed for its driver", () => {
+test("a session that closes without an -ERR still asks its driver for a flush", () => {
   const session = new Plain();
   session.close("Client Closed", null, true);
   expect([session.dirties.list, session.abort]).toEqual([[session.egress], true]);
 });
 
-test("a session that closes and loses its connection meanwhile does not wait for the next one", () => {
+test("a closing session that loses its connection does not wait for its link to resume", () => {
   const session = new Plain();
   session.egress.text("rest");
   session.close("Client Closed");
