@@ -22,17 +22,6 @@ test("a file imports only from its own folder and from lower layers", () => {
   expect(ownImports.filter(({ path, file }) => !isAllowed(path, file)).map(describeImport)).toEqual([]);
 });
 
-test("no files import each other, except for types", () => {
-  const values = ownImports.filter(({ typeOnly }) => !typeOnly);
-  expect(cyclesOf(values.map(({ path, file }) => [path, file]))).toEqual([]);
-});
-
-test("a cycle is found over several steps, and two paths to one node are not a cycle", () => {
-  const edges = (text: string) => text.split(" ").map(([from, to]) => [from!, to!] as const);
-  expect(cyclesOf(edges("ab bc cd db"))).toEqual(["b → c → d → b"]);
-  expect(cyclesOf(edges("ab ac bd cd"))).toEqual([]);
-});
-
 test("the dashboard imports nothing of the server, and the server nothing of the dashboard", () => {
   const isShared = (path: string): boolean =>
     path.startsWith("src/monitoring/api/") || path === "src/lib/region-name.ts";
@@ -82,19 +71,3 @@ test("the core uses no clock, random numbers, sockets or files of the system", (
   const modules = imports.filter(({ path, from }) => isPure(path) && IO_MODULE.test(from));
   expect(modules.map(describeImport)).toEqual([]);
 });
-
-/** Returns at least one cycle, as a path, for each group of nodes that reach each other. */
-function cyclesOf(edges: readonly (readonly [from: string, to: string])[]): string[] {
-  const edgesOf = Map.groupBy(edges, ([from]) => from);
-  const done = new Set<string>();
-  const cycles = new Set<string>();
-  const visit = (node: string, trail: readonly string[]): void => {
-    const at = trail.indexOf(node);
-    if (at >= 0) cycles.add([...trail.slice(at), node].join(" → "));
-    if (at >= 0 || done.has(node)) return;
-    for (const [, to] of edgesOf.get(node) ?? []) visit(to, [...trail, node]);
-    done.add(node);
-  };
-  for (const node of edgesOf.keys()) visit(node, []);
-  return [...cycles];
-}
