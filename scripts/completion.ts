@@ -36,7 +36,7 @@ export function completionFiles(): Record<string, string> {
 function flagsOf(command: string): CompletedFlag[] {
   return [...COMMANDS[command]!.flags, HELP].map(({ takes, help, ...flag }) => ({
     ...flag,
-    takes: takes === undefined ? "nothing" : takes === "file" ? "file" : "value",
+    takes: takes === undefined ? "nothing" : takes === "file" || takes === "dir" ? "file" : "value",
     help: help.replace(/ \(.*$/, ""),
   }));
 }

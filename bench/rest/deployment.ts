@@ -16,7 +16,7 @@ import { loginOf } from "../../test/lab/topology/description.ts";
 import type { World } from "../../test/lab/topology/world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { natsServer, type System, start } from "../lib/systems.ts";
-import { type Config, runIn } from "../sidecar/path.ts";
+import { type Config, importedYaml, runIn } from "../sidecar/path.ts";
 import { type ByRegion, byRegion, otherOf, REGIONS, type Region } from "../sidecar/regions.ts";
 
 const LOOPBACK = "127.0.0.1";
@@ -130,15 +130,15 @@ export class Deployment {
     const [dir, tls] = [this.#dirOf(region), this.#tlsOf(region)];
     writeFileSync(join(dir, "nats.conf"), `${this.#accountsText}cluster { name: ${region} }\n`);
     const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com,gw-2.${name}.example.com`);
-    const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
+    const options = ["--region", region, "--servers", LOOPBACK];
     if (pairCount > 1) options.push("--pairs", `${pairCount}`);
     runIn(dir, [...command, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
     const read = (file: string): string => readFileSync(join(dir, file), "utf8");
     return {
       cluster: read("nats.conf.new")
-        .replace(/^cluster .*$/m, "")
+        .replace(/^(?:cluster|http:) .*$/gm, "")
         .replaceAll("/etc/nats/leaf-tls", tls),
-      sidecar: parse(read("sidecar/appliance.yaml").replaceAll(" tls/", ` ${tls}/`)),
+      sidecar: parse(importedYaml(dir).replaceAll(" tls/", ` ${tls}/`)),
     };
   }
 

@@ -2,7 +2,7 @@
 // beside it a sidecar. The files are those that `isthmus import --sidecar` writes, with the rule that the
 // guide shows. For the comparison, a nats-server takes the sidecar's place.
 
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import type { Member } from "../../test/lab/member.ts";
@@ -88,13 +88,14 @@ function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByReg
   for (const name of ["password", "other-password"])
     cpSync(join(certificates, "password"), join(dir, "tls", name));
   writeFileSync(join(dir, "nats.conf"), clusterConfig(region, ports));
-  const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
+  const options = ["--region", region, "--servers", LOOPBACK];
   const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com`);
   runIn(dir, [...plan.middle.importer, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
   const cluster = readFileSync(join(dir, "nats.conf.new"), "utf8")
+    .replace("http: 127.0.0.1:8222", "")
     .replace("0.0.0.0:7422", `${LOOPBACK}:${ports.leaf}`)
     .replaceAll("/etc/nats/leaf-tls/", "tls/");
-  const sidecar = readFileSync(join(dir, "sidecar/appliance.yaml"), "utf8");
+  const sidecar = importedYaml(dir);
   return {
     cluster: plan.variant.hasTls ? cluster : cluster.replace(/^ *tls \{.*\}$/m, ""),
     sidecar: parse(sidecar.replaceAll(" tls/", ` ${dir}/tls/`)) as Config,
@@ -192,4 +193,11 @@ function merged(base: Config, keys: Config): Config {
 export function runIn(cwd: string, command: readonly string[]): void {
   const ran = Bun.spawnSync([...command], { cwd, stderr: "pipe" });
   if (!ran.success) throw new Error(`${command.join(" ")}: ${ran.stdout}${ran.stderr}`);
+}
+
+/** Reads the appliance.yaml that `isthmus import --sidecar` wrote into `dir`. The versions that a benchmark
+ *  compares may put it in different places. */
+export function importedYaml(dir: string): string {
+  const paths = ["sidecar/appliance.yaml", "appliance.yaml"].map((name) => `${dir}/${name}`);
+  return readFileSync(paths.find(existsSync)!, "utf8");
 }

@@ -9,8 +9,8 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
-    -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--pair|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
+    -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|--certificates|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
+    -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--pair|-sl|--signal|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
     demo) words="--nats-server -h --help" ;;
@@ -19,7 +19,7 @@ _isthmus() {
     status) words="--all --server --price --json --admin --pair --url -h --help" ;;
     dismiss) words="--json --admin --pair -h --help" ;;
     check) words="-c --config --json -h --help" ;;
-    import) words="--sidecar --region --servers --pairs -o --output -h --help" ;;
+    import) words="--sidecar --region --servers --certificates --pairs -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin --pair -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --pair --url -h --help" ;;
     healthcheck) words="--ready --any-rules --live --timeout --json --admin --pair --url -h --help" ;;

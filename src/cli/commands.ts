@@ -100,7 +100,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     flags: [
       {
         names: ["--sidecar"],
-        help: "Generate this cluster's sidecar files; list every region as region=host,host",
+        help: "Write a folder for each host; name each server's HOST/nats.conf, and every region",
       },
       { names: ["--region"], takes: "name", help: "With --sidecar: the region of this cluster" },
       {
@@ -108,6 +108,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         takes: "host,host",
         pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
         help: "With --sidecar: this cluster's nats-servers (default: the hosts in nats.conf)",
+      },
+      {
+        names: ["--certificates"],
+        takes: "dir",
+        help: "With --sidecar: the directory of certificates.sh (default: certificates)",
       },
       {
         names: ["--pairs"],

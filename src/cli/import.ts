@@ -2,18 +2,23 @@
 // convert. With --sidecar, it writes the files that put sidecars beside that server's cluster.
 
 import { existsSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { parse } from "yaml";
 import { importConfiguration, loadClusterFile, readText, writeNewFile } from "../config/load.ts";
 import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
-import type { RegionPlan } from "../config/nats-conf/region-plan.ts";
+import { type RegionPlan, serversOf } from "../config/nats-conf/region-plan.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
+import type { MakePassword } from "../config/nats-conf/sidecar-logins.ts";
 import { addPairs, type WantedPairs } from "../config/nats-conf/sidecar-pairs.ts";
+import { addMonitoring, healthUrlOf } from "../config/nats-conf/sidecar-restart.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
 import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { PAIR_NAMES } from "../lib/pair-name.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
 import { DEFAULT_FILE } from "./check.ts";
 import type { Invocation } from "./command.ts";
+import { HostFolders } from "./host-folders.ts";
 import type { Out } from "./output.ts";
 
 /** 26 characters hold more than 128 random bits. */
@@ -36,7 +41,8 @@ export function importFile(invocation: Invocation, out: Out): number {
   if (flags["sidecar"] === "true") return importRegion(invocation, out);
   if (words.length > 1 || "region" in flags || "servers" in flags)
     throw new Error("--region, --servers and region arguments require --sidecar; see --help");
-  if ("pairs" in flags) throw new Error("--pairs requires --sidecar; see --help");
+  for (const flag of ["pairs", "certificates"])
+    if (flag in flags) throw new Error(`--${flag} requires --sidecar; see --help`);
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -47,48 +53,109 @@ export function importFile(invocation: Invocation, out: Out): number {
   return imported.isUsable ? 0 : 1;
 }
 
-/**
- * Writes the files for Isthmus into the output folder, and each changed file of the cluster as `<file>.new`.
- */
+/** Writes the sidecars' shared files and each host's folder into the output folder, and each changed file of
+ *  the cluster as `<file>.new`. */
 function importRegion(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
-  const cluster = loadClusterFile(words[0]!, environment);
-  const folder = flags["output"] ?? ".";
-  const plan = planOf(cluster, requestOf(invocation), pairsOf(flags["pairs"]), `${folder}/${DEFAULT_FILE}`);
-  const files = [
-    ...[...plan.files].map(([name, text]) => [`${folder}/${name}`, text] as const),
+  const paths = words.filter((word, at) => at === 0 || /^[^=]*\//.test(word));
+  const clusters = paths.map((path) => loadClusterFile(path, environment));
+  const [request, pairs] = [requestOf(invocation, paths), pairsOf(flags["pairs"])];
+  const hosts = new HostFolders(flags["output"] ?? ".", flags["certificates"] ?? "certificates");
+  const file = join(hosts.shared, DEFAULT_FILE);
+  const plan = existsSync(file)
+    ? planExistingRegion(clusters[0]!, request, pairs, file)
+    : planNewRegion(clusters, request, pairs, hosts);
+  const yaml = plan.files.get(DEFAULT_FILE) ?? readText(file);
+  for (const { host } of request.regions.get(request.region)!) {
+    if (!yaml.includes(host))
+      throw new Error(`${resolve(file)} exists and does not list ${host}; add its URL to gateway.gateways`);
+    hosts.addSidecar(host, yaml);
+  }
+  const files = new Map([
+    ...[...plan.files].map(([name, text]) => [join(hosts.shared, name), text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
-  ];
-  // Write nothing if any of the files exists. Each run chooses its own passwords and ports, so files from two
-  // runs would not work together.
-  const taken = files.map(([path]) => path).filter((path) => existsSync(path));
-  if (taken.length > 0)
-    throw new Error(
-      `${taken.join(", ")}: already exists; move it away or, to add pairs to existing sidecars, use --pairs and name their folder in -o`,
-    );
-  for (const [path, text] of files) create(path, text);
+  ]);
+  createAll(new Map([...files, ...hosts.scripts]));
+  hosts.createLinks();
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
+  for (const [folder, path] of hosts.missing)
+    out.write("stderr", `${path}: warning: no such file; run certificates.sh before you copy ${folder}\n`);
+  if (plan.files.size === 0) out.line(`Kept ${file}. To change its accounts, servers or regions, edit it.`);
+  for (const path of [...files.keys(), ...hosts.folders]) out.line(`Wrote ${path}`);
   const guide = plan.files.size === 0 ? "how-to/several-pairs.md" : "tutorials/sidecar.md";
-  out.line(`Wrote ${files.map(([path]) => path).join(", ")}. Next steps (see docs/${guide}):\n`);
+  if (plan.steps.length > 0) out.line(`\nNext steps (see docs/${guide}):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }
 
-/** If `file` exists, the pairs are added to a copy of it, which keeps the sidecars' logins and rules. The
- *  cluster then needs no change. */
-function planOf(cluster: ClusterFile, request: SidecarRequest, pairs: WantedPairs, file: string): RegionPlan {
-  if (pairs === 1) return planSidecar(cluster, request);
-  if (existsSync(file)) {
-    const { yaml, steps } = addPairs(cluster, readText(file), pairs, request);
-    const replace = `Replace ${file} with the new file, and copy it to the sidecar hosts.`;
-    const reload = "When the new pairs run in all regions, reload the existing ones, each standby first.";
-    const changed = new Map([[file, yaml]]);
-    return { files: new Map(), changed, warnings: cluster.diagnostics, steps: [replace, ...steps, reload] };
+/** `clusters` has either one file for each of the request's servers, or one file that all of them use. */
+function planNewRegion(
+  clusters: readonly ClusterFile[],
+  request: SidecarRequest,
+  pairs: WantedPairs,
+  hosts: HostFolders,
+): RegionPlan {
+  const plans = clusters.map((cluster) => planSidecar(cluster, request));
+  const [first, plan] = [clusters[0]!, plans[0]!];
+  const [files, steps] = [new Map(plan.files), [...plan.steps]];
+  const servers = serversOf(first.root, request);
+  const name = first.root.get("server_name");
+  if (
+    clusters.length < servers.length &&
+    name.value?.variable === null &&
+    plan.changed.has(name.location.file)
+  )
+    name.refuse("would be the same on all nats-servers; import each server's own file, as HOST/nats.conf");
+  for (const [at, cluster] of clusters.entries()) {
+    if (remotesOf(plans[at]!) !== remotesOf(plan))
+      throw new Error(
+        `${cluster.source.file} and ${first.source.file} differ in their accounts or leaf node listeners, ` +
+          "but a sidecar logs in to all servers in the same way; make them agree",
+      );
+    if (plans[at]!.changed.size === 0) continue;
+    const healthUrl = healthUrlOf(cluster.root) ?? addMonitoring(cluster.root);
+    for (const host of clusters.length > 1 ? [servers[at]!] : servers)
+      hosts.addServer(host, cluster, healthUrl);
   }
-  const plan = planSidecar(cluster, request);
-  const { yaml, steps } = addPairs(cluster, plan.files.get(DEFAULT_FILE)!, pairs, request);
-  const files = new Map(plan.files).set(DEFAULT_FILE, yaml);
-  return { ...plan, files, warnings: cluster.diagnostics, steps: [...plan.steps, ...steps] };
+  if (pairs !== 1) {
+    const divided = addPairs(first, files.get(DEFAULT_FILE)!, pairs, request);
+    files.set(DEFAULT_FILE, divided.yaml);
+    steps.push(...divided.steps);
+  }
+  const changed = new Map(clusters.flatMap((cluster) => [...cluster.changed()]));
+  return { files, changed, steps, warnings: clusters.flatMap(({ diagnostics }) => diagnostics) };
+}
+
+/** Returns the sidecars' leaf node remotes as a text that does not depend on their order. */
+function remotesOf({ files }: RegionPlan): string {
+  const remotes: object[] = parse(files.get(DEFAULT_FILE)!).leafnodes.remotes;
+  return `${remotes.map((remote) => JSON.stringify(remote)).sort()}`;
+}
+
+/** Keeps the logins and rules in `file`, so the cluster needs no change. Pairs are added to a copy of it. */
+function planExistingRegion(
+  cluster: ClusterFile,
+  request: SidecarRequest,
+  pairs: WantedPairs,
+  file: string,
+): RegionPlan {
+  if (pairs === 1) return { files: new Map(), changed: new Map(), warnings: [], steps: [] };
+  const { yaml, steps } = addPairs(cluster, readText(file), pairs, request);
+  const replace = `Replace ${file} with the new file, and copy it to the sidecar hosts.`;
+  const reload = "When the new pairs run in all regions, reload the existing ones, each standby first.";
+  const changed = new Map([[file, yaml]]);
+  return { files: new Map(), changed, warnings: cluster.diagnostics, steps: [replace, ...steps, reload] };
+}
+
+/** Writes nothing if any of the files exists. Each run chooses its own passwords, so files from two runs
+ *  would not work together. */
+function createAll(files: ReadonlyMap<string, string>): void {
+  const taken = [...files.keys()].filter((path) => existsSync(path));
+  if (taken.length > 0)
+    throw new Error(
+      `${taken.join(", ")}: already exists; move it away or, for existing sidecars, name their region's folder in -o`,
+    );
+  for (const [path, text] of files) create(path, text);
 }
 
 /** Parses the values of --pairs, which are separated by spaces. */
@@ -107,9 +174,10 @@ function pairsOf(written = "1"): WantedPairs {
   return Object.fromEntries(division);
 }
 
-function requestOf({ words, flags }: Invocation): SidecarRequest {
-  const regions = new Map(words.slice(1).map(regionOf));
-  if (regions.size < words.length - 1) throw new Error("a region is listed twice");
+function requestOf({ words, flags }: Invocation, paths: readonly string[]): SidecarRequest {
+  const listed = words.filter((word) => !paths.includes(word));
+  const regions = new Map(listed.map(regionOf));
+  if (regions.size < listed.length) throw new Error("a region is listed twice");
   const region = flags["region"] ?? "";
   if (!regions.has(region))
     throw new Error(
@@ -117,12 +185,32 @@ function requestOf({ words, flags }: Invocation): SidecarRequest {
     );
   if (new Set(regions.get(region)!.map(({ port }) => port ?? GATEWAY_PORT)).size > 1)
     throw new Error(`the sidecars of ${region} share one file, so they need the same port`);
+  if (paths.length > 1 && "servers" in flags)
+    throw new Error("with several files, their folders name the nats-servers; remove --servers");
+  const servers = paths.length > 1 ? paths.map(hostOf) : (flags["servers"]?.split(",") ?? []);
+  if (new Set(servers).size < servers.length)
+    throw new Error("a nats-server is listed twice; name each one once, in --servers or as HOST/nats.conf");
+  return { region, regions, servers, makePassword: passwordMaker() };
+}
+
+function hostOf(path: string): string {
+  const host = basename(dirname(resolve(path)));
+  if (!/^[\w.-]+$/.test(host)) throw new Error(`${resolve(path)}: name its folder after the server's host`);
+  return host;
+}
+
+/** An account gets the same password in the files of all nats-servers. */
+function passwordMaker(): MakePassword {
   const random = new SystemRandom();
-  const makePassword = () => {
-    const password = base62(random, PASSWORD_CHARACTERS);
-    return { password, hash: Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST }) };
+  const logins = new Map<string, ReturnType<MakePassword>>();
+  return (account) => {
+    if (!logins.has(account)) {
+      const password = base62(random, PASSWORD_CHARACTERS);
+      const hash = Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST });
+      logins.set(account, { password, hash });
+    }
+    return logins.get(account)!;
   };
-  return { region, regions, servers: flags["servers"]?.split(",") ?? [], makePassword };
 }
 
 function regionOf(word: string) {

@@ -152,11 +152,11 @@ export function loadClusterFile(file: string, environment: EnvironmentVariables)
   return new ClusterFile(read(file), { file, environment, readFile: (path) => readFile(path, read) });
 }
 
-/** Creates a file that only its owner can read, and any missing folders. Returns null on success, or else the
- *  reason for the failure, such as that the file exists. */
+/** Creates a file and any missing folders, which only their owner can read. Returns null on success, or else
+ *  the reason for the failure, such as that the file exists. */
 export function writeNewFile(file: string, text: string): string | null {
   try {
-    mkdirSync(dirname(file), { recursive: true });
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     writeFileSync(file, text, { flag: "wx", mode: 0o600 });
     return null;
   } catch (error) {

@@ -27,7 +27,7 @@ function region(conf: string) {
   const common = ["-o", dir, "--region", "east", "--servers", "nats", "east=gw-1,gw-2", "west=gw-3"];
   return {
     dir,
-    read: (name = "appliance.yaml") => readFileSync(join(dir, name), "utf8"),
+    read: (name = "sidecar/appliance.yaml") => readFileSync(join(dir, name), "utf8"),
     run: (flags: string, file = "nats.conf") =>
       commandLine(["import", "--sidecar", join(dir, file), ...common, ...(flags.match(/\S+/g) ?? [])]),
   };
@@ -68,15 +68,15 @@ test("a second import keeps the logins, rules and comments, and leaves the clust
     read().replace('- name: "*"', '$&\n      deny: ["secret.>"] # audited'),
     read("nats.conf.new"),
   ];
-  writeFileSync(join(dir, "appliance.yaml"), edited);
+  writeFileSync(join(dir, "sidecar/appliance.yaml"), edited);
   for (const file of ["nats.conf", "nats.conf.new"]) {
-    rmSync(join(dir, "appliance.yaml.new"), { force: true });
-    expect((await run("", file)).stderr).toContain("use --pairs");
+    rmSync(join(dir, "sidecar/appliance.yaml.new"), { force: true });
+    expect((await run("", file)).stdout).toContain("Kept ");
     expect((await run("--pairs 2", file)).exitCode).toBe(0);
-    expect(read("appliance.yaml.new")).toBe(`${edited}pairs:\n  b: [B]\n`);
+    expect(read("sidecar/appliance.yaml.new")).toBe(`${edited}pairs:\n  b: [B]\n`);
     expect([read(), read("nats.conf.new")]).toEqual([edited, conf]);
   }
-  renameSync(join(dir, "appliance.yaml.new"), join(dir, "appliance.yaml"));
+  renameSync(join(dir, "sidecar/appliance.yaml.new"), join(dir, "sidecar/appliance.yaml"));
   expect((await run("--pairs 2")).stderr).toContain("already has pairs");
 });
 
@@ -95,7 +95,10 @@ test("a second import does not take a forgotten region for one of nats-servers",
     exitCode: 1,
     stderr: expect.stringContaining("north=HOST"),
   });
-  writeFileSync(join(dir, "appliance.yaml"), read().replace("- name: north", "$&\n      undivided: true"));
+  writeFileSync(
+    join(dir, "sidecar/appliance.yaml"),
+    read().replace("- name: north", "$&\n      undivided: true"),
+  );
   expect((await run("--pairs 2")).exitCode).toBe(0);
 });
 

@@ -64,7 +64,11 @@ export function blocksOf(page: string): Block[] {
 /** The commands below a heading of a page for sidecars, for another folder than `east` and other hosts. */
 export function commandsFor(path: string, title: string, folder: string, hosts: string): string {
   const { text } = blocksOf(sectionOf(readPage(path), title))[0]!;
-  return text.replace(/^for host in .*;/, `for host in ${hosts};`).replaceAll(" east/", ` ${folder}/`);
+  return text
+    .replace(/^for host in .*;/m, `for host in ${hosts};`)
+    .replace(/^host=.*/, `host=${hosts}`)
+    .replaceAll("|| break", "|| exit")
+    .replaceAll(" east/", ` ${folder}/`);
 }
 
 /** Why pages can't be followed on this machine; undefined if they can. */
@@ -72,8 +76,8 @@ export function whyNoPages(): string | undefined {
   return whyMissing("2.15") ?? whyNoNatsCli();
 }
 
-/** A loop of several lines, or one line that is not a comment. */
-const COMMAND = /^for .*; do\n[\s\S]*?^done$|^[^#\n].*/gm;
+/** A loop of several lines, a block for one host, or one line that is not a comment. */
+const COMMAND = /^for .*; do\n[\s\S]*?^done$|^host=[\s\S]*|^[^#\n].*/gm;
 
 /** Commands take turns with other processes of a busy machine. */
 const COMMAND_MILLIS = 60_000;
@@ -120,12 +124,18 @@ export class Stage {
       nats: `exec ${findNatsCli()} --no-context "$@"`,
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
       nsc: `exec ${findTool("nsc")} --all-dirs ${this.dir}/nsc "$@"`,
-      scp: `exec cp $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
+      scp: `for last; do :; done
+case $last in root@*) host=\${last#root@}; mkdir -p ${this.dir}/\${host%%:*} ;; esac
+exec cp -L $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
       ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at
 exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
-      systemctl: `for last; do :; done; touch ${HERE}-$last`,
+      systemctl: `[ $1 = show ] && exit; for last; do :; done; touch ${HERE}-$last`,
       // This machine has no user for the service.
       chown: "exit 0",
+      // A service starts only after the command that asks for it, so restart.sh can neither check it nor wait
+      // for it here. ../systemd/rolling-restart.test.ts covers both.
+      runuser: "exit 0",
+      curl: `case $* in *--noproxy*/healthz) exit ;; esac; exec ${Bun.which("curl")} "$@"`,
     })) {
       writeFileSync(join(programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     }
@@ -209,6 +219,7 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   #here(text: string, at: string): string {
     const written = /((?:[\w-]+\.)+example\.com|127\.0\.0\.1|0\.0\.0\.0):(\d{4})\b/g;
     return text
+      .replaceAll("|| break", "|| exit")
       .replace(ASKING, "$& --admin /run/isthmus/admin.sock")
       .replace(/^systemctl .*\bisthmus$/, SERVICE)
       .replace(/^systemctl .*\bisthmus@(\w)$/, PAIR_SERVICE.replace("%i", "$$1"))

@@ -57,9 +57,17 @@ function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
 }
 
-/** The guide to sidecars, after its trial: what is done once, for each region, to check, and later. */
-function partsOf(guide: string): string[] {
-  return guide.split(/^## (?:For production|2\. Write the files|Check both directions|Accounts)$/m).slice(1);
+/** The parts of the sidecar tutorial. `trial` and `standbys` cover both regions. */
+function partsOf(guide: string) {
+  const [once, steps] = guide.split(/^## (?:2\. Write the files|Check both directions)$/m);
+  const [check, standby] = [sectionOf(guide, "Check both directions"), sectionOf(guide, "Add the standbys")];
+  return {
+    trial: once! + steps! + exchanged(steps!),
+    check,
+    request: check.slice(0, check.lastIndexOf("```sh")),
+    standbys: standby + exchanged(standby) + sectionOf(guide, "Check the pairs"),
+    rules: sectionOf(guide, "Accounts"),
+  };
 }
 
 const why = whyNoPages();
@@ -91,15 +99,15 @@ describeUnless(why, "every command does what the page says:", () => {
   test.each([
     ["a password", "authorization { user: shop, password: shop-secret }"],
     ["no logins", ""],
-  ])("a quick trial of sidecars beside clusters with %s", async (_, login) => {
+  ])("a trial of sidecars beside single servers with %s", async (_, login) => {
     await stage.close();
     stage = new Stage({ SHOP_PASSWORD: "shop-secret" });
-    const guide = readPage("docs/tutorials/sidecar.md");
-    const file = `\`\`\`conf file=nats.conf at=nats-1.east\nlisten: 0.0.0.0:4222\n${login}`;
-    const steps = sectionOf(guide, "A quick trial").replace("```conf part", file);
-    const trial = login === "" ? steps.replace(", user: shop, password: shop-secret", "") : steps;
-    for (const text of [trial, exchanged(trial), sectionOf(guide, "Check both directions")])
-      await stage.follow(text);
+    const guide = readPage("docs/tutorials/sidecar.md")
+      .replace(/^server_name: [^`]*/m, `listen: 0.0.0.0:4222\n${login}\n`)
+      .replaceAll(" nats-2.east.example.com;", ";")
+      .replace("-o east", "$& --servers nats-1.east.example.com");
+    const { trial, check } = partsOf(guide);
+    await stage.follow(trial + check);
   });
 
   test("replace nats-server's gateways", async () => {
@@ -111,14 +119,15 @@ describeUnless(why, "every command does what the page says:", () => {
   });
 
   test("two regions with two sidecars each, a load test, their certificates, and their streams", async () => {
-    const [once, steps, check, accounts] = partsOf(readPage("docs/tutorials/sidecar.md"));
-    await stage.follow(once!);
-    const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
+    const { trial, check, request, standbys, rules } = partsOf(readPage("docs/tutorials/sidecar.md"));
+    let said = await stage.follow(trial);
+    await stage.follow(check);
+    said += await stage.follow(standbys);
     expect(said.match(/ is valid /g)?.length).toBe(4);
     expect(said).not.toContain("warning");
     const open = "find . -type f -perm /007 -not -path './.here/*'";
     await stage.follow(block(`sh run at=${SIDECARS}`, `test -z "$(${open})"`));
-    for (const text of [check!, exchanged(check!), accounts!, exchanged(accounts!)]) await stage.follow(text);
+    for (const text of [exchanged(request), rules, exchanged(rules)]) await stage.follow(text);
     for (const text of [COPY, exchanged(COPY), RELOAD]) await stage.follow(text);
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
@@ -160,7 +169,7 @@ describeUnless(why, "every command does what the page says:", () => {
       .replace(" with=operator", "")
       .replace(/^jetstream \{[^`]*/m, "include operator.conf\n")
       .replaceAll("--user shop --password $SHOP_PASSWORD", "--creds SHOP.creds");
-    const [once, steps, check] = partsOf(guide);
+    const { trial, request, standbys } = partsOf(guide);
     const run = (...commands: string[]) => stage.follow(block("sh run", commands.join("\n")));
     await run("nsc add operator --name acme --sys");
     for (const name of ["SHOP", "BILLING", "NEW"]) {
@@ -176,13 +185,12 @@ describeUnless(why, "every command does what the page says:", () => {
       "nsc generate config --mem-resolver | sed 's/MEMORY/{ type: full, dir: jwt }/' >operator.conf";
     await stage.follow(block("sh run at=nats-1.east,nats-2.east,nats-1.west,nats-2.west", resolver));
     await run("nsc edit operator --account-jwt-server-url nats://nats-1.east.example.com:4222");
-    await stage.follow(once!);
-    const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
+    const said = await stage.follow(trial + standbys);
     expect(said).not.toContain("warning");
-    await stage.follow(check!);
+    await stage.follow(request);
     await run("sh east/sidecar/users.sh NEW", "sh west/sidecar/users.sh NEW");
     await stage.follow(COPY + exchanged(COPY) + RELOAD);
-    await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
+    await stage.follow(request.replaceAll("SHOP.creds", "NEW.creds"));
     const asClient = "nats -s nats-1.east.example.com:4222 --creds east/sidecar/creds/SHOP.creds pub a b";
     await run(`${asClient} 2>&1 | grep -i 'authorization violation'`);
     await stage.follow(NO_PROBLEMS);
@@ -193,7 +201,7 @@ describeUnless(why, "every command does what the page says:", () => {
     );
     const passwords = readPage("docs/how-to/certificates.md");
     await stage.follow(sectionOf(passwords, "Credentials files").replace(" with=operator", ""));
-    await stage.follow(check!);
+    await stage.follow(request);
   });
 
   testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {
@@ -207,9 +215,8 @@ describeUnless(why, "every command does what the page says:", () => {
   });
 
   test("from one pair of sidecars to two, under traffic", async () => {
-    const [once, steps, , rules] = partsOf(readPage("docs/tutorials/sidecar.md"));
-    for (const text of [once!, steps!, exchanged(steps!), rules!, exchanged(rules!)])
-      await stage.follow(text);
+    const { trial, standbys, rules } = partsOf(readPage("docs/tutorials/sidecar.md"));
+    await stage.follow(trial + standbys + rules + exchanged(rules));
     const guide = readPage("docs/how-to/several-pairs.md");
     const follow = (title: string) => stage.follow(sectionOf(guide, title));
     const client = (region: string, user: string) =>

@@ -18,9 +18,9 @@ describeUnless(whyNoFleet, "isthmus@b:", () => {
     await run(`certificates.sh --region east certificates gw
       scp isthmus_*.deb root@gw:/srv/
       scp -r root@gw:/etc/nats east
-      isthmus import --sidecar east/nats.conf -o east/sidecar --region east --servers gw east=gw --pairs 2`);
+      isthmus import --sidecar east/nats.conf -o east --region east --servers gw east=gw --pairs 2`);
     await at("gw", "dpkg --install isthmus_*.deb");
-    for (const title of ["3. Add the leaf node listener", "4. Start the sidecars"])
+    for (const title of ["3. Add the leaf node listener", "4. Start the first sidecar"])
       await run(commandsFor("docs/tutorials/sidecar.md", title, "east", "gw"));
     await at("gw", "systemctl enable --now isthmus@b");
   }, 300_000);

@@ -29,18 +29,18 @@ const GUIDE = "docs/tutorials/sidecar.md";
 /** Copies the edited files of a region to these sidecars and reloads them, in this order. */
 function apply(region: string, hosts: string): Promise<string> {
   const loop = commandsFor("docs/how-to/regions.md", "Change the configuration", `${region}-files`, hosts);
-  return run(loop.replace("|| break", "|| exit"));
+  return run(loop);
 }
 
 async function startSidecar(region: string, host: string): Promise<void> {
   await run(`scp isthmus_*.deb root@${host}:/srv/`);
   await at(host, "dpkg --install isthmus_*.deb");
-  await run(commandsFor(GUIDE, "4. Start the sidecars", `${region}-files`, host));
+  await run(commandsFor(GUIDE, "4. Start the first sidecar", `${region}-files`, host));
 }
 
 async function setUp(region: string, server: string, sidecar: string, regions: string): Promise<void> {
   await run(`scp -r root@${server}:/etc/nats ${region}-files
-    isthmus import --sidecar ${region}-files/nats.conf -o ${region}-files/sidecar \
+    isthmus import --sidecar ${region}-files/nats.conf -o ${region}-files \
       --region ${region} --servers ${server} ${regions}`);
   await run(commandsFor(GUIDE, "3. Add the leaf node listener", `${region}-files`, server));
   await startSidecar(region, sidecar);
@@ -87,6 +87,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     await losesNothing(async () => {
       await apply("west", "west");
       await apply("east", "gw-1");
+      await run("isthmus import --sidecar east-files/nats.conf -o east-files --region east east=gw-1,gw-2");
       await startSidecar("east", "gw-2");
     });
     expect(await byRole()).toEqual(["gw-2", "gw-1"]);
@@ -145,9 +146,9 @@ describeUnless(whyNoFleet, "sidecars:", () => {
 
   test("a new CA takes three rounds, and each server can restart after each of them", async () => {
     const renew = commandsFor("docs/how-to/certificates.md", "Replace the CA", "", "");
-    await run(`cp -R certificates old\n${renew}\n${CERTIFICATES}`);
+    await run(`${renew}\n${CERTIFICATES}`);
     await run("certificates.sh --region north certificates north");
-    expect(read("certificates/ca.crt")).not.toBe(read("old/ca.crt"));
+    expect(read("certificates/ca.crt")).not.toBe(read("old-certificates/ca.crt"));
     const [servers, sidecars] = [
       ["nats", "west", "north"],
       ["gw-1", "gw-2", "west", "north"],
@@ -157,7 +158,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
       ...sidecars.map((host) => [host, "/etc/isthmus/tls"]),
     ];
     for (const [files, folders] of [
-      ["ca.crt region.crt", ["old", "certificates"]],
+      ["ca.crt region.crt", ["old-certificates", "certificates"]],
       ["tls.key tls.crt", ["certificates"]],
       ["ca.crt region.crt", ["certificates"]],
     ] as const) {

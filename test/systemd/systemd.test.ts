@@ -218,15 +218,15 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
     const certificates = `${first.root}/usr/share/isthmus/certificates.sh`;
     await machines.run(certificates, "--region", "east", "certificates", "gw-1", "gw-2");
     await machines.run("scp", "-r", "root@gw-1:/etc/nats", "east");
-    const words =
-      "import --sidecar east/nats.conf -o east/sidecar --region east --servers gw-1 east=gw-1,gw-2";
+    const words = "import --sidecar east/nats.conf -o east --region east --servers gw-1 east=gw-1,gw-2";
     await machines.run("./isthmus", ...words.split(" "));
     const unit = "[Service]\nUser=nats\nExecStart=/usr/local/bin/nats-server -c /etc/nats/nats.conf\n";
     await Bun.write(join(first.root, "etc/systemd/system/nats-server.service"), unit);
     await first.run("systemctl daemon-reload");
     for (const [title, hosts] of [
       ["3. Add the leaf node listener", "gw-1"],
-      ["4. Start the sidecars", "gw-1 gw-2"],
+      ["4. Start the first sidecar", "gw-1"],
+      ["Add the standbys", "gw-2"],
     ] as const)
       await machines.run("sh", "-ec", commandsFor("docs/tutorials/sidecar.md", title, "east", hosts));
     await byRole();

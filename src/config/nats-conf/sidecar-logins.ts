@@ -31,8 +31,8 @@ export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
 /** The line that an account gets if it has no default permissions. */
 export const DEFAULT_PERMISSIONS = `default_permissions { publish { deny: "${CONNECTION_LISTS}" } }`;
 
-/** Generates a new password and its bcrypt hash. */
-export type MakePassword = () => { readonly password: string; readonly hash: string };
+/** Returns the password of the sidecars' user in an account, and its bcrypt hash. */
+export type MakePassword = (account: string) => { readonly password: string; readonly hash: string };
 
 export interface SidecarLogins {
   /** The entries for `leafnodes.remotes`, without the keys that they all share. */
@@ -135,13 +135,13 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
   if (!hasLists && !leafUsers.exists && hasListener) return { remotes: [clientLogin(root)], leafKeys: [] };
   const entries: string[] = [];
   const remotes = [...accounts, ...(inspects ? [system] : [])].map((account) => {
-    const { password, hash } = makePassword();
+    const { password, hash } = makePassword(account);
     const user = `isthmus-${account}`;
     const login = `user: ${JSON.stringify(user)}, password: "${hash}"`;
     const list = isInAccounts ? usersOf(root, account) : leafUsers;
     if (list.items.some((other) => other.get("user", "username").secret === user))
       list.refuse(
-        `has the user ${user} already; use the file as it was before the sidecars' users were added or, to add pairs to existing sidecars, use --pairs and name their folder in -o`,
+        `has the user ${user} already; use the file as it was before the sidecars' users were added or, for existing sidecars, name their region's folder in -o`,
       );
     if (isInAccounts) addToAccount(root, account, login, account === system);
     else entries.push(`{ ${login}, account: ${JSON.stringify(account)} }`);

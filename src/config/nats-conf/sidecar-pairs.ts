@@ -171,6 +171,7 @@ function stepsOf(division: Division, port: number, undivided: readonly string[])
   ];
 }
 
-function shellWord(text: string): string {
+/** Quotes a text for the shell, unless it needs no quotes. */
+export function shellWord(text: string): string {
   return /^[\w=,.-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -20,7 +20,10 @@ import {
 const LEAF_PORT = 7422;
 
 /** The certificate paths that the guide uses on a nats-server and on a sidecar. */
-const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
+export const CLUSTER_TLS = {
+  cert_file: "/etc/nats/leaf-tls/tls.crt",
+  key_file: "/etc/nats/leaf-tls/tls.key",
+};
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
 /** The gateway login of the sidecars. `other_password_file` lets the operator change the password without
@@ -37,7 +40,7 @@ const OWN_LOGIN = {
 const REGION_CA = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
 
 /** The CA file with which sidecars verify a leaf node listener that the cluster already had. */
-const CLUSTER_CA = "cluster-ca.crt";
+export const CLUSTER_CA = "cluster-ca.crt";
 
 export interface SidecarRequest extends RegionRequest {
   /** This cluster's region. It must be a key in `regions`. */
@@ -192,11 +195,9 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
         "sidecars; see docs/how-to/hardening.md.",
     yaml.includes(CLUSTER_CA) &&
       `Copy the CA certificate of the nats-servers' leaf node listeners next to appliance.yaml, as ${CLUSTER_CA}.`,
-    yaml.includes(REGION_CA.atSidecar) &&
-      `The sidecars and nats-servers need certificates from \`certificates.sh --region ${request.region}\`.`,
     changed.length > 0 &&
-      `Apply the changes in the .new files on each of ${serversOf(root, request).join(", ")}, ` +
-        "and restart them one after the other.",
+      `One server at a time, copy the files for ${serversOf(root, request).join(", ")} to /etc/nats, and ` +
+        "run `bash /etc/nats/sidecar-setup/restart.sh` there.",
     deniesLists &&
       `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
         "clients. Give a user that needs it permissions of its own; see docs/how-to/hardening.md.",
@@ -206,7 +207,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Install and start Isthmus on ${sidecars.join(", ")}; see docs/tutorials/sidecar.md.`,
+    `Copy the files for ${sidecars.join(", ")} to /etc/isthmus, and start Isthmus there.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because alongside gateways every message would arrive twice. Continue with " +
         "docs/how-to/sidecars.md#replace-gateways-by-a-sidecar.",

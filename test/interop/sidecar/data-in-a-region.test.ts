@@ -52,9 +52,10 @@ function withImports(steps: string): string {
 
 /** Follows the tutorial in both regions, and the guide in east. Returns the output of east's commands. */
 async function deploy(stage: Stage): Promise<string> {
-  const [, certificates, files, start] = readPage("docs/tutorials/sidecar.md").split(
-    /^## (?:[123]\. .*|Check both directions)$/m,
+  const [, certificates, files, first, , standby] = readPage("docs/tutorials/sidecar.md").split(
+    /^## (?:[123]\. .*|Check .*|Add the standbys)$/m,
   );
+  const start = first! + standby!;
   const controls = Object.entries(CONTROLS).map(([name, { rules }]) => `        ${name}: ${rules}\n`);
   const guide = GUIDE.replace(/^ +SHOP: .*\n/m, (line) => line + controls.join(""));
   const east = withImports(withAccounts(files!)) + guide + start;

@@ -60,7 +60,7 @@ async function imported(conf: string) {
     start,
     gateway,
     hub: (kind: Kind, certificate = "nats") => start(kind, certificate, read("nats.conf.new", "127.0.0.1")),
-    sidecar: () => start("isthmus", EAST_1, read("appliance.yaml", EAST_1)),
+    sidecar: () => start("isthmus", EAST_1, read("sidecar/appliance.yaml", EAST_1)),
     async leafCount(): Promise<number> {
       const leafz = await (await fetch(`http://127.0.0.1:${http}/leafz`)).json();
       return (leafz as { leafnodes: number }).leafnodes;

@@ -2,7 +2,7 @@
 // nats-server, whose clients and leaf nodes log in as before. packaging/pages.test.ts has two regions.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectionOptions, connect } from "@nats-io/transport-node";
@@ -47,7 +47,14 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
   const root = mkdtempSync(join(tmpdir(), "isthmus-sidecar-"));
   const servers: ServerProcess[] = [];
   beforeAll(
-    () => void Bun.spawnSync([join(REPO_ROOT, "packaging/certificates.sh"), "--region", "east", root, "gw"]),
+    () =>
+      void Bun.spawnSync([
+        join(REPO_ROOT, "packaging/certificates.sh"),
+        "--region",
+        "east",
+        root,
+        "localhost",
+      ]),
   );
   afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())));
   afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -73,7 +80,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
 
   /** A client's user does not get in at the new listener. */
   async function expectCertificateRequired(dir: string, port: number): Promise<void> {
-    const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/ca.crt }`;
+    const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/region.crt }`;
     writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { ${remote} } ] }`);
     await start("2.15", join(dir, "edge.conf"), {});
     await servers[0]!.logged(/didn't provide a certificate/);
@@ -82,11 +89,10 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
   test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
     const [client, http, leaf, monitor] = [freePort(), freePort(), freePort(), freePort()];
     const { dir, argv } = prepare(`listen: 127.0.0.1:${client}\nhttp: 127.0.0.1:${http}\n${conf}`);
-    const { exitCode, stdout } = await commandLine(argv);
+    const { exitCode, stdout } = await commandLine([...argv, "--certificates", root]);
     expect(exitCode).toBe(0);
-    cpSync(join(root, "gw"), join(dir, "tls"), { recursive: true });
-    for (const name of ["password", "other-password"]) cpSync(join(root, "password"), join(dir, "tls", name));
-    const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/leaf-tls": "tls" };
+    await Bun.$`sh -c ${"cp -RL hosts/localhost/*/* ."}`.cwd(dir);
+    const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/": "" };
     const file = ["nats.conf.new", "nats.conf"].map((name) => join(dir, name)).find(existsSync)!;
     await start("2.15", file, here);
     const ports = { ":8221": `:${monitor}`, "/run/isthmus": dir };
@@ -119,7 +125,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
       const { dir, argv } = prepare(conf);
       writeFileSync(join(dir, "nats.conf.new"), "");
       const { exitCode, stderr } = await commandLine(argv);
-      expect([exitCode, existsSync(join(dir, "appliance.yaml"))]).toEqual([1, false]);
+      expect([exitCode, existsSync(join(dir, "sidecar"))]).toEqual([1, false]);
       expect(stderr).toContain(reason);
     }
   });

@@ -194,10 +194,14 @@ export class SidecarDeployment implements Deployment {
     const options = ["-o", ".", "--region", region, "--servers", "127.0.0.1"];
     run(dir, [...isthmus, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
     const read = (file: string): string => readFileSync(join(dir, file), "utf8");
-    const conf = read("nats.conf.new").replaceAll("/etc/nats/leaf-tls", join(dir, "tls"));
+    const conf = read("nats.conf.new")
+      .replace(/^http: .*$/m, "")
+      .replaceAll("/etc/nats/leaf-tls", join(dir, "tls"));
     this.#addServers(region, ({ leaf }) => conf.replace("0.0.0.0:7422", loopback(leaf)));
 
-    const imported: ImportedSidecar = parse(read("appliance.yaml").replaceAll(" tls/", ` ${dir}/tls/`));
+    const imported: ImportedSidecar = parse(
+      read("sidecar/appliance.yaml").replaceAll(" tls/", ` ${dir}/tls/`),
+    );
     const gateways = imported.gateway.gateways.map((entry) =>
       entry.name === "*" ? entry : { ...entry, urls: this.#gatewayUrls(entry.name) },
     );

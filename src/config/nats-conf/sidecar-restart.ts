@@ -1,0 +1,98 @@
+// Writes the script with which one nats-server switches to the configuration that admits the sidecars.
+
+import type { ConfKey } from "./cluster-file.ts";
+import { shellWord } from "./sidecar-pairs.ts";
+
+const MONITORING_ADDRESS = "127.0.0.1:8222";
+
+/** Gives a nats-server a monitoring port, and returns the URL of its health check. */
+export function addMonitoring(root: ConfKey): string {
+  root.add(`http: ${MONITORING_ADDRESS}`);
+  root.get("http").warn(`is added as ${MONITORING_ADDRESS}, because the restart waits for the health check`);
+  return `http://${MONITORING_ADDRESS}/healthz`;
+}
+
+/** Returns the URL of the server's health check on its own host, or null if it has no monitoring port. */
+export function healthUrlOf(root: ConfKey): string | null {
+  const secure = root.get("https", "https_port");
+  const listen = secure.exists ? secure : root.get("http", "http_port", "monitor_port");
+  if (!listen.exists) return null;
+  const hostOf = (key: ConfKey) => /^(.+):-?\d+$/.exec(key.text)?.[1];
+  // Without a host of its own, the monitoring port uses the host of the client port.
+  const host = hostOf(listen) ?? hostOf(root.get("listen")) ?? root.get("host", "net").text;
+  const isWildcard = ["", "0.0.0.0", "::", "[::]"].includes(host);
+  const address = `${isWildcard ? "127.0.0.1" : host}:${listen.text.split(":").at(-1)}`;
+  const path = `/${root.get("http_base_path").text}/healthz`.replaceAll(/\/+/g, "/");
+  return `${secure.exists ? "https" : "http"}://${address}${path}`;
+}
+
+/** Returns the name under which the script expects a version of a file in its own folder. */
+export function stagedName(file: string, version: "old" | "new"): string {
+  return `${file.replaceAll("/", "%")}.${version}`;
+}
+
+/** Returns a Bash script. `main` is the name of the configuration file, and `changed` lists the files to
+ *  replace, relative to the folder of `main`. */
+export function restartScript(main: string, changed: readonly string[], healthUrl: string): string {
+  return `#!/bin/bash
+# Switches this host's nats-server to the .new files in this folder, and waits until it is healthy.
+# After a successful restart, running it again only waits.
+set -eu
+here=$(cd "$(dirname "$0")" && pwd)
+unit=\${NATS_UNIT:-nats-server}
+main=${shellWord(main)}
+files=(${changed.map(shellWord).join(" ")})
+health=${shellWord(healthUrl)}
+cd "\${NATS_CONFIG_DIR:-$here/..}"
+
+fail() { echo "$HOSTNAME: $1" >&2; exit 1; }
+# Writing into the existing files keeps their owners and modes.
+use() { for file in "\${files[@]}"; do cat "$here/\${file//\\//%}.$1" >"$file"; done; }
+matches() { cmp -s "$1" "$here/\${1//\\//%}.$2"; }
+property() { systemctl show "$unit" --value --property "$1"; }
+# Checks the configuration as the service's user, with the running server's program, folder and variables.
+check() (
+  config=$PWD/$main process=/proc/$(property MainPID) program=nats-server
+  exec </dev/null
+  if [ -e "$process/environ" ]; then
+    read -rd '' program <"$process/cmdline"
+    cd "$process/cwd"
+    exec <"$process/environ"
+  fi
+  runuser -u "\${user:-root}" -- bash --norc -c \\
+    'while IFS= read -rd "" each; do export "$each"; done; exec "$@"' check "$program" -t -c "$config"
+)
+
+command -v curl >/dev/null || fail "install curl, which the health check needs"
+[ "$(property LoadState)" != not-found ] || fail "there is no service $unit; set NATS_UNIT"
+user=$(property User) group=$(property Group)
+if [ -d "$here/../leaf-tls" ]; then
+  chown -R "root:\${group:-$(id -g "\${user:-root}")}" "$here/../leaf-tls"
+  chmod -R u=rwX,g=rX,o= "$here/../leaf-tls"
+fi
+is_done=$([ -e "$here/restarted" ] && echo true || echo false)
+for file in "\${files[@]}"; do
+  matches "$file" new && continue
+  matches "$file" old || fail "$PWD/$file is not the file that was imported, so it was not replaced"
+  is_done=false
+done
+if ! $is_done; then
+  rm -f "$here/restarted"
+  trap 'use old' EXIT
+  use new
+  check || fail "the new configuration is invalid, so the server keeps the old one and was not restarted"
+  trap - EXIT
+  systemctl restart "$unit"
+  touch "$here/restarted"
+fi
+echo "$HOSTNAME: waiting for $health"
+# With JetStream, this succeeds only when the server's streams and consumers have caught up.
+SECONDS=0
+until curl --fail --silent --insecure --noproxy '*' --max-time 10 "$health" >/dev/null; do
+  [ $SECONDS -lt "\${NATS_WAIT_SECONDS:-300}" ] ||
+    fail "the server is not healthy; see journalctl -u $unit. Its old files are in $here"
+  sleep 1
+done
+echo "$HOSTNAME: healthy"
+`;
+}
