@@ -18,8 +18,8 @@ export class HostFolders {
   /** The folder with the files that all sidecars of the region share. */
   readonly shared: string;
   readonly folders: string[] = [];
-  /** The text of each script, by path. */
-  readonly scripts = new Map<string, string>();
+  /** The text of each file that is not a link, by path. */
+  readonly files = new Map<string, string>();
   /** The resolved path of the first missing certificate, key or password, by the folder that needs it. */
   readonly missing = new Map<string, string>();
   /** The target of each link, by path. */
@@ -55,10 +55,11 @@ export class HostFolders {
     for (const path of changed.keys()) {
       const name = relative(dirname(main), path);
       names.push(name);
-      this.#links.set(join(folder, SETUP, stagedName(name, "old")), path);
+      // This is a copy, because restart.sh must compare with the text from which the new file was made.
+      this.files.set(join(folder, SETUP, stagedName(name, "old")), cluster.texts.get(path)!);
       this.#links.set(join(folder, SETUP, stagedName(name, "new")), `${path}.new`);
     }
-    this.scripts.set(join(folder, SETUP, "restart.sh"), restartScript(basename(main), names, healthUrl));
+    this.files.set(join(folder, SETUP, "restart.sh"), restartScript(basename(main), names, healthUrl));
     if (changed.values().some((text) => text.includes(CLUSTER_TLS.cert_file)))
       this.#addCertificate(join(folder, "leaf-tls"), host, ["tls.crt", "tls.key", "region.crt"]);
   }

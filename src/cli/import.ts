@@ -3,7 +3,7 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { parse } from "yaml";
+import { parse, parseDocument } from "yaml";
 import { importConfiguration, loadClusterFile, readText, writeNewFile } from "../config/load.ts";
 import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
@@ -75,7 +75,7 @@ function importRegion(invocation: Invocation, out: Out): number {
     ...[...plan.files].map(([name, text]) => [join(hosts.shared, name), text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
   ]);
-  createAll(new Map([...files, ...hosts.scripts]));
+  createAll(new Map([...files, ...hosts.files]));
   hosts.createLinks();
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
   for (const [folder, path] of hosts.missing)
@@ -139,6 +139,9 @@ function planExistingRegion(
   pairs: WantedPairs,
   file: string,
 ): RegionPlan {
+  const owner = /^([\w-]+)\//.exec(`${parseDocument(readText(file)).getIn(["gateway", "name"])}`)?.[1];
+  if (owner !== undefined && owner !== request.region)
+    throw new Error(`${resolve(file)} belongs to the region ${owner}; name another folder in -o`);
   if (pairs === 1) return { files: new Map(), changed: new Map(), warnings: [], steps: [] };
   const { yaml, steps } = addPairs(cluster, readText(file), pairs, request);
   const replace = `Replace ${file} with the new file, and copy it to the sidecar hosts.`;

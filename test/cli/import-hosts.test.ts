@@ -13,6 +13,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { loadClusterFile } from "../../src/config/load.ts";
+import { healthUrlOf } from "../../src/config/nats-conf/sidecar-restart.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-hosts-"));
@@ -34,9 +36,9 @@ function region(first = ACCOUNTS, second = first) {
   for (const name of [...ofHosts, "ca.key", "password"]) write(`pki/${name}`, name);
   write("n1/nats.conf", `server_name: n1\n${first}`);
   write("n2/nats.conf", `server_name: n2\n${second}`);
-  const run = (words = "east=gw-1,gw-2", servers = ["n1", "n2"]) => {
+  const run = (words = "east=gw-1,gw-2", servers = ["n1", "n2"], name = "east") => {
     const files = servers.map((host) => join(dir, host, "nats.conf"));
-    const flags = ["-o", dir, "--certificates", join(dir, "pki"), "--region", "east"];
+    const flags = ["-o", dir, "--certificates", join(dir, "pki"), "--region", name];
     return commandLine(["import", "--sidecar", ...files, ...flags, ...words.split(" ")]);
   };
   const contentsOf = (folder: string) => {
@@ -95,7 +97,47 @@ test("nothing is written if the servers' accounts differ, or if they would get t
   expect(["sidecar", "hosts", "n1/nats.conf.new"].filter((name) => existsSync(join(dir, name)))).toEqual([]);
 });
 
+test("another region's hosts do not get this region's passwords", async () => {
+  const { dir, run } = region();
+  await run("east=gw-1 west=gw-2");
+  expect((await run("east=gw-1 west=gw-2", ["n1", "n2"], "west")).stderr).toContain(
+    "belongs to the region east",
+  );
+  expect(existsSync(join(dir, "hosts/gw-2"))).toBe(false);
+});
+
+test("a file that is fetched again does not pass for the one that was imported", async () => {
+  const { read, write, run } = region();
+  await run();
+  write("n1/nats.conf", "edited on the server");
+  expect(read("hosts/n1/nats/sidecar-setup/nats.conf.old")).toBe(`server_name: n1\n${ACCOUNTS}`);
+});
+
+test("the health check does not take its host from the importer's environment", () => {
+  const { dir } = region("listen: $ADDRESS\nhttp_port: 9000");
+  const cluster = loadClusterFile(join(dir, "n2/nats.conf"), { ADDRESS: "n1:4222" });
+  expect(healthUrlOf(cluster.root)).toBe("");
+});
+
+test.if(process.platform === "linux").each([
+  ["nats.conf", /^restart nats-server\n.*waiting for http:..own.healthz/],
+  ["--config=./nats.conf", /^restart nats-server/],
+  ["../n2/nats.conf", /^\S+ nats-server does not run with/],
+])("restart.sh restarts only a server that uses the imported file: %s", async (argument, expected) => {
+  const { dir, run } = region();
+  await run();
+  const cwd = join(dir, "n1");
+  // The outer shell stands in for the server's process.
+  const script = `export SERVER=$$ NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz
+    systemctl() { case $* in *MainPID) echo $SERVER ;; restart*) echo "$*" ;; esac; }
+    for name in runuser curl chown; do eval "$name() { :; }"; done
+    export -f systemctl runuser curl chown
+    bash ../hosts/n1/nats/sidecar-setup/restart.sh 2>&1; exit`;
+  expect(`${Bun.spawnSync(["bash", "-c", script, argument], { cwd }).stdout}`).toMatch(expected);
+});
+
 test.each([
+  ['host: "::1", http_port: 9000', "http://[::1]:9000/healthz"],
   ["http: 0.0.0.0:9000", "http://127.0.0.1:9000/healthz"],
   ["listen: 10.0.0.1:4222, http_port: 9000", "http://10.0.0.1:9000/healthz"],
   ["https_port: 9000, http_base_path: nats", "https://127.0.0.1:9000/nats/healthz"],

@@ -12,16 +12,21 @@ export function addMonitoring(root: ConfKey): string {
   return `http://${MONITORING_ADDRESS}/healthz`;
 }
 
-/** Returns the URL of the server's health check on its own host, or null if it has no monitoring port. */
+/** Returns the URL of the server's health check on its own host, or null if it has no monitoring port.
+ *  Returns "" if an environment variable names the host, because its value here may be another server's. */
 export function healthUrlOf(root: ConfKey): string | null {
   const secure = root.get("https", "https_port");
   const listen = secure.exists ? secure : root.get("http", "http_port", "monitor_port");
   if (!listen.exists) return null;
   const hostOf = (key: ConfKey) => /^(.+):-?\d+$/.exec(key.text)?.[1];
   // Without a host of its own, the monitoring port uses the host of the client port.
-  const host = hostOf(listen) ?? hostOf(root.get("listen")) ?? root.get("host", "net").text;
+  const withHost = [listen, root.get("listen")].find(hostOf);
+  const source = withHost ?? root.get("host", "net");
+  const host = withHost === undefined ? source.text : hostOf(withHost)!;
   const isWildcard = ["", "0.0.0.0", "::", "[::]"].includes(host);
-  const address = `${isWildcard ? "127.0.0.1" : host}:${listen.text.split(":").at(-1)}`;
+  if (!isWildcard && source.value?.variable) return "";
+  const bracketed = /^[^[]*:/.test(host) ? `[${host}]` : host;
+  const address = `${isWildcard ? "127.0.0.1" : bracketed}:${listen.text.split(":").at(-1)}`;
   const path = `/${root.get("http_base_path").text}/healthz`.replaceAll(/\/+/g, "/");
   return `${secure.exists ? "https" : "http"}://${address}${path}`;
 }
@@ -30,6 +35,31 @@ export function healthUrlOf(root: ConfKey): string | null {
 export function stagedName(file: string, version: "old" | "new"): string {
   return `${file.replaceAll("/", "%")}.${version}`;
 }
+
+const SHELL_FUNCTIONS = `fail() { echo "$HOSTNAME: $1" >&2; exit 1; }
+# Writing into the existing files keeps their owners and modes.
+use() { for file in "\${files[@]}"; do cat "$here/\${file//\\//%}.$1" >"$file"; done; }
+matches() { cmp -s "$1" "$here/\${1//\\//%}.$2"; }
+property() { systemctl show "$unit" --value --property "$1"; }
+# Succeeds if an argument of the running server names the configuration file.
+runs_config() (
+  cd "$process/cwd" || exit
+  while IFS= read -rd '' word; do [ "\${word#-*=}" -ef "$config" ] && exit; done <"$process/cmdline"
+  exit 1
+)
+# Checks the configuration as the service's user, with the running server's program, folder and variables.
+check() (
+  program=nats-server
+  exec </dev/null
+  if [ -e "$process/environ" ]; then
+    read -rd '' program <"$process/cmdline"
+    cd "$process/cwd"
+    exec <"$process/environ"
+  fi
+  runuser -u "\${user:-root}" -- bash --norc -c \\
+    'while IFS= read -rd "" each; do export "$each"; done; exec "$@"' check "$program" -t -c "$config"
+)
+`;
 
 /** Returns a Bash script. `main` is the name of the configuration file, and `changed` lists the files to
  *  replace, relative to the folder of `main`. */
@@ -43,29 +73,16 @@ unit=\${NATS_UNIT:-nats-server}
 main=${shellWord(main)}
 files=(${changed.map(shellWord).join(" ")})
 health=${shellWord(healthUrl)}
+health=\${NATS_HEALTH_URL:-$health}
 cd "\${NATS_CONFIG_DIR:-$here/..}"
 
-fail() { echo "$HOSTNAME: $1" >&2; exit 1; }
-# Writing into the existing files keeps their owners and modes.
-use() { for file in "\${files[@]}"; do cat "$here/\${file//\\//%}.$1" >"$file"; done; }
-matches() { cmp -s "$1" "$here/\${1//\\//%}.$2"; }
-property() { systemctl show "$unit" --value --property "$1"; }
-# Checks the configuration as the service's user, with the running server's program, folder and variables.
-check() (
-  config=$PWD/$main process=/proc/$(property MainPID) program=nats-server
-  exec </dev/null
-  if [ -e "$process/environ" ]; then
-    read -rd '' program <"$process/cmdline"
-    cd "$process/cwd"
-    exec <"$process/environ"
-  fi
-  runuser -u "\${user:-root}" -- bash --norc -c \\
-    'while IFS= read -rd "" each; do export "$each"; done; exec "$@"' check "$program" -t -c "$config"
-)
-
+${SHELL_FUNCTIONS}
 command -v curl >/dev/null || fail "install curl, which the health check needs"
 [ "$(property LoadState)" != not-found ] || fail "there is no service $unit; set NATS_UNIT"
-user=$(property User) group=$(property Group)
+[ -n "$health" ] || fail "the monitoring address is a variable; set NATS_HEALTH_URL to this host's /healthz"
+user=$(property User) group=$(property Group) process=/proc/$(property MainPID) config=$PWD/$main
+[ ! -e "$process/environ" ] || runs_config ||
+  fail "$unit does not run with $config; set NATS_UNIT or NATS_CONFIG_DIR, or import the file that it uses"
 if [ -d "$here/../leaf-tls" ]; then
   chown -R "root:\${group:-$(id -g "\${user:-root}")}" "$here/../leaf-tls"
   chmod -R u=rwX,g=rX,o= "$here/../leaf-tls"
