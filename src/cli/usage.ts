@@ -5,7 +5,7 @@ import { HELP } from "./flags.ts";
 import { table } from "./output.ts";
 import { DEFAULT_SOCKETS, DEFAULT_URL } from "./server-client.ts";
 
-const INTRODUCTION = `Isthmus connects NATS regions over a WAN. It runs as a gateway box for clients and
+const INTRODUCTION = `Isthmus connects NATS regions over a WAN, as a gateway box for clients and
 leaf nodes, as a sidecar of a cluster, or as a tunnel for a nats-server's gateways.
 
 Usage: isthmus <command> [options]
