@@ -196,8 +196,8 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     yaml.includes(CLUSTER_CA) &&
       `Copy the CA certificate of the nats-servers' leaf node listeners next to appliance.yaml, as ${CLUSTER_CA}.`,
     changed.length > 0 &&
-      `One server at a time, copy the files for ${serversOf(root, request).join(", ")} to /etc/nats, and ` +
-        "run `bash /etc/nats/sidecar-setup/restart.sh` there.",
+      `One server at a time, copy hosts/HOST/nats/* to /etc/nats on ${serversOf(root, request).join(", ")}, ` +
+        "and run `bash /etc/nats/sidecar-setup/restart.sh` there.",
     deniesLists &&
       `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
         "clients. Give a user that needs it permissions of its own; see docs/how-to/hardening.md.",
@@ -207,7 +207,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Copy the files for ${sidecars.join(", ")} to /etc/isthmus, and start Isthmus there.`,
+    `Copy hosts/HOST/isthmus/* to /etc/isthmus on ${sidecars.join(", ")}, and start Isthmus there.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because alongside gateways every message would arrive twice. Continue with " +
         "docs/how-to/sidecars.md#replace-gateways-by-a-sidecar.",

@@ -161,7 +161,9 @@ export class Locations {
     this.danger(
       danger,
       first,
-      others.length === 0 ? message : `${message} (and in ${others.length} more locations)`,
+      others.length === 0
+        ? message
+        : `${message} (and in ${others.length} more location${others.length === 1 ? "" : "s"})`,
     );
   }
 
