@@ -130,8 +130,11 @@ test.if(process.platform === "linux").each([
   // The outer shell stands in for the server's process.
   const script = `export SERVER=$$ NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz
     systemctl() { case $* in *MainPID) echo $SERVER ;; restart*) echo "$*" ;; esac; }
-    for name in runuser curl chown; do eval "$name() { :; }"; done
-    export -f systemctl runuser curl chown
+    id() { echo "user-$2"; }
+    # The unit names no user, and the check must still run as the owner of the server's process.
+    runuser() { [ "$2" = "user-$UID" ]; }
+    for name in curl chown; do eval "$name() { :; }"; done
+    export -f systemctl id runuser curl chown
     bash ../hosts/n1/nats/sidecar-setup/restart.sh 2>&1; exit`;
   expect(`${Bun.spawnSync(["bash", "-c", script, argument], { cwd }).stdout}`).toMatch(expected);
 });

@@ -81,8 +81,12 @@ command -v curl >/dev/null || fail "install curl, which the health check needs"
 [ "$(property LoadState)" != not-found ] || fail "there is no service $unit; set NATS_UNIT"
 [ -n "$health" ] || fail "the monitoring address is a variable; set NATS_HEALTH_URL to this host's /healthz"
 user=$(property User) group=$(property Group) process=/proc/$(property MainPID) config=$PWD/$main
-[ ! -e "$process/environ" ] || runs_config ||
-  fail "$unit does not run with $config; set NATS_UNIT or NATS_CONFIG_DIR, or import the file that it uses"
+if [ -e "$process/environ" ]; then
+  runs_config ||
+    fail "$unit does not run with $config; set NATS_UNIT or NATS_CONFIG_DIR, or import the file that it uses"
+  # The server may have dropped its privileges itself, and its program must not get them back.
+  user=$(id -nu "$(awk '$1 == "Uid:" { print $2 }' "$process/status")")
+fi
 if [ -d "$here/../leaf-tls" ]; then
   chown -R "root:\${group:-$(id -g "\${user:-root}")}" "$here/../leaf-tls"
   chmod -R u=rwX,g=rX,o= "$here/../leaf-tls"
