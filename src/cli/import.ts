@@ -139,7 +139,7 @@ function planExistingRegion(
   pairs: WantedPairs,
   file: string,
 ): RegionPlan {
-  const owner = /^([\w-]+)\//.exec(`${parseDocument(readText(file)).getIn(["gateway", "name"])}`)?.[1];
+  const owner = ownerOf(readText(file));
   if (owner !== undefined && owner !== request.region)
     throw new Error(`${resolve(file)} belongs to the region ${owner}; name another folder in -o`);
   if (pairs === 1) return { files: new Map(), changed: new Map(), warnings: [], steps: [] };
@@ -148,6 +148,13 @@ function planExistingRegion(
   const reload = "When the new pairs run in all regions, reload the existing ones, each standby first.";
   const changed = new Map([[file, yaml]]);
   return { files: new Map(), changed, warnings: cluster.diagnostics, steps: [replace, ...steps, reload] };
+}
+
+/** Returns the region of the sidecars that use this configuration. Without TLS, their name is a variable, so
+ *  only the comment that the import wrote names the region. */
+function ownerOf(yaml: string): string | undefined {
+  const name = `${parseDocument(yaml).getIn(["gateway", "name"])}`;
+  return (/^([\w-]+)\//.exec(name) ?? /^#.* sidecars of the region ([\w-]+)/m.exec(yaml))?.[1];
 }
 
 /** Writes nothing if any of the files exists. Each run chooses its own passwords, so files from two runs

@@ -97,8 +97,11 @@ test("nothing is written if the servers' accounts differ, or if they would get t
   expect(["sidecar", "hosts", "n1/nats.conf.new"].filter((name) => existsSync(join(dir, name)))).toEqual([]);
 });
 
-test("another region's hosts do not get this region's passwords", async () => {
-  const { dir, run } = region();
+test.each([
+  ["with TLS", ""],
+  ["without TLS", "gateway { name: east, port: 7222 }"],
+])("another region's hosts do not get this region's passwords, %s", async (_, gateway) => {
+  const { dir, run } = region(`${ACCOUNTS}\n${gateway}`);
   await run("east=gw-1 west=gw-2");
   expect((await run("east=gw-1 west=gw-2", ["n1", "n2"], "west")).stderr).toContain(
     "belongs to the region east",
