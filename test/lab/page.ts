@@ -76,8 +76,8 @@ export function whyNoPages(): string | undefined {
   return whyMissing("2.15") ?? whyNoNatsCli();
 }
 
-/** A loop of several lines, a block for one host, or one line that is not a comment. */
-const COMMAND = /^for .*; do\n[\s\S]*?^done$|^host=[\s\S]*|^[^#\n].*/gm;
+/** A loop of several lines, a block for one host, or a line that is not a comment, with those that && joins. */
+const COMMAND = /^for .*; do\n[\s\S]*?^done$|^host=[\s\S]*|^[^#\n](?:.*&&\n)*.*/gm;
 
 /** Commands take turns with other processes of a busy machine. */
 const COMMAND_MILLIS = 60_000;
