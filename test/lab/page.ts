@@ -76,7 +76,7 @@ export function whyNoPages(): string | undefined {
   return whyMissing("2.15") ?? whyNoNatsCli();
 }
 
-/** A loop of several lines, a block for one host, or a line that is not a comment, with those that && joins. */
+/** A loop, a block for one host, or a line that is not a comment, with the lines that && joins to it. */
 const COMMAND = /^for .*; do\n[\s\S]*?^done$|^host=[\s\S]*|^[^#\n](?:.*&&\n)*.*/gm;
 
 /** Commands take turns with other processes of a busy machine. */
