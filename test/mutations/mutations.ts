@@ -219,7 +219,7 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "src/tunnel/relay/advertised-interest.ts",
     from: "this.#haveSnapshotsStarted = true;",
     to: "",
-    tests: [FAILOVER, "in seed [1-9]$"],
+    tests: ["test/tunnel/failover.test.ts", "only the difference passes"],
   },
   {
     what: "the PINGs that were under way at a move get no PONG",
