@@ -49,8 +49,10 @@ export function figureText(value: number | null): string {
   return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
 }
 
+/** The lowest and highest ratio, with at most two decimals so that they fit the summary's column. */
 export function rangeText(rounds: Spread | null | undefined): string {
-  return rounds ? `${figureText(rounds.min)}–${figureText(rounds.max)}` : "";
+  const text = (ratio: number) => (ratio < 1 ? ratio.toFixed(2) : figureText(ratio));
+  return rounds ? `${text(rounds.min)}–${text(rounds.max)}` : "";
 }
 
 /** The median, and the range in brackets. */

@@ -202,6 +202,12 @@ test("the screen and the page have the same figures, and mark a rate that the lo
   expect(pageOf(report)).toContain(cells.map((cell) => `<td>${cell}</td>`).join(""));
 });
 
+test("a very low ratio does not run into its range", () => {
+  const rows = [{ ...ROW, ratio: 0.08, ratios: { ...ROW.ratios!, min: 0.071, max: 0.092 } }];
+  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows }] });
+  expect(summaryText(report)).toContain(" 0.080 0.07–0.09\n");
+});
+
 test("a row without TLS says so", () => {
   const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows: [{ ...ROW, hasTls: false }] }] });
   expect(summaryText(report)).toMatch(/ TLS .*\nPath\n +events +no /);
