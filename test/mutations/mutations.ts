@@ -24,7 +24,7 @@ const SAME_OUTCOMES = "test/interop/tunnel/same-outcomes.test.ts";
 /** The simulation of tunnels must find it, and so must these tests of the comparison with plain gateways. */
 function onCongestedLink(mutation: Omit<Mutation, "tests">, namePattern: string): Mutation[] {
   return [
-    { ...mutation, tests: ["test/simulation/tunnel/tunnel.test.ts", "in seed [1-7]$"] },
+    { ...mutation, tests: ["test/simulation/tunnel/tunnel.test.ts", "in seed [1-7]$|^overloaded"] },
     { ...mutation, tests: [SAME_OUTCOMES, namePattern] },
   ];
 }

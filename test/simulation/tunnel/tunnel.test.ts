@@ -26,9 +26,10 @@ test.each([
   ["beside the servers", null, [true]],
   ["on dedicated hosts", { east: 2, west: 2 }, [true, false]],
 ])(
-  "trials with tunnels %s reach queues, resumptions, and new dials at each tunnel",
+  "overloaded tunnels %s keep their promises through queues, resumptions and new dials",
   (_, dedicated, sameTunnel) => {
-    const { servers, ledger, trace } = new TunnelDeployment({ ...OVERLOADED, dedicated }).run();
+    const { servers, ledger, trace, violations } = new TunnelDeployment({ ...OVERLOADED, dedicated }).run();
+    expect([...violations.values()]).toEqual([]);
     const isSameTunnel = servers.flatMap(({ history }) =>
       history.slice(1).map(({ tunnel }, i) => tunnel === history[i]!.tunnel),
     );
