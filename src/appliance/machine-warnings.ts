@@ -12,7 +12,8 @@ export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastP
   // Loading the compressor leaves a file in the temporary folder. So load it only if there are leaf nodes or
   // routes that may compress, the only connections that use S2.
   const { leaf, route } = core.options;
-  const compress = (leaf || (route && route.compression.mode !== "off")) && snappy();
+  const endpoints = [route, leaf?.listen, ...(leaf?.remotes ?? [])];
+  const compress = endpoints.some((each) => each && each.compression.mode !== "off") && snappy();
   if (compress instanceof Error) {
     const why = `the compressor cannot be loaded (${compress.message})`;
     const remedy = "make /tmp or TMPDIR writable, and do not mount it noexec";
