@@ -6,6 +6,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import { CLUSTER_CA, CLUSTER_TLS } from "../config/nats-conf/sidecar.ts";
 import { restartScript, stagedName } from "../config/nats-conf/sidecar-restart.ts";
+import { withoutBrackets } from "../lib/host-name.ts";
 import { DEFAULT_FILE } from "./check.ts";
 
 /** The subfolder of a nats-server's folder that holds restart.sh and both versions of each changed file. */
@@ -93,8 +94,4 @@ export class HostFolders {
     if (!existsSync(target) && !this.missing.has(dirname(path)))
       this.missing.set(dirname(path), resolve(target));
   }
-}
-
-function withoutBrackets(host: string): string {
-  return host.replaceAll(/[[\]]/g, "");
 }

@@ -1,6 +1,7 @@
 // Lists all listeners that a configuration opens, with the keys that define them, and detects port
 // collisions.
 
+import { withoutBrackets } from "../../lib/host-name.ts";
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { type ClientSettings, clientPort } from "./clients.ts";
@@ -98,7 +99,7 @@ export function isReachable(
 
 /** Reports whether a host is a loopback address or a localhost name. It does not resolve names. */
 export function isLoopback(host: string): boolean {
-  const bare = host.toLowerCase().replace(/^\[(.*)\]$/, "$1");
+  const bare = withoutBrackets(host.toLowerCase());
   if (bare === "localhost" || bare.endsWith(".localhost")) return true;
   return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
 }

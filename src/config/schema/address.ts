@@ -1,6 +1,7 @@
 // Parses the listen addresses, advertised addresses and URLs in a configuration.
 
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
+import { withoutBrackets } from "../../lib/host-name.ts";
 import { leafSchemeOf, parseLeafUrl as readLeafUrl } from "../../router/leaf/leaf-url.ts";
 
 /** A listen address as parsed. `host` is null if it was omitted. Port 0, written as -1, means any free
@@ -80,7 +81,7 @@ function withPort(host: string | null, port: number): Parsed<ListenAddress> {
 /** Parses `host` or `host:port`; an IPv6 address needs brackets when a port follows. */
 export function parseAdvertise(text: string): Parsed<AdvertisedAddress> {
   const trimmed = text.trim();
-  const parts = splitHostPort(trimmed) ?? { host: trimmed.replace(/^\[(.*)\]$/, "$1"), port: "" };
+  const parts = splitHostPort(trimmed) ?? { host: withoutBrackets(trimmed), port: "" };
   if (parts.host === "" || !isHost(parts.host)) return { problem: "expected host or host:port" };
   if (parts.port === "") return { value: { host: parts.host, port: null } };
   const port = /^-?\d+$/.test(parts.port) ? Number(parts.port) : Number.NaN;
@@ -162,7 +163,7 @@ function withCredentials(
   scheme: WrittenGatewayUrl["scheme"],
   port: number,
 ): Parsed<WrittenGatewayUrl> {
-  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const host = withoutBrackets(url.hostname);
   if (url.username === "" && url.password === "") {
     return { value: { scheme, host, port, user: null, password: null } };
   }

@@ -1,6 +1,8 @@
 // Parses the URL of another server. The URL comes from the configuration or from a peer, which may send any
 // text.
 
+import { withoutBrackets } from "../../lib/host-name.ts";
+
 export interface ServerUrl {
   readonly host: string;
   readonly port: number;
@@ -16,7 +18,7 @@ const URL_LENGTH_MAX = 1_024;
 export function parseServerUrl(text: string, defaultPort: number): ServerUrl | null {
   const url = text.length > URL_LENGTH_MAX ? null : URL.parse(text);
   if (url === null || url.hostname === "") return null;
-  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const host = withoutBrackets(url.hostname);
   const port = url.port === "" ? defaultPort : Number(url.port);
   if (port === 0) return null;
   return { host, port, user: decoded(url.username) || null, password: decoded(url.password) || null };

@@ -1,5 +1,6 @@
 // Requests a connection through an HTTP proxy and reads its response. Source: leafnode.md §16.
 
+import { withoutBrackets } from "../../lib/host-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { LeafProxy } from "../dialing/targets.ts";
 
@@ -30,7 +31,7 @@ export function proxyAddress({ url }: LeafProxy): ProxyAddress | string {
   if (protocol !== "http:" && protocol !== "https:")
     return `proxy url scheme must be http or https: "${url}"`;
   const isSecure = protocol === "https:";
-  const host = hostname.replace(/^\[|\]$/g, "");
+  const host = withoutBrackets(hostname);
   return { isSecure, host, port: port === "" ? (isSecure ? 443 : 80) : Number(port) };
 }
 
