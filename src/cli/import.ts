@@ -62,10 +62,12 @@ function importRegion(invocation: Invocation, out: Out): number {
   const [request, pairs] = [requestOf(invocation, paths), pairsOf(flags["pairs"])];
   const hosts = new HostFolders(flags["output"] ?? ".", flags["certificates"] ?? "certificates");
   const file = join(hosts.shared, DEFAULT_FILE);
-  const plan = existsSync(file)
-    ? planExistingRegion(clusters[0]!, request, pairs, file)
-    : planNewRegion(clusters, request, pairs, hosts);
-  const yaml = plan.files.get(DEFAULT_FILE) ?? readText(file);
+  const existing = existsSync(file) ? readText(file) : null;
+  const plan =
+    existing === null
+      ? planNewRegion(clusters, request, pairs, hosts)
+      : planExistingRegion(clusters[0]!, request, pairs, file, existing);
+  const yaml = existing ?? plan.files.get(DEFAULT_FILE)!;
   for (const { host } of request.regions.get(request.region)!) {
     if (!yaml.includes(host))
       throw new Error(`${resolve(file)} exists and does not list ${host}; add its URL to gateway.gateways`);
@@ -80,9 +82,9 @@ function importRegion(invocation: Invocation, out: Out): number {
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
   for (const [folder, path] of hosts.missing)
     out.write("stderr", `${path}: warning: no such file; run certificates.sh before you copy ${folder}\n`);
-  if (plan.files.size === 0) out.line(`Kept ${file}. To change its accounts, servers or regions, edit it.`);
+  if (existing !== null) out.line(`Kept ${file}. To change its accounts, servers or regions, edit it.`);
   for (const path of [...files.keys(), ...hosts.folders]) out.line(`Wrote ${path}`);
-  const guide = plan.files.size === 0 ? "how-to/several-pairs.md" : "tutorials/sidecar.md";
+  const guide = existing !== null ? "how-to/several-pairs.md" : "tutorials/sidecar.md";
   if (plan.steps.length > 0) out.line(`\nNext steps (see docs/${guide}):\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
@@ -106,8 +108,9 @@ function planNewRegion(
     plan.changed.has(name.location.file)
   )
     name.refuse("would be the same on all nats-servers; import each server's own file, as HOST/nats.conf");
+  const remotes = plans.map(remotesOf);
   for (const [at, cluster] of clusters.entries()) {
-    if (remotesOf(plans[at]!) !== remotesOf(plan))
+    if (remotes[at] !== remotes[0])
       throw new Error(
         `${cluster.source.file} and ${first.source.file} differ in their accounts or leaf node listeners, ` +
           "but a sidecar logs in to all servers in the same way; make them agree",
@@ -138,12 +141,13 @@ function planExistingRegion(
   request: SidecarRequest,
   pairs: WantedPairs,
   file: string,
+  existing: string,
 ): RegionPlan {
-  const owner = ownerOf(readText(file));
+  const owner = ownerOf(existing);
   if (owner !== undefined && owner !== request.region)
     throw new Error(`${resolve(file)} belongs to the region ${owner}; name another folder in -o`);
   if (pairs === 1) return { files: new Map(), changed: new Map(), warnings: [], steps: [] };
-  const { yaml, steps } = addPairs(cluster, readText(file), pairs, request);
+  const { yaml, steps } = addPairs(cluster, existing, pairs, request);
   const replace = `Replace ${file} with the new file, and copy it to the sidecar hosts.`;
   const reload = "When the new pairs run in all regions, reload the existing ones, each standby first.";
   const changed = new Map([[file, yaml]]);
