@@ -25,7 +25,7 @@ import { withLogin } from "../gateway/trust.ts";
 import type { PeerContext } from "./context.ts";
 import type { GatewayState } from "./reached-regions.ts";
 
-type GatewaySession = GatewayInbound | GatewayOutbound;
+type AnyGateway = GatewayInbound | GatewayOutbound;
 
 interface OptionsChange {
   readonly before: GatewayOptions;
@@ -82,13 +82,13 @@ function reviewLogin(
 
 /** Whether the reload changes the rules of this connection. Always false within our own region, where no
  *  messages cross, and for an inbound connection that has not logged in: it gets its rules at its login. */
-function hasOtherRules({ gateway }: GatewaySession, { before, after }: OptionsChange): boolean {
+function hasOtherRules({ gateway }: AnyGateway, { before, after }: OptionsChange): boolean {
   const isOfRegion = gateway !== "" && !isOwnRegion(after.identity.gateway, gateway);
   const [old, next] = [before, after].map(({ rules }) => configuredRules(rules, gateway));
   return isOfRegion && !isDeepStrictEqual(old, next);
 }
 
-function changeRules(session: GatewaySession, options: GatewayOptions): void {
+function changeRules(session: AnyGateway, options: GatewayOptions): void {
   const { core, gateway, memory } = session;
   const rules = rulesOf(options, gateway, core);
   core.generations.moved();
@@ -102,7 +102,7 @@ function changeRules(session: GatewaySession, options: GatewayOptions): void {
 /** Whether the connection must be reopened although its region stays configured. That is the case if the
  *  comparison of account identities is turned on or off, if interest that we refused would fit the new
  *  limits, or if the new rules cannot be applied to the open connection. */
-export function reconnects(session: GatewaySession, change: OptionsChange): boolean {
+export function reconnects(session: AnyGateway, change: OptionsChange): boolean {
   const { gateway } = session;
   const { before, after } = change;
   if (gateway === "" || isRemoved(before, after, gateway)) return false;
@@ -114,7 +114,7 @@ export function reconnects(session: GatewaySession, change: OptionsChange): bool
 
 /** Whether the new rules can be applied without reconnecting, which is nearly always the case. See
  *  docs/develop/decisions/0057-rules-change-on-open-connections.md. */
-function canChangeRules(session: GatewaySession, { after }: OptionsChange): boolean {
+function canChangeRules(session: AnyGateway, { after }: OptionsChange): boolean {
   const { gateway, memory, core } = session;
   // A connection is treated as trusted or untrusted according to its budget, and cannot change budgets while
   // it is open. So it must reconnect if the new options trust its region but not that budget, or vice versa.
