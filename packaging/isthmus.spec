@@ -50,6 +50,8 @@ if [ -d /run/systemd/system ]; then
 fi
 
 %postun
+# All pairs share this folder, so systemd keeps it when their services stop.
+[ "$1" != 0 ] || rm -rf /run/isthmus
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
 fi
