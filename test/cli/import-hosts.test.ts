@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { loadClusterFile } from "../../src/config/load.ts";
 import { healthUrlOf } from "../../src/config/nats-conf/sidecar-restart.ts";
+import { describeUnless, whyNoLinux } from "../lab/skip.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-hosts-"));
@@ -122,16 +123,17 @@ test("the health check does not take its host from the importer's environment", 
   expect(healthUrlOf(cluster.root)).toBe("");
 });
 
-test.if(process.platform === "linux").each([
-  ["nats.conf", /^restart nats-server\n.*waiting for http:..own.healthz/],
-  ["--config=./nats.conf", /^restart nats-server/],
-  ["../n2/nats.conf", /^\S+ nats-server does not run with/],
-])("restart.sh restarts only a server that uses the imported file: %s", async (argument, expected) => {
-  const { dir, run } = region();
-  await run();
-  const cwd = join(dir, "n1");
-  // The outer shell stands in for the server's process.
-  const script = `export SERVER=$$ NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz
+describeUnless(whyNoLinux(), "restart.sh", () => {
+  test.each([
+    ["nats.conf", /^restart nats-server\n.*waiting for http:..own.healthz/],
+    ["--config=./nats.conf", /^restart nats-server/],
+    ["../n2/nats.conf", /^\S+ nats-server does not run with/],
+  ])("restarts only a server that uses the imported file: %s", async (argument, expected) => {
+    const { dir, run } = region();
+    await run();
+    const cwd = join(dir, "n1");
+    // The outer shell stands in for the server's process.
+    const script = `export SERVER=$$ NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz
     systemctl() { case $* in *MainPID) echo $SERVER ;; restart*) echo "$*" ;; esac; }
     id() { echo "user-$2"; }
     # The unit names no user, and the check must still run as the owner of the server's process.
@@ -139,7 +141,8 @@ test.if(process.platform === "linux").each([
     for name in curl chown; do eval "$name() { :; }"; done
     export -f systemctl id runuser curl chown
     bash ../hosts/n1/nats/sidecar-setup/restart.sh 2>&1; exit`;
-  expect(`${Bun.spawnSync(["bash", "-c", script, argument], { cwd }).stdout}`).toMatch(expected);
+    expect(`${Bun.spawnSync(["bash", "-c", script, argument], { cwd }).stdout}`).toMatch(expected);
+  });
 });
 
 test.each([
