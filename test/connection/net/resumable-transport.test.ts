@@ -217,7 +217,7 @@ test("a link survives repeated disconnects if it makes progress between them", (
   expect(`${acceptor.received}`).toBe("xxxxxxxxx");
 });
 
-test("a protocol violation ends the link, and the peer is told the reason", () => {
+test("a protocol violation ends the link, and the peer receives the reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];
   first.far.divertInput((bytes) => void said.push(...bytes));

@@ -138,7 +138,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     },
   );
 
-  test("a consumer with a unique name works from other regions, whoever subscribes to what", async () => {
+  test("a consumer with a unique name works from other regions, despite other subscribers", async () => {
     for (const region of REGIONS) await collect(await client(region), ">");
     await collect(await client("EAST"), "$JS.ACK.>");
     await (await DistantStream.create(await client("WEST"), undefined, "ONLY")).publish(JOBS);

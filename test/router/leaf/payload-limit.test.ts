@@ -87,7 +87,7 @@ test("the payload limit of the user in our credentials applies", () => {
   expect(joins().sent(100, 101, 1)).toEqual([100, 1]);
 });
 
-test("a leaf node is told its account's payload limit", () => {
+test("the hub sends a leaf node its account's payload limit", () => {
   const bounds = new Map([["$G", { connections: -1, leafs: -1, subs: -1, payload: 100 }]]);
   const leaf = new TestServer({ accounts: { bounds } }).rawLeaf();
   leaf.received();

@@ -382,7 +382,7 @@ describe("a route pool", () => {
     expect(server.routeDials.map(({ name }) => name)).toEqual(["b:6222"]);
   });
 
-  test("a server with a pool is told to dial a new server for each account that has a dedicated route", () => {
+  test("gossip asks a server with a pool to dial a new server for each account with a dedicated route", () => {
     const server = new TestServer({ route });
     const one = from(server, {});
     one.received();

@@ -39,7 +39,7 @@ test("no account is reported as down between the yield and the next step", () =>
   expect(problemsOf(server.core).map(({ kind }) => kind)).not.toContain("account down");
 });
 
-test("the standby is told to take over only when the region has read the backlog", () => {
+test("the active sidecar hands over its role only when the region has read the backlog", () => {
   const scene = yielded(withBacklog()).pass(150);
   expect(scene.heartbeat?.role).toBe("active");
   scene.toRegion.resumeReading();
