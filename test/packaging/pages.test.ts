@@ -1,7 +1,7 @@
 // Follows the pages for operators with real servers, as ../lab/page.ts describes.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
@@ -108,6 +108,14 @@ describeUnless(why, "every command does what the page says:", () => {
       .replace("-o east", "$& --servers nats-1.east.example.com");
     const { trial, check } = partsOf(guide);
     await stage.follow(trial + check);
+  });
+
+  test("fetching the nats-servers' files twice does not nest their directories", async () => {
+    const step = sectionOf(readPage("docs/tutorials/sidecar.md"), "2. Write the files");
+    // The stage would turn /etc/nats/ into "./", which is copied without its own name.
+    const copy = step.slice(0, step.indexOf("Run `isthmus import`")).replace(":/etc/nats/", ":/");
+    await stage.follow(copy + copy);
+    expect(readdirSync(join(stage.folderOf(""), "east/nats/nats-1.east.example.com"))).toEqual(["nats.conf"]);
   });
 
   test("replace nats-server's gateways", async () => {

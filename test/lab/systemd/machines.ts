@@ -50,7 +50,8 @@ export class Machines {
     const path = `s#^root@([^:]*):#${this.dir}/\\1#`;
     for (const [name, script] of Object.entries({
       ssh: `host=\${1#root@}; shift; exec ${enter} sh -c "cd /srv; \${*:-bash}"`,
-      scp: `for word; do shift; set -- "$@" "$(echo "$word" | sed -E '${path}')"; done; exec cp -L "$@"`,
+      // The paths are not quoted, because scp expands wildcards in a remote path.
+      scp: `for word; do shift; set -- "$@" $(echo "$word" | sed -E '${path}'); done; exec cp -L "$@"`,
     }))
       writeFileSync(join(this.programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   }
