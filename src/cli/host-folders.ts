@@ -49,7 +49,7 @@ export class HostFolders {
   }
 
   /** Plans what a nats-server adds to /etc/nats. The caller writes each changed file as `<file>.new`. */
-  addServer(host: string, cluster: ClusterFile, healthUrl: string): void {
+  addServer(host: string, cluster: ClusterFile, healthUrl: string, serverCount: number): void {
     const folder = this.#addFolder(host, "nats");
     const [main, changed] = [cluster.source.file, cluster.changed()];
     const names: string[] = [];
@@ -60,7 +60,8 @@ export class HostFolders {
       this.files.set(join(folder, SETUP, stagedName(name, "old")), cluster.texts.get(path)!);
       this.#links.set(join(folder, SETUP, stagedName(name, "new")), `${path}.new`);
     }
-    this.files.set(join(folder, SETUP, "restart.sh"), restartScript(basename(main), names, healthUrl));
+    const script = restartScript(basename(main), names, healthUrl, serverCount);
+    this.files.set(join(folder, SETUP, "restart.sh"), script);
     if (changed.values().some((text) => text.includes(CLUSTER_TLS.cert_file)))
       this.#addCertificate(join(folder, "leaf-tls"), host, ["tls.crt", "tls.key", "region.crt"]);
   }

@@ -118,7 +118,7 @@ function planNewRegion(
     if (plans[at]!.changed.size === 0) continue;
     const healthUrl = healthUrlOf(cluster.root) ?? addMonitoring(cluster.root);
     for (const host of clusters.length > 1 ? [servers[at]!] : servers)
-      hosts.addServer(host, cluster, healthUrl);
+      hosts.addServer(host, cluster, healthUrl, servers.length);
   }
   if (pairs !== 1) {
     const divided = addPairs(first, files.get(DEFAULT_FILE)!, pairs, request);

@@ -123,30 +123,58 @@ test("the health check does not take its host from the importer's environment", 
   expect(healthUrlOf(cluster.root)).toBe("");
 });
 
+/** Runs n1's restart.sh after the shell commands in `setup`, and returns its output. The outer shell stands
+ *  in for the server's process, and `argument` is on its command line. */
+async function restart(setup: string, argument = "nats.conf"): Promise<string> {
+  const { dir, run } = region();
+  await run();
+  const script = `set -a
+  SERVER=$$ GROUP= NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz NATS_WAIT_SECONDS=0
+  systemctl() { case $* in *MainPID) echo $SERVER ;; *Group) echo $GROUP ;; restart*) echo "$*" ;; esac; }
+  id() { echo "user-$2"; }
+  getent() { shift; printf 'group-%s:x\\n' "$@"; }
+  # The unit names no user, and the check must still run as the owner of the server's process.
+  runuser() { [ "$2 $3" = "user-$UID -ggroup-${process.getgid!()}" ]; }
+  routes() { printf '"remote_id": "%s",\\n' B B; }
+  curl() { case $* in *own/routez) routes ;; esac; }
+  chown() { :; }
+  ${setup}
+  bash ../hosts/n1/nats/sidecar-setup/restart.sh 2>&1; exit`;
+  return `${Bun.spawnSync(["bash", "-c", script, argument], { cwd: join(dir, "n1") }).stdout}`;
+}
+
 describeUnless(whyNoLinux(), "restart.sh", () => {
   test.each([
-    ["nats.conf", /^restart nats-server\n.*waiting for http:..own.healthz/],
-    ["--config=./nats.conf", /^restart nats-server/],
+    ["nats.conf", /^restart nats-server\n.*waiting for http:..own.healthz/m],
+    ["--config=./nats.conf", /^restart nats-server/m],
     ["../n2/nats.conf", /^\S+ nats-server does not run with/],
   ])("restarts only a server that uses the imported file: %s", async (argument, expected) => {
-    const { dir, run } = region();
-    await run();
-    const cwd = join(dir, "n1");
-    // The outer shell stands in for the server's process.
-    const script = `export SERVER=$$ NATS_CONFIG_DIR=$PWD NATS_HEALTH_URL=http://own/healthz
-    systemctl() { case $* in *MainPID) echo $SERVER ;; restart*) echo "$*" ;; esac; }
-    id() { echo "user-$2"; }
-    # The unit names no user, and the check must still run as the owner of the server's process.
-    runuser() { [ "$2" = "user-$UID" ]; }
-    for name in curl chown; do eval "$name() { :; }"; done
-    export -f systemctl id runuser curl chown
-    bash ../hosts/n1/nats/sidecar-setup/restart.sh 2>&1; exit`;
-    expect(`${Bun.spawnSync(["bash", "-c", script, argument], { cwd }).stdout}`).toMatch(expected);
+    expect(await restart("", argument)).toMatch(expected);
   });
+
+  test.each([
+    ["stops if another server is down", "routes() { :; }", /only 1 of 2 servers.*\n$/],
+    ["counts several routes to one server once", "NATS_SERVER_COUNT=3", /only 2 of 3 servers.*\n$/],
+    ["says so if it cannot check the other servers", "routes() { false; }", /not checked\nrestart /],
+    [
+      "checks a stopped server's configuration with the unit's group",
+      'SERVER=0 GROUP=keys; runuser() { echo "$3"; }',
+      /^-ggroup-keys\nrestart /,
+    ],
+  ])("%s", async (_, setup, expected) => {
+    expect(await restart(setup)).toMatch(expected);
+  });
+});
+
+test.each(["http_port: 0", "http_port: -1", 'https: "localhost:-1"'])("%s is refused", async (conf) => {
+  const { dir, run } = region(conf);
+  expect((await run()).stderr).toContain("needs a fixed monitoring port");
+  expect(existsSync(join(dir, "hosts"))).toBe(false);
 });
 
 test.each([
   ['host: "::1", http_port: 9000', "http://[::1]:9000/healthz"],
+  ["http_port: 9000, https_port: 0", "http://127.0.0.1:9000/healthz"],
   ["http: 0.0.0.0:9000", "http://127.0.0.1:9000/healthz"],
   ["listen: 10.0.0.1:4222, http_port: 9000", "http://10.0.0.1:9000/healthz"],
   ["https_port: 9000, http_base_path: nats", "https://127.0.0.1:9000/nats/healthz"],

@@ -40,12 +40,15 @@ describeUnless(whyNoFleet, "the rolling restart", () => {
     for (const host of HOSTS) await boot(host, confOf(host));
     for (const host of HOSTS) {
       await at(host, `mkdir /etc/nats/more && echo '${ACCOUNTS}' >/etc/nats/more/accounts.conf`);
+      // The server can read its key only through the unit's group, of which its user is not a member.
+      await at(host, "groupadd keys && echo Group=keys >>/etc/systemd/system/nats-server.service");
+      await at(host, "systemctl daemon-reload");
       await at(host, "systemctl set-environment SECRET=secret && systemctl start nats-server");
     }
     for (const host of HOSTS) await prints(host, HEALTH, /"ok"/);
     await run(`certificates.sh --region east certificates gw n1 n2
-      mkdir -p east/nats
-      for host in n1 n2; do scp -r root@$host:/etc/nats/ east/nats/$host; done
+      mkdir -p east/nats/n1 east/nats/n2
+      for host in n1 n2; do scp -r "root@$host:/etc/nats/*" east/nats/$host/; done
       isthmus import --sidecar east/nats/*/nats.conf -o east --region east east=gw`);
   }, 300_000);
 
@@ -65,7 +68,18 @@ describeUnless(whyNoFleet, "the rolling restart", () => {
     await at("n1", "sed -i /edited/d /etc/nats/nats.conf");
   });
 
+  test("does not restart a server while another one is down", async () => {
+    await at("n2", "systemctl stop nats-server");
+    await prints("n1", "curl -s 127.0.0.1:8222/routez", /"num_routes": 0/);
+    const before = await states();
+    expect(await paste("NATS_WAIT_SECONDS=0")).toContain("only 1 of 2 servers are connected");
+    expect(await states()).toEqual(before);
+    await at("n2", "systemctl start nats-server");
+    for (const host of HOSTS) await prints(host, HEALTH, /"ok"/);
+  });
+
   test("stops at a server whose JetStream does not recover", async () => {
+    await prints("n1", "curl -s 127.0.0.1:8222/routez", /remote_id/);
     await at("n2", "systemctl kill --signal STOP nats-server");
     const before = await stateOf("n2");
     expect(await paste("NATS_WAIT_SECONDS=3")).toContain("n1: the server is not healthy");

@@ -13,11 +13,20 @@ export function addMonitoring(root: ConfKey): string {
 }
 
 /** Returns the URL of the server's health check on its own host, or null if it has no monitoring port.
- *  Returns "" if an environment variable names the host, because its value here may be another server's. */
+ *  Returns "" if an environment variable names the host, because its value here may be another server's.
+ *  Records an error if the file turns the HTTP port off, or lets the server choose a port at random. */
 export function healthUrlOf(root: ConfKey): string | null {
   const secure = root.get("https", "https_port");
-  const listen = secure.exists ? secure : root.get("http", "http_port", "monitor_port");
+  const portOf = (key: ConfKey) => Number(key.text.split(":").at(-1));
+  const isSecure = portOf(secure) !== 0;
+  const listen = isSecure ? secure : root.get("http", "http_port", "monitor_port");
   if (!listen.exists) return null;
+  // Adding `http` would not override this key, because nats-server applies its keys in random order.
+  if (listen.text !== "" && portOf(listen) <= 0)
+    listen.refuse(
+      "the restart needs a fixed monitoring port for its health check; " +
+        "set one or remove this key on the server, and copy the file again",
+    );
   const hostOf = (key: ConfKey) => /^(.+):-?\d+$/.exec(key.text)?.[1];
   // Without a host of its own, the monitoring port uses the host of the client port.
   const withHost = [listen, root.get("listen")].find(hostOf);
@@ -26,9 +35,9 @@ export function healthUrlOf(root: ConfKey): string | null {
   const isWildcard = ["", "0.0.0.0", "::", "[::]"].includes(host);
   if (!isWildcard && source.value?.variable) return "";
   const bracketed = /^[^[]*:/.test(host) ? `[${host}]` : host;
-  const address = `${isWildcard ? "127.0.0.1" : bracketed}:${listen.text.split(":").at(-1)}`;
+  const address = `${isWildcard ? "127.0.0.1" : bracketed}:${portOf(listen)}`;
   const path = `/${root.get("http_base_path").text}/healthz`.replaceAll(/\/+/g, "/");
-  return `${secure.exists ? "https" : "http"}://${address}${path}`;
+  return `${isSecure ? "https" : "http"}://${address}${path}`;
 }
 
 /** Returns the name under which the script expects a version of a file in its own folder. */
@@ -47,7 +56,26 @@ runs_config() (
   while IFS= read -rd '' word; do [ "\${word#-*=}" -ef "$config" ] && exit; done <"$process/cmdline"
   exit 1
 )
-# Checks the configuration as the service's user, with the running server's program, folder and variables.
+get() { curl --fail --silent --insecure --noproxy '*' --max-time 10 "$1"; }
+# Waits until the running server has routes to all others, because a restart could cost JetStream its quorum.
+wait_for_cluster() {
+  echo "$HOSTNAME: waiting until all $servers servers of the cluster are connected"
+  SECONDS=0
+  connected=
+  while :; do
+    if routes=$(get "\${health%/healthz*}/routez"); then
+      connected=$(($(grep -o '"remote_id": *"[^"]*"' <<<"$routes" | sort -u | wc -l) + 1))
+      [ "$connected" -ge "$servers" ] && return
+    elif [ -z "$connected" ]; then
+      echo "$HOSTNAME: the monitoring port does not respond, so the other servers were not checked"
+      return
+    fi
+    [ $SECONDS -lt "$wait_seconds" ] ||
+      fail "not restarted, because only $connected of $servers servers are connected; start the others"
+    sleep 1
+  done
+}
+# Checks the configuration with the server's user, groups, program, folder and variables.
 check() (
   program=nats-server
   exec </dev/null
@@ -56,14 +84,21 @@ check() (
     cd "$process/cwd"
     exec <"$process/environ"
   fi
-  runuser -u "\${user:-root}" -- bash --norc -c \\
+  options=$(getent group $groups | awk -F: '{ print (NR == 1 ? "-g" : "-G") $1 }')
+  IFS=$'\\n'
+  runuser -u "\${user:-root}" $options -- bash --norc -c \\
     'while IFS= read -rd "" each; do export "$each"; done; exec "$@"' check "$program" -t -c "$config"
 )
 `;
 
 /** Returns a Bash script. `main` is the name of the configuration file, and `changed` lists the files to
- *  replace, relative to the folder of `main`. */
-export function restartScript(main: string, changed: readonly string[], healthUrl: string): string {
+ *  replace, relative to the folder of `main`. `serverCount` is the size of the cluster. */
+export function restartScript(
+  main: string,
+  changed: readonly string[],
+  healthUrl: string,
+  serverCount: number,
+): string {
   return `#!/bin/bash
 # Switches this host's nats-server to the .new files in this folder, and waits until it is healthy.
 # After a successful restart, running it again only waits.
@@ -74,6 +109,8 @@ main=${shellWord(main)}
 files=(${changed.map(shellWord).join(" ")})
 health=${shellWord(healthUrl)}
 health=\${NATS_HEALTH_URL:-$health}
+servers=\${NATS_SERVER_COUNT:-${serverCount}}
+wait_seconds=\${NATS_WAIT_SECONDS:-300}
 cd "\${NATS_CONFIG_DIR:-$here/..}"
 
 ${SHELL_FUNCTIONS}
@@ -86,6 +123,9 @@ if [ -e "$process/environ" ]; then
     fail "$unit does not run with $config; set NATS_UNIT or NATS_CONFIG_DIR, or import the file that it uses"
   # The server may have dropped its privileges itself, and its program must not get them back.
   user=$(id -nu "$(awk '$1 == "Uid:" { print $2 }' "$process/status")")
+  groups=$(awk '$1 == "Gid:" { print $2 } $1 == "Groups:" { $1 = ""; print }' "$process/status")
+else
+  groups="$group $(id -G "\${user:-root}") $(property SupplementaryGroups)"
 fi
 if [ -d "$here/../leaf-tls" ]; then
   chown -R "root:\${group:-$(id -g "\${user:-root}")}" "$here/../leaf-tls"
@@ -98,6 +138,7 @@ for file in "\${files[@]}"; do
   is_done=false
 done
 if ! $is_done; then
+  if [ -e "$process/environ" ] && [ "$servers" != 1 ]; then wait_for_cluster; fi
   rm -f "$here/restarted"
   trap 'use old' EXIT
   use new
@@ -109,8 +150,8 @@ fi
 echo "$HOSTNAME: waiting for $health"
 # With JetStream, this succeeds only when the server's streams and consumers have caught up.
 SECONDS=0
-until curl --fail --silent --insecure --noproxy '*' --max-time 10 "$health" >/dev/null; do
-  [ $SECONDS -lt "\${NATS_WAIT_SECONDS:-300}" ] ||
+until get "$health" >/dev/null; do
+  [ $SECONDS -lt "$wait_seconds" ] ||
     fail "the server is not healthy; see journalctl -u $unit. Its old files are in $here"
   sleep 1
 done
