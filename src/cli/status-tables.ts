@@ -11,7 +11,7 @@ import {
   namesText,
   savedText,
 } from "../monitoring/api/format.ts";
-import { lossCountText, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
+import { lossCountText, lossSummary, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
@@ -21,7 +21,7 @@ import type {
   SuperClusterTotals,
   Superclusterz,
 } from "../monitoring/api/shapes/superclusterz.ts";
-import { deliveryText, findingsText, summaryText, unreportedRegions } from "../monitoring/api/status.ts";
+import { deliveryText, findingsText, unreportedRegions } from "../monitoring/api/status.ts";
 import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
 import { narrowTable, wrapped } from "./screen.ts";
@@ -38,10 +38,11 @@ const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
 
 export function routerLines(status: Statusz, columns: number): string[] {
-  const { server_name: name, version, regions } = status;
+  const { server_name: name, version, regions, losses } = status;
   const heads = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
   return [
-    ...wrapped(`${summaryText(status)}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    ...wrapped(`${findingsText(status)}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    ...(losses === undefined ? [] : wrapped(lossSummary(losses), columns, "")),
     "",
     ...narrowTable([heads, ...regions.map((region) => regionCells(region, status))], columns),
     ...unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, "")),

@@ -145,6 +145,9 @@ function titleOf(problem: RegionProblem, found: Findings): string {
   const age = ` ${ageText(problem, timeOf(now)!)}`.trimEnd();
   const whose = accountsText(problem);
   const hop = problem.hop === undefined ? "" : ` (${problem.hop})`;
+  // A server that has never responded is known only by the name of its region.
+  if (problem.kind === "server down" && regions.some(({ name }) => name === about))
+    return `${kind}${age}: a server of ${about}${hop}`;
   if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}${hop}`;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
   const isAtStandby = active !== "" && !problem.servers.includes(active);

@@ -18,10 +18,10 @@ export function findingsText({ problems, notices = [] }: Findings, none = "no pr
   return notices.length === 0 ? text : `${text}, ${many(notices.length, "notice")}`;
 }
 
-/** Like findingsText(), with the losses of the last hour: "no problems now, 7 messages lost in the …". */
-export function summaryText(findings: Findings, none?: string): string {
-  const text = findingsText(findings, none);
-  return findings.losses === undefined ? text : `${text} now, ${lossSummary(findings.losses)}`;
+/** Like findingsText(), with the losses of the last hour: "no problems now; 7 messages lost in the …". */
+export function summaryText(findings: Findings, none: string): string {
+  if (findings.losses === undefined) return findingsText(findings, none);
+  return `${findingsText(findings, `${none} now`)}; ${lossSummary(findings.losses)}`;
 }
 
 /** Such as "late: WAN". */

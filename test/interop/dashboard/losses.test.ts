@@ -157,7 +157,7 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     const { code, out } = await until("west's notice has ended", withoutNotice, WAIT_MILLIS);
     expect([code, out]).toEqual([
       0,
-      expect.stringMatching(/^no problems now, .*\d+ messages lost.* in\s+the\s+last/),
+      expect.stringMatching(/^no problems, as seen by .*\n.*\d+ messages lost.* in\s+the\s+last/),
     ]);
     expect(out.replaceAll(/\s+/g, " ")).toMatch(
       /between east and west: .*\d+ messages of APP.* without a link/,

@@ -89,7 +89,11 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
       west: { state: "up", configured: true, gateways: ["west", "west/1"] },
     });
     expect(await problemsOf("east/1")).toMatchObject(
-      REGIONS.map((region) => ({ kind: "server down", about: expect.stringContaining(region) })),
+      REGIONS.map((region) => ({
+        kind: "server down",
+        about: expect.stringContaining(region),
+        reason: expect.stringContaining(`one of the servers listed for ${region}`),
+      })),
     );
   });
 

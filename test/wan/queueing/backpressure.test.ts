@@ -631,7 +631,8 @@ describe("status", () => {
     const found = statusz({ core: server.core, incidents: incidents.log, running: () => RUNNING });
     const lines = statusLines({ ...found, problems: [] }, { columns: 120, rows: 40 });
     const count = dropped(us).toLocaleString("en-US");
-    expect(lines[0]).toStartWith(`no problems now, ${count} messages lost in the last hour`);
+    expect(lines[0]).toStartWith("no problems, as seen by");
+    expect(lines[1]).toStartWith(`${count} messages lost in the last hour`);
     const cause = "(the queue for the link was full)";
     expect(lines).toContain(`10 min ago between A and us: ${count} messages of ACC lost ${cause}`);
   });

@@ -4,7 +4,7 @@
 import type { Remote } from "../../../connection/dialing/remotes.ts";
 import { dateOf, type Millis } from "../../../lib/clock.ts";
 import { timeText } from "../../../lib/go-time.ts";
-import { regionOf } from "../../../lib/region-name.ts";
+import { namesServer, regionOf } from "../../../lib/region-name.ts";
 import { credentialsProblems } from "../../../router/auth/credentials-problems.ts";
 import type { LeafRemote } from "../../../router/leaf/hub-session.ts";
 import { regionStates } from "../../../router/peers/region-states.ts";
@@ -136,8 +136,10 @@ function* gatewaysDown(core: Core): Iterable<Found> {
     yield { kind: "region down", ...outage, about, reason: reason + more };
   }
   for (const remote of down) {
-    if (remote.explicit && (regions.get(regionOf(remote.name))?.state ?? "up") === "up")
-      yield { kind: "server down", ...outageOf(core, remote) };
+    if (!remote.explicit || (regions.get(regionOf(remote.name))?.state ?? "up") !== "up") continue;
+    // Until a listed server has responded, we know only the name of its region.
+    const peer = namesServer(remote.name) ? remote.name : `one of the servers listed for ${remote.name}`;
+    yield { kind: "server down", ...outageOf(core, remote, peer) };
   }
 }
 
@@ -180,10 +182,14 @@ function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
   }
 }
 
-export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
+export function outageOf(
+  { world }: Core,
+  remote: Remote<unknown, string>,
+  peer = remote.name,
+): Omit<Found, "kind"> {
   const { name: about, reason: code, lastError: why, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  return { about, reason: outageText(about, { reason: code, why }), code, ...since };
+  return { about, reason: outageText(peer, { reason: code, why }), code, ...since };
 }
 
 function credentials({ options, world }: Core): Iterable<Found> {
