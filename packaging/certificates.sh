@@ -60,6 +60,7 @@ authority ca /CN=Isthmus
 signer=${region:+$region.}ca
 authority "$signer" "/CN=Isthmus $region"
 [ -e password ] || openssl rand -hex 20 >password
+written=0
 for names in "$@"; do
   name=${names%%,*}
   [ -s "$name/tls.crt" ] && continue
@@ -81,6 +82,7 @@ for names in "$@"; do
   fi
   sign "$signer" 365 tls.crt "subjectAltName=${alternatives#,}" extendedKeyUsage=serverAuth,clientAuth
   cp ca.crt "$name/"
+  written=$((written + 1))
   [ -n "$region" ] || continue
   # region.crt is self-signed. The chain in tls.crt has the same key, signed by ca.crt.
   cp "$signer.crt" "$name/region.crt"
@@ -89,3 +91,4 @@ for names in "$@"; do
   cat "$name/intermediate" >>"$name/tls.crt"
   rm "$name/intermediate"
 done
+printf 'Host certificates in %s: %s written, %s already there\n' "$PWD" "$written" "$(($# - written))"

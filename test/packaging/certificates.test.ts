@@ -45,3 +45,8 @@ testUnless(whyNoCertificates(), "certificates.sh takes nothing but the key from 
   expect(certificate.verify(new X509Certificate(read("made/ca.crt")).publicKey)).toBe(true);
   expect(readdirSync(join(dir, "made/gw.vendor")).sort()).toEqual(["ca.crt", "tls.crt", "tls.csr"]);
 });
+
+testUnless(whyNoCertificates(), "certificates.sh says how many certificates it wrote, and where", () => {
+  expect(run("made", "a").stdout).toEndWith("/made: 1 written, 0 already there\n");
+  expect(run("made", "a").stdout).toEndWith("/made: 0 written, 1 already there\n");
+});
