@@ -23,6 +23,13 @@ const PLATFORMS = {
 } as const;
 type Platform = keyof typeof PLATFORMS;
 
+const HELP = `bun run build [--to FOLDER] [PLATFORM…]
+Writes the executables, packages, container image and Helm chart of a release.
+  PLATFORM     ${Object.keys(PLATFORMS).join(" or ")} (default: all)
+  --to FOLDER  where to write the files (default: dist)`;
+
+const OPTIONS = { to: { type: "string" }, help: { type: "boolean", short: "h" } } as const;
+
 const HERE = `${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
 
 function run(cwd: string, ...command: string[]): string {
@@ -44,11 +51,12 @@ async function checksum(file: string): Promise<string> {
 }
 
 async function main(): Promise<void> {
+  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+  if (values.help) return console.log(HELP);
   if (Bun.version !== BUN_VERSION)
     throw new Error(
       `a release must embed Bun ${BUN_VERSION}, but this is Bun ${Bun.version}; ${USE_TESTED_BUN}`,
     );
-  const { values, positionals } = parseArgs({ options: { to: { type: "string" } }, allowPositionals: true });
   const folder = resolve(values.to ?? join(ROOT, "dist"));
   const platforms = (positionals.length > 0 ? positionals : Object.keys(PLATFORMS)) as Platform[];
   const unknown = platforms.find((name) => !Object.hasOwn(PLATFORMS, name));

@@ -1,6 +1,6 @@
 // `bun run lab SCENARIO`: runs a scenario of the laboratory. docs/develop/tests.md.
 
-import { styleText } from "node:util";
+import { parseArgs, styleText } from "node:util";
 import { busyCommand } from "./scenarios/busy/command.ts";
 import { compareCommand } from "./scenarios/compare/command.ts";
 import { calmCommand } from "./scenarios/delivery/calm.ts";
@@ -24,21 +24,39 @@ const USAGE = `bun run lab SCENARIO [options]
   soak      causes random faults among sidecars for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
+type Scenario = (args: string[]) => Promise<boolean>;
+
+/** Adds --help to a scenario that has no options, and refuses any other option. */
+function withHelp(synopsis: string, scenario: Scenario): Scenario {
+  return async (args) => {
+    const options = { help: { type: "boolean" } } as const;
+    const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+    if (!values.help) return scenario(positionals);
+    const summary = USAGE.split("\n").find((line) => line.startsWith(`  ${synopsis.split(" ")[0]} `));
+    console.log(`bun run lab ${synopsis}\n${summary}`);
+    return true;
+  };
+}
+
 /** Each returns whether all its checks have passed. */
-const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
+const SCENARIOS = new Map<string, Scenario>([
   ["pair", pairCommand],
   ["busy", busyCommand],
-  ["failures", failuresCommand],
-  ["delivery", deliveryCommand],
-  ["calm", calmCommand],
+  ["failures", withHelp("failures", failuresCommand)],
+  ["delivery", withHelp("delivery [WORD…]", deliveryCommand)],
+  ["calm", withHelp("calm [MINUTES]", calmCommand)],
   ["quiet", quietCommand],
   ["compare", compareCommand],
   ["meaning", meaningCommand],
   ["soak", soakCommand],
-  ["machines", machinesCommand],
+  ["machines", withHelp("machines HOST…", machinesCommand)],
 ]);
 
 const [name = "", ...args] = process.argv.slice(2);
+if (name === "--help") {
+  console.log(USAGE);
+  process.exit(0);
+}
 const scenario = SCENARIOS.get(name);
 if (scenario === undefined) {
   console.error(USAGE);
