@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { readPage } from "../../lab/page.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { expectCounts, type Measured, measure } from "./imports/measure.ts";
@@ -17,8 +18,10 @@ const LAYOUTS: Readonly<Record<string, Partial<Layout>>> = {
   "sidecars beside nats-server 2.10": { kind: "2.10" },
 };
 
-test("31 of the 38 import scenarios are expected to behave as they do with gateways", () => {
-  expect([SHAPES.length, SHAPES.filter(({ sidecars }) => sidecars === undefined).length]).toEqual([38, 31]);
+test("the decision record says how many import scenarios behave as they do with gateways", () => {
+  const page = readPage("docs/develop/decisions/0029-imports-of-the-cluster.md");
+  expect(page).toContain(`[${SHAPES.length} shapes]`);
+  expect(page).toContain(`now ${SHAPES.filter(({ sidecars }) => sidecars === undefined).length} are`);
 });
 
 for (const [title, layout] of Object.entries(LAYOUTS)) {
