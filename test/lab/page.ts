@@ -113,7 +113,7 @@ export class Stage {
   readonly #environment: Readonly<Record<string, string>>;
   readonly #ports = new Map<string, number>();
   readonly #sidecars: string[] = [];
-  readonly #started: { readonly at: string; readonly process: ServerProcess }[] = [];
+  #started: { readonly at: string; readonly process: ServerProcess }[] = [];
 
   constructor(environment: Readonly<Record<string, string>>) {
     const programs = join(this.dir, "bin");
@@ -175,9 +175,10 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     return said;
   }
 
-  /** Stops the servers of a machine. */
+  /** Stops the servers of a machine, so that `systemctl` can start them again. */
   async stop(machine: string): Promise<void> {
     for (const { at, process } of this.#started) if (at === machine) await process.stop();
+    this.#started = this.#started.filter(({ at }) => at !== machine);
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,7 @@
 // Follows the pages for operators with real servers, as ../lab/page.ts describes.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
@@ -80,20 +80,39 @@ describeUnless(why, "every command does what the page says:", () => {
 
   test("a gateway box with clients, an edge server that uses a stream in the other region, and a second box", async () => {
     const page = readPage("docs/tutorials/gateway-box.md");
-    const secondBox = sectionOf(page, "A second box");
-    await stage.follow(page.replace(secondBox, ""));
-    // The last section edits the file, which the box would then report as not reloaded.
+    const [rules, secondBox] = [sectionOf(page, "6. Restrict what crosses"), sectionOf(page, "A second box")];
+    const run = (command: string, prints: string) =>
+      stage.follow(`${block("sh run", command)}\nIt prints \`${prints}\`.\n`);
+    const copyingTwice = (text: string) => text.replaceAll(/^```sh run\n[^`]*\bscp [^`]*```\n/gm, "$&$&");
+    const atBox = (box: string, user = "shop") =>
+      `nats -s ${user}:${user}-secret@${box}.east.example.com:4222 --tlsca certificates/ca.crt`;
+    const atEdge = "nats -s edge-1.example.com:4222";
+    const atWest = "nats -s shop:shop-secret@nats-2.west.example.com:4222";
+
+    await stage.follow(copyingTwice(page.slice(0, page.indexOf(rules))));
+    await stage.follow(block("sh start", `${atWest} reply internal 'from nats-2'`));
+    await run(`${atBox("gw-1")} request internal ''`, "from nats-2");
+    await stage.follow(rules);
+    await stage.follow(block("sh run refused", `${atBox("gw-1")} request internal ''`));
     await stage.follow(block("sh run at=gw-1.east", STATUS));
-    await stage.follow(secondBox);
-    const file = readFileSync(join(stage.folderOf("gw-1.east"), "appliance.yaml"), "utf8");
-    const second = file.replace("advertise: gw-1", "advertise: gw-2");
-    await stage.follow(block("yaml file=appliance.yaml at=gw-2.east", second));
+
+    // The stage does not restart a server that is running.
+    for (const machine of ["edge-1", "gw-1.east"]) await stage.stop(machine);
+    await stage.follow(copyingTwice(secondBox));
+    await stage.follow(
+      block("sh run at=gw-1.east,gw-2.east", "stat -c %a tls tls/tls.key | xargs | grep -x '750 640'"),
+    );
+    await stage.follow(block("sh start", `${atBox("gw-1")} reply local 'over the route'`));
+    await run(`${atBox("gw-2")} request local ''`, "over the route");
+
+    // The second box alone serves the edge server, with the same accounts and rules.
     await stage.stop("gw-1.east");
-    await stage.follow(block("sh start at=gw-1.east,gw-2.east", "systemctl start isthmus"));
-    // The edge server is a leaf node of the first box, so this request needs the route.
-    await stage.follow(block("sh start", "nats -s edge-1.example.com:4222 reply edge ''"));
-    const ask = "NATS_PASSWORD=shop-secret nats -s gw-2.east.example.com:4222 request";
-    await stage.follow(block("sh run", `${ask} edge ''\n${ask} greet ''`));
+    await run(`${atEdge} request greet ''`, "hello from west");
+    await run(`${atEdge} request orders.new 'a desk'`, '"stream":"ORDERS"');
+    await run(`${atEdge} --js-domain hub consumer next ORDERS packer`, "a desk");
+    await run(`${atWest} consumer info ORDERS packer`, "Outstanding Acks: 0");
+    await run(`${atBox("gw-2", "pay")} --js-api-prefix SHOP.API stream get ORDERS 1`, "two lamps");
+    await stage.follow(block("sh run refused", `${atBox("gw-2")} request internal ''`));
   });
 
   test.each([

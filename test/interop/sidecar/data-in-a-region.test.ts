@@ -202,8 +202,8 @@ testUnless(
       await stage.follow(steps!.replace("    - name: west\n", (line) => line + rules));
       await run("nats-1.west", "stream add CARDS --subjects 'cards.>' --defaults --timeout 1s");
       await run("nats-1.west", `request cards.1 '${CARD}'`);
-      expect(await run("gw-1.east", "stream get CARDS 1")).toContain(CARD);
-      await run("gw-1.east", "request cards.2 ''", "run refused");
+      expect(await run("gw-1.east", "--tlsca certificates/ca.crt stream get CARDS 1")).toContain(CARD);
+      await run("gw-1.east", "--tlsca certificates/ca.crt request cards.2 ''", "run refused");
     } finally {
       await stage.close();
     }
