@@ -24,6 +24,7 @@ import { SUSPECT_MILLIS } from "../wan/resumption/timeouts.ts";
 import type { LoadMonitor } from "./base/load-monitor.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { GreetingEvents } from "./dialing/dial-limiter.ts";
+import { serversOf } from "./dialing/outages.ts";
 import { suspectOf } from "./failover/diagnosis.ts";
 import { TunnelFailover } from "./failover/failover.ts";
 import { type Departures, RemoteEnd } from "./failover/remote-end.ts";
@@ -40,7 +41,7 @@ import {
   type LoggedInSession,
   type LoginListener,
 } from "./sockets/accepted-session.ts";
-import type { TunnelRefusal } from "./sockets/admission.ts";
+import type { TunnelLogin, TunnelRefusal } from "./sockets/admission.ts";
 import type { DialedOwner, GreetedSession } from "./sockets/dialed-session.ts";
 import type { TunnelSession } from "./sockets/session.ts";
 
@@ -62,6 +63,7 @@ const STALE_SERVERS_MAX = 32;
 interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly connections: ReadonlySet<AdmittedConnection>;
   readonly cluster: Destination;
+  readonly regions: ReadonlyMap<string, Destination>;
   readonly localRegion: Destination;
   readonly budgets: Pick<RegionBudgets, "of">;
   readonly departures: Departures;
@@ -281,7 +283,12 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     dialed.reset("Client Closed");
   }
 
-  refuse({ reason, why, answer, isUnlisted }: TunnelRefusal, gateway: string, now: Millis): void {
+  refuse(refusal: TunnelRefusal, login: TunnelLogin, now: Millis): void {
+    const { reason, why, answer, isUnlisted } = refusal;
+    const { gateway } = login.asked;
+    const region = this.tunnel.regions.get(gateway);
+    if (login.certificate !== null && login.purpose !== "ask")
+      region?.refusedServer.refused(login, this.accepted.remote.ip, refusal, serversOf(region), now);
     if (isUnlisted) this.tunnel.directory.unlisted.note(gateway, "refused", now);
     this.accepted.refuse(reason, why, answer);
   }
@@ -290,6 +297,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   #admit(accepted: LoggedInSession, dialed: GreetedSession, now: Millis): void {
     const { tunnel, direction } = this;
     if (direction === "inbound") this.region = accepted.login.asked.gateway;
+    tunnel.regions.get(this.region)?.refusedServer.admitted(accepted.login, accepted.remote.ip);
     const budget = tunnel.budgets.of(this.region);
     const wan = direction === "outbound" ? dialed : accepted;
     wan.joinRegion(this.region);

@@ -103,7 +103,7 @@ function listed(hosts: readonly string[]): string {
 }
 
 /** Reports whether a name in a certificate covers the host. A `*` matches the first label only. */
-function covers(name: string, host: string): boolean {
+export function covers(name: string, host: string): boolean {
   const [wanted, given] = [name, host].map((text) => text.toLowerCase().split("."));
   if (wanted!.length !== given!.length) return false;
   return wanted!.every((label, i) => label === given![i] || (i === 0 && label === "*"));

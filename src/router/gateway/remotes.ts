@@ -15,6 +15,7 @@ import {
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import { entryOf, type GatewayOptions, isRemoved, urlKey } from "../../connection/gateway/options.ts";
+import { RefusedServer } from "../../connection/gateway/refused-server.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS } from "../../lib/limits.ts";
@@ -37,6 +38,7 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   /** True if configured, false if discovered. */
   explicit = false;
   readonly urls = new RegionUrls();
+  readonly refusedServer = new RefusedServer();
   /** The URLs that remain in this round. The last one is being tried. */
   round: ServerUrl[] = [];
   /** When an inbound connection from the region last made us dial it early; see dialEarly(). */

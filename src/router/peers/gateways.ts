@@ -246,7 +246,13 @@ export class Gateways implements InboundHost<GatewayInbound>, OutboundHost<Gatew
 
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
     const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkForGateway(from));
-    if (refusal !== null) return refusal;
+    if (refusal === "waits") return refusal;
+    const remote = this.remotes.all.get(login.asked.gateway);
+    if (refusal !== null) {
+      remote?.refusedServer.refused(login, from.remote.ip, refusal, remote.urls.all, this.core.now());
+      return refusal;
+    }
+    remote?.refusedServer.admitted(login, from.remote.ip);
     const isAdmitted =
       from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
     return isAdmitted ? null : OVER_LIMIT;

@@ -6,6 +6,7 @@ import { type LinkWords, ResumableRemote } from "../../connection/dialing/resuma
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../../connection/gateway/options.ts";
+import { RefusedServer } from "../../connection/gateway/refused-server.ts";
 import type { CloseReason, DialFailure, DownReason } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
@@ -99,6 +100,7 @@ export class Destination extends ResumableRemote<never> {
   provenLogin: Pick<Connect, "user" | "pass"> | null = null;
   /** The URLs that were learned from gossip. */
   announced: readonly ServerUrl[] = [];
+  readonly refusedServer = new RefusedServer();
   readonly limiter: DialLimiter = new DialLimiter(this);
   #configured: readonly ServerUrl[] = [];
   /** The configured URLs, then the announced ones. */

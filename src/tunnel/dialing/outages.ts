@@ -1,8 +1,12 @@
 // Tells monitoring whether a destination is reachable, and if not, why. Having no connection is not always an
 // outage: on a dedicated host, the nats-servers may simply have chosen other tunnels.
 
+import type { ServerUrl } from "../../connection/dialing/server-url.ts";
+import { parseGatewayUrl } from "../../connection/gateway/options.ts";
 import { type DownReason, reasonOfError } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { REGION_URL_MAX } from "../../lib/limits.ts";
+import { realUrlsIn } from "../lines/addresses.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 import type { Destination } from "./destination.ts";
 
@@ -63,6 +67,13 @@ export function socketsTo(destination: Destination): DialedSession[] {
     .filter((connection) => connection.ready && connection.destination === destination)
     .map(({ dialed }) => dialed)
     .filter(({ confirmed, closing }) => confirmed && closing === null);
+}
+
+/** Returns the URLs of a region's servers. A tunnel on a dedicated host does not learn URLs, so this includes
+ *  those that the region announced when the latest connection was opened. */
+export function serversOf(region: Destination): ServerUrl[] {
+  const announced = realUrlsIn(socketsTo(region).at(-1)?.greeting ?? new Map()).slice(0, REGION_URL_MAX);
+  return [...region.urls, ...announced.flatMap((text) => parseGatewayUrl(text) ?? [])];
 }
 
 function isWorking({ disconnectedAt, progress }: DialedSession): boolean {

@@ -49,7 +49,7 @@ export interface AcceptedOwner extends SocketPair {
     passMessage(frame: Frame, now: Millis): void;
     passLine(op: Op, from: TunnelSession, now: Millis): void;
   } | null;
-  refuse(refusal: TunnelRefusal, gateway: string, now: Millis): void;
+  refuse(refusal: TunnelRefusal, login: TunnelLogin, now: Millis): void;
   dropOpposite(): void;
 }
 
@@ -243,7 +243,7 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
     const login = { asked: connect(fields, true), certificate: transport.certificate, fields, purpose };
     const refusal = refusalAt(tunnel, connection, login, core.logins.passwords.checkForGateway(session));
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
-    if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
+    if (refusal !== null) return connection.refuse(refusal, login, now);
     const loggedIn = Object.assign(session, { login });
     if (session.closing !== null) return;
     this.step = purpose === "ask" ? "Responding" : "Opening";

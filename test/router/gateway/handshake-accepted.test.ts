@@ -1,6 +1,7 @@
 // The accepting end of a gateway handshake, from the first byte: gateway.md §1.2–§1.4, §5.9, §5.10, §6.
 
 import { describe, expect, test } from "bun:test";
+import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import {
   infoOf,
   readable,
@@ -316,6 +317,25 @@ describe("certificates", () => {
     expect(outcome({ knownHosts }, { hosts: ["gw.c.example"], all: [] })).toBe(refused);
     expect(outcome({ knownHosts }, { hosts: ["*.b.example"], all: [] })).toBe("in");
     expect(outcome({ knownHosts }, { hosts: ["*.example"], all: [] })).toBe(refused);
+  });
+
+  test("a refused server is reported for a minute if its region announces it, and a stranger never is", () => {
+    const remotes = [{ name: "B", urls: [url("b")] }];
+    const server = new TestServer({
+      gateway: { remotes, knownHosts: new Map([["B", ["b"]]]), pingMillis: 600_000 },
+    });
+    server.core.start(server.now);
+    server.outbound("B", { gateway_urls: ["gw.b.example:7222"] });
+    server.rawInbound({ hosts: ["b"], all: [] }).send(CONNECT, infoOf("B"));
+    const kinds = () => problemsOf(server.core).map(({ kind }) => kind);
+    server.rawInbound().send(CONNECT);
+    server.rawInbound({ hosts: ["stranger.example"], all: [] }).send(CONNECT);
+    expect(kinds()).toEqual([]);
+    server.rawInbound(names).send(CONNECT);
+    server.wait(59_000);
+    expect(kinds()).toEqual(["server down"]);
+    server.wait(1_000);
+    expect(kinds()).toEqual([]);
   });
 
   test("the log says which hosts the refused certificate has, and which are known", () => {

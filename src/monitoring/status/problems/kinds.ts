@@ -154,6 +154,14 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
 /** Remedies for CONNECTION_KINDS. Each pattern is matched against the text `code: reason`, and the first
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /^: refusing the server.*its certificate is for/,
+    "add that server to its region's urls in gateway.gateways, with a host name that is in its certificate",
+  ],
+  [
+    /^: refusing the server/,
+    "correct that server's gateway login, or the authorization that is configured for it here",
+  ],
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
   [/nats-server does not stay connected/, "check that this nats-server is up and responds, and read its log"],
   [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],

@@ -21,6 +21,7 @@ export const LINK_CHECKS = [
   thirdServer,
   yieldsDamped,
   gatewaysDown,
+  refusedServers,
   accountsDown,
   routesDown,
   serversWithoutGateways,
@@ -140,6 +141,15 @@ function* gatewaysDown(core: Core): Iterable<Found> {
     // Until a listed server has responded, we know only the name of its region.
     const peer = namesServer(remote.name) ? remote.name : `one of the servers listed for ${remote.name}`;
     yield { kind: "server down", ...outageOf(core, remote, peer) };
+  }
+}
+
+/** Finds servers whose login we refuse while their region is otherwise connected. */
+function* refusedServers(core: Core): Iterable<Found> {
+  for (const { name: about, refusedServer } of core.remotes?.all.values() ?? []) {
+    const reason = refusedServer.reasonAt(core.now());
+    if (reason !== null && regionStates(core).get(regionOf(about))?.state === "up")
+      yield { kind: "server down", about, reason };
   }
 }
 

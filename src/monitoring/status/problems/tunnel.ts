@@ -18,6 +18,7 @@ export const TUNNEL_CHECKS = [
   deliveryFaults,
   missingRegions,
   serversDown,
+  refusedServers,
   unlisted,
   systemAccount,
   untestedServers,
@@ -79,6 +80,14 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
     const reason = outageText(`a server of ${about}`, outage);
     const hop = isCluster ? "local server" : "remote server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
+  }
+}
+
+/** Finds servers whose login we refuse while their region is reachable. */
+function* refusedServers(core: TunnelCore): Iterable<Found> {
+  for (const [about, region] of core.tunnel.regions) {
+    const reason = region.refusedServer.reasonAt(core.now());
+    if (reason !== null && outageAt(region) === null) yield { kind: "server down", about, reason };
   }
 }
 
