@@ -16,7 +16,7 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import { entryOf, type GatewayOptions, isRemoved, urlKey } from "../../connection/gateway/options.ts";
 import { RefusedServer } from "../../connection/gateway/refused-server.ts";
-import type { CloseReason } from "../../connection/session/close.ts";
+import type { CloseReason, DownReason } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
@@ -43,9 +43,27 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   round: ServerUrl[] = [];
   /** When an inbound connection from the region last made us dial it early; see dialEarly(). */
   dialedEarlyAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The latest failure in this outage at a configured URL that accepts connections. */
+  configuredFailure: { readonly key: string; readonly reason: DownReason; readonly why: string } | null =
+    null;
 
   constructor(readonly name: string) {
     super();
+  }
+
+  /** Called when `reason` and `lastError` describe a failure at `url`. If that URL was learned, the failure
+   *  at a configured URL is reported instead. A learned IP address is verified against the first configured
+   *  host name, so it may always fail with a TLS error, which would hide a cause such as a wrong password. */
+  preferConfiguredFailure(url: ServerUrl): void {
+    const { reason, lastError: why, configuredFailure: kept } = this;
+    const [key, configured] = [urlKey(url), this.urls.configured.map(urlKey)];
+    if (configured.includes(key)) {
+      if (reason !== "Dial Failed") this.configuredFailure = { key, reason, why };
+      else if (kept?.key === key) this.configuredFailure = null;
+    } else if (kept !== null && configured.includes(kept.key)) {
+      this.reason = kept.reason;
+      this.lastError = kept.why;
+    }
   }
 
   /** Whether a dial or a connection uses this URL now. */
@@ -234,6 +252,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 
   protected dialNext(remote: GatewayRemote, now: Millis): void {
+    if (remote.outage.attempts === 0) remote.configuredFailure = null;
     // Only the same server can resume a link, so its URL is tried first.
     const first = remote.session && urlKey(remote.session.url);
     const rank = (url: ServerUrl): number => Number(urlKey(url) === first);
@@ -253,6 +272,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {
     const failed = remote.round.pop();
+    if (failed !== undefined) remote.preferConfiguredFailure(failed);
     if (failed !== undefined && this.#isLastRound(remote)) remote.urls.forgetGossip(failed);
     this.#continueRound(remote, now);
   }

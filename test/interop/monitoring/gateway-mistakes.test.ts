@@ -88,4 +88,26 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       await until("the entry clears", async () => (await refusal()) === undefined, 20_000);
     },
   );
+
+  test.concurrent.each([...DEPLOYMENTS])(
+    "of a %s blames a wrong password, not the certificate at a learned URL",
+    async (deployment) => {
+      const { first, url, tls } = await startWest();
+      const east = await startEast(deployment, url, {
+        tls,
+        authorization: { ...authorization, password: "wrong" },
+      });
+      await until("the password is blamed", () => entryOf(east, /Authorization Violation/), 20_000);
+      // The URLs are dialed in random order, so it takes several rounds for the learned URL to come last.
+      await until(
+        "eight logins have failed",
+        () => first.log.split("authentication error").length > 8,
+        40_000,
+      );
+      expect(east.log).not.toMatch(/Error connecting to gateway.*altnames/);
+      expect(await entryOf(east, /Authorization Violation/)).toMatchObject({
+        code: "Authentication Failure",
+      });
+    },
+  );
 });

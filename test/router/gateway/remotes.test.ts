@@ -321,6 +321,23 @@ test("the history of a long outage keeps its start and each new reason", () => {
 });
 
 describe("URLs", () => {
+  test("the error at a configured URL is reported rather than that at a learned URL, unless its server is down", () => {
+    const server = explicit(["b"]);
+    server.outbound("B", { gateway_urls: ["learned:7222"] }).disconnect();
+    const errorAfterRound = (reason: "TLS Handshake Failure" | "Dial Failed"): string => {
+      server.wait(10_000);
+      for (let i = 0; i < 2; i++) {
+        const why = dialled(server)[0]!;
+        server.failDial("B", { reason: why === "b" ? reason : "TLS Handshake Failure", kind: "other", why });
+      }
+      return remoteB(server)!.lastError;
+    };
+    expect(new Set(Array.from({ length: 10 }, () => errorAfterRound("TLS Handshake Failure")))).toEqual(
+      new Set(["b"]),
+    );
+    expect(Array.from({ length: 10 }, () => errorAfterRound("Dial Failed"))).toContain("learned");
+  });
+
   test("a later INFO replaces the URLs learned before and keeps configured ones", () => {
     const server = explicit(["b"]);
     const remote = server.outbound("B", { gateway_urls: ["b1:7222", "b2:7222"] });
