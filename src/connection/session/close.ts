@@ -63,6 +63,14 @@ export function closedEarly(reason: CloseReason, why: string): DialFailure {
   return { reason, kind: reason === "Stale Connection" ? "timeout" : "other", why };
 }
 
+/** Returns a hint to append to the error of a gateway connection without TLS that ended before the peer's
+ *  INFO, or "" if the peer was not silent. A gateway that requires TLS sends nothing until one side times
+ *  out. */
+export function missingTlsHint(reason: DownReason, lastError: string): string {
+  const isClosed = lastError === "" && (reason === "Client Closed" || reason === "Read Error");
+  return isClosed || reason === "Stale Connection" ? " (the peer sent nothing; it may require TLS)" : "";
+}
+
 /** The start of the -ERR text that Isthmus sends when it refuses another server's certificate. */
 export const REFUSED_CERTIFICATE = "Your certificate is refused";
 

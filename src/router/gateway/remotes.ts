@@ -16,7 +16,7 @@ import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import { entryOf, type GatewayOptions, isRemoved, urlKey } from "../../connection/gateway/options.ts";
 import { RefusedServer } from "../../connection/gateway/refused-server.ts";
-import type { CloseReason, DownReason } from "../../connection/session/close.ts";
+import { type CloseReason, type DownReason, missingTlsHint } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
@@ -325,6 +325,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     const hasFailed = !session.ready || (explicit && !session.confirmed);
     if (hasFailed && this.isStarted) {
       remote.lastError = session.lastError || reason;
+      if (session.serverId === "" && !this.options.identity.tlsRequired)
+        remote.lastError += missingTlsHint(reason, session.lastError);
       return this.tryNext(remote, now);
     }
     const hasLasted = session.confirmed && now - session.startedAt >= REDIAL_MILLIS;

@@ -5,7 +5,12 @@ import type { Outage } from "../../connection/dialing/outage.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { tlsNameOf } from "../../connection/dialing/tls-name.ts";
 import { urlKey } from "../../connection/gateway/options.ts";
-import { type CloseReason, closedEarly, type DialFailure } from "../../connection/session/close.ts";
+import {
+  type CloseReason,
+  closedEarly,
+  type DialFailure,
+  missingTlsHint,
+} from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
 import type { TunnelContext } from "../base/host.ts";
@@ -95,7 +100,11 @@ export class Dial implements SocketDial {
   }
 
   closed({ lastError }: TunnelSession, reason: CloseReason, now: Millis): void {
-    const hint = reason === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
+    const { side, tunnel } = this.destination;
+    // The connection to a co-located nats-server always uses TLS.
+    const hasTls = tunnel.options.identity.tlsRequired || (side === "cluster" && tunnel.options.hop !== null);
+    const silenceHint = hasTls ? "" : missingTlsHint(reason, lastError);
+    const hint = reason === "TLS Handshake Failure" ? " (see gateway.tls)" : silenceHint;
     this.#fail(closedEarly(reason, `${urlKey(this.url)}: ${lastError || reason}${hint}`), now);
   }
 

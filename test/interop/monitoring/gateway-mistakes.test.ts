@@ -110,4 +110,23 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       });
     },
   );
+
+  test.concurrent.each(
+    DEPLOYMENTS.flatMap(
+      (deployment) =>
+        [
+          [deployment, 0.5],
+          [deployment, 30],
+        ] as const,
+    ),
+  )(
+    "of a %s without TLS suggests TLS if the peer waits %p s for a handshake",
+    async (deployment, timeout) => {
+      const east = await startEast(deployment, (await startWest(timeout)).url, {});
+      expect(await until("TLS is suggested", () => entryOf(east, /may require TLS/), 20_000)).toMatchObject({
+        kind: "region down",
+        remedy: expect.stringContaining("gateway.tls"),
+      });
+    },
+  );
 });

@@ -129,7 +129,9 @@ test("an acceptor that sends no INFO is disconnected after two seconds, and the 
   server.wait(1);
   expect(remote.ended).toBe("Stale Connection");
   expect(server.dials.map(({ url }) => url.host)).toEqual(["b1", "b2"].filter((host) => host !== silent));
-  expect(server.core.remotes!.all.get("B")!.lastError).toBe(`no INFO from ${silent}:7222 within 2 s`);
+  expect(server.core.remotes!.all.get("B")!.lastError).toBe(
+    `no INFO from ${silent}:7222 within 2 s (the peer sent nothing; it may require TLS)`,
+  );
 });
 
 test("a second connection to the same cluster is closed and not dialed again", () => {

@@ -165,6 +165,10 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
   [/nats-server does not stay connected/, "check that this nats-server is up and responds, and read its log"],
   [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],
+  [
+    /it may require TLS/,
+    "if the other side uses TLS, add gateway.tls here; otherwise check that its servers are running and responding, and check the network",
+  ],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
   [
