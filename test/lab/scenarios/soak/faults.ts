@@ -54,11 +54,12 @@ const SHORT = [0.3, 1.5, 4, 7];
 /** Long enough for a failover, and some for a write deadline. */
 const LONG = [4, 7, 12];
 const DELAY_MILLIS = 80;
-const WAVES = 3;
+const WAVES = 5;
 const WAVE = 1_000;
 const WAVE_AT_ONCE = 20;
-/** The entry of a connection in `/connz?state=closed` takes about 750. */
-const CLOSED_BYTES_MAX = 1_000;
+/** The entry of a connection in `/connz?state=closed` takes about 750 bytes, and the measurement varies by
+ *  several hundred. This limit lies halfway between no leak and a leak of 1 kB. */
+const CLOSED_BYTES_MAX = 1_250;
 const WITHIN_MILLIS = 30_000;
 
 const partOf = (role: string): Part => role.replace(/ .*/, "") as Part;
@@ -301,8 +302,9 @@ const downAndUp: Act = async (server, { millis }) => {
   await restart(server);
 };
 
-/** A leak shows in each wave. Code that is compiled, or compression that begins, shows in one. Another fault
- *  can stall a link, and the interest that waits for that link would look like a leak. */
+/** Judges the median growth of the heap, because a single wave can gain or release a megabyte for other
+ *  reasons, such as compiled code. Another fault can stall a link, and the interest that waits for that link
+ *  would look like a leak. */
 const crowded: Act = async (server, { topology, isAlone }) => {
   const heaps = [(await probe(server)).heapBytes];
   for (let wave = 0; wave < WAVES; wave++) {
@@ -310,7 +312,8 @@ const crowded: Act = async (server, { topology, isAlone }) => {
       await Promise.all(Array.from({ length: WAVE_AT_ONCE }, (_, j) => visit(topology, i + j)));
     heaps.push((await probe(server)).heapBytes);
   }
-  const kept = Math.round(Math.min(...heaps.slice(1).map((bytes, i) => bytes - heaps[i]!)) / WAVE);
+  const growths = heaps.slice(1).map((bytes, i) => bytes - heaps[i]!);
+  const kept = Math.round(growths.sort((one, other) => one - other)[Math.floor(WAVES / 2)]! / WAVE);
   if (isAlone && kept > CLOSED_BYTES_MAX)
     throw new Error(`${server.name} keeps ${kept} bytes of each connection`);
 };
