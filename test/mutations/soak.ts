@@ -9,13 +9,15 @@ export interface SoakMutation extends Mutation {
   readonly finding: RegExp;
 }
 
-/** Changes what a resumable link does with the first chunk that arrives on a later connection. */
+/** Changes what a resumable link does with the first chunk of messages that arrives on a later connection.
+ *  Earlier chunks may contain only subscriptions. */
 const afterResumption = (code: string) => ({
   file: "src/connection/net/resumable-transport.ts",
   from: "limits, events.data,",
   to: `limits, (plain) => {
-    const isFirst = (this.seen ??= this.#connection) !== this.#connection;
-    this.seen = this.#connection; ${code} },`,
+    const isNew = (this.seen ??= this.#connection) !== this.#connection;
+    const isFirst = isNew && Buffer.from(plain).includes("MSG flow.");
+    if (isFirst) this.seen = this.#connection; ${code} },`,
   options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],
 });
 
