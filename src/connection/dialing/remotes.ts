@@ -136,7 +136,10 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
   /** Returns the pause after a failed attempt to dial a gateway or route. It grows with each attempt under
    *  `connect_backoff`. It also grows if the server refuses us, because a refusal usually lasts until a
    *  configuration changes. */
-  protected pauseAfter({ outage: { attempts }, reason }: R, hasBackoff: boolean): Millis {
+  protected pauseAfter(
+    { outage: { attempts }, reason }: Pick<R, "outage" | "reason">,
+    hasBackoff: boolean,
+  ): Millis {
     const slower = reason === "Dial Failed" ? 1 : pauseFactor(attempts);
     return Math.min(REDIAL_MILLIS * (hasBackoff ? 2 ** (attempts - 1) : slower), REDIAL_MILLIS_MAX);
   }

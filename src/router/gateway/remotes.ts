@@ -44,22 +44,29 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   /** When an inbound connection from the region last made us dial it early; see dialEarly(). */
   dialedEarlyAt: Millis = Number.NEGATIVE_INFINITY;
   /** The latest failure in this outage at a configured URL that accepts connections. */
-  configuredFailure: { readonly key: string; readonly reason: DownReason; readonly why: string } | null =
+  #configuredFailure: { readonly key: string; readonly reason: DownReason; readonly why: string } | null =
     null;
 
   constructor(readonly name: string) {
     super();
   }
 
+  /** Begins a round of dials, which tries these URLs from the last to the first. */
+  beginRound(urls: ServerUrl[]): void {
+    if (this.outage.attempts === 0) this.#configuredFailure = null;
+    this.round = urls;
+  }
+
   /** Called when `reason` and `lastError` describe a failure at `url`. If that URL was learned, the failure
    *  at a configured URL is reported instead. A learned IP address is verified against the first configured
    *  host name, so it may always fail with a TLS error, which would hide a cause such as a wrong password. */
   preferConfiguredFailure(url: ServerUrl): void {
-    const { reason, lastError: why, configuredFailure: kept } = this;
+    const { reason, lastError: why } = this;
+    const kept = this.#configuredFailure;
     const [key, configured] = [urlKey(url), this.urls.configured.map(urlKey)];
     if (configured.includes(key)) {
-      if (reason !== "Dial Failed") this.configuredFailure = { key, reason, why };
-      else if (kept?.key === key) this.configuredFailure = null;
+      if (reason !== "Dial Failed") this.#configuredFailure = { key, reason, why };
+      else if (kept?.key === key) this.#configuredFailure = null;
     } else if (kept !== null && configured.includes(kept.key)) {
       this.reason = kept.reason;
       this.lastError = kept.why;
@@ -252,11 +259,10 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 
   protected dialNext(remote: GatewayRemote, now: Millis): void {
-    if (remote.outage.attempts === 0) remote.configuredFailure = null;
     // Only the same server can resume a link, so its URL is tried first.
     const first = remote.session && urlKey(remote.session.url);
     const rank = (url: ServerUrl): number => Number(urlKey(url) === first);
-    remote.round = shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b));
+    remote.beginRound(shuffled(this.random, remote.urls.all).sort((a, b) => rank(a) - rank(b)));
     this.#continueRound(remote, now);
   }
 
@@ -272,9 +278,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {
     const failed = remote.round.pop();
-    if (failed !== undefined) remote.preferConfiguredFailure(failed);
     if (failed !== undefined && this.#isLastRound(remote)) remote.urls.forgetGossip(failed);
-    this.#continueRound(remote, now);
+    this.#continueRound(remote, now, failed);
   }
 
   /** Whether this round is the last one that `connect_retries` allows. If it fails, discovered URLs and
@@ -283,9 +288,13 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     return outage.attempts >= this.options.connectRetries && session === null;
   }
 
-  #continueRound(remote: GatewayRemote, now: Millis): void {
+  #continueRound(remote: GatewayRemote, now: Millis, failed?: ServerUrl): void {
+    // The pause depends on the latest failure, even if another one is reported.
+    const { reason, outage } = remote;
+    const isRefused = reason !== "Dial Failed" || remote.lastError.startsWith("-ERR");
+    if (failed !== undefined) remote.preferConfiguredFailure(failed);
     if (remote.round.length > 0) return this.attempt(remote, now);
-    const { name, explicit, session, reason, lastError } = remote;
+    const { name, explicit, session, lastError } = remote;
     if (!explicit && this.#isLastRound(remote) && !this.hasInbound(name)) {
       this.log.info(`Removed implicit gateway "${name}" after failed attempts: ${lastError}`);
       this.all.delete(name);
@@ -296,12 +305,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       : "Error connecting to gateway";
     remote.failed(this.log, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
-    const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
     const isDisconnected = session !== null && session.disconnectedAt !== NEVER && !isRefused;
-    this.wait(
-      remote,
-      now + (isDisconnected ? RESUME_MILLIS : this.pauseAfter(remote, this.options.connectBackoff)),
-    );
+    const pauseMillis = this.pauseAfter({ outage, reason }, this.options.connectBackoff);
+    this.wait(remote, now + (isDisconnected ? RESUME_MILLIS : pauseMillis));
   }
 
   protected override closed(
@@ -325,7 +331,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     const hasFailed = !session.ready || (explicit && !session.confirmed);
     if (hasFailed && this.isStarted) {
       remote.lastError = session.lastError || reason;
-      if (session.serverId === "" && !this.options.identity.tlsRequired)
+      if (session.serverId === "" && !remote.everConnected && !this.options.identity.tlsRequired)
         remote.lastError += missingTlsHint(reason, session.lastError);
       return this.tryNext(remote, now);
     }

@@ -32,6 +32,7 @@ interface DialTarget {
   readonly isLocalRegion: boolean;
   readonly urls: readonly ServerUrl[];
   readonly outage: Outage;
+  readonly everConnected: boolean;
 }
 
 export class Dial implements SocketDial {
@@ -100,10 +101,10 @@ export class Dial implements SocketDial {
   }
 
   closed({ lastError }: TunnelSession, reason: CloseReason, now: Millis): void {
-    const { side, tunnel } = this.destination;
+    const { side, tunnel, everConnected } = this.destination;
     // The connection to a co-located nats-server always uses TLS.
     const hasTls = tunnel.options.identity.tlsRequired || (side === "cluster" && tunnel.options.hop !== null);
-    const silenceHint = hasTls ? "" : missingTlsHint(reason, lastError);
+    const silenceHint = hasTls || everConnected ? "" : missingTlsHint(reason, lastError);
     const hint = reason === "TLS Handshake Failure" ? " (see gateway.tls)" : silenceHint;
     this.#fail(closedEarly(reason, `${urlKey(this.url)}: ${lastError || reason}${hint}`), now);
   }

@@ -338,6 +338,24 @@ describe("URLs", () => {
     expect(Array.from({ length: 10 }, () => errorAfterRound("Dial Failed"))).toContain("learned");
   });
 
+  test("reporting a configured URL's refusal does not slow down the dials after an unreachable learned URL", () => {
+    const server = explicit(["b"], { connectRetries: 100 });
+    server.outbound("B", { gateway_urls: ["learned:7222"] }).disconnect();
+    const pauses: number[] = [];
+    for (let round = 0; round < 40; round++) {
+      server.wait(10_000);
+      const isLearnedLast = dialled(server)[0] === "b";
+      for (const isConfigured of [isLearnedLast, !isLearnedLast])
+        server.failDial(
+          "B",
+          isConfigured ? { reason: "TLS Handshake Failure", kind: "other", why: "" } : REFUSED_DIAL,
+        );
+      if (isLearnedLast) pauses.push(remoteB(server)!.nextAt - server.now);
+    }
+    // nats-server redials after a second and up to 100 ms of jitter.
+    expect(Math.max(...pauses)).toBeWithin(1_000, 1_101);
+  });
+
   test("a later INFO replaces the URLs learned before and keeps configured ones", () => {
     const server = explicit(["b"]);
     const remote = server.outbound("B", { gateway_urls: ["b1:7222", "b2:7222"] });
@@ -519,4 +537,13 @@ describe("gossip", () => {
     expect(dialer.ended).toBeNull();
     expect(server.core.remotes!.all.has("D")).toBe(false);
   });
+});
+
+test("a silent remote is not suspected of requiring TLS once it has worked without", () => {
+  const server = explicit(["b"]);
+  server.outbound("B").disconnect();
+  server.wait(2_000);
+  server.rawOutbound("B");
+  server.wait(2_000);
+  expect(remoteB(server)!.lastError).toBe("no INFO from b:7222 within 2 s");
 });
