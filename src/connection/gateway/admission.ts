@@ -20,6 +20,8 @@ export interface GatewayRefusal {
   readonly answer: string;
   /** The reason for our log; "" if it has been logged already. */
   readonly why: string;
+  /** Whether the peer's certificate matches none of the configured URLs. */
+  readonly isUnknownHost?: boolean;
 }
 
 export type PasswordCheck = (given: string, wanted: string) => boolean | "waits";
@@ -85,7 +87,7 @@ export function loginRefusal(
       hosts.length === 0
         ? "gateway.gateways has no URL for it"
         : `its certificate is for ${listed(named)}, but its URLs in gateways have ${listed(hosts)}`;
-    return denied(`${fault} (verify_cert_and_check_known_urls)`);
+    return { ...denied(`${fault} (verify_cert_and_check_known_urls)`), isUnknownHost: true };
   }
   const { user, password } = configuredFor(logins, asked.gateway) ?? options;
   if (verifyAndMap) {

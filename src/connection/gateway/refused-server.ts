@@ -1,17 +1,13 @@
-// Remembers that we refuse the login of one of a region's servers. Each server sends over its own connection,
-// so that server's messages are lost even though the region is connected.
+// Remembers that `verify_cert_and_check_known_urls` refuses one of a region's servers. Each server sends over
+// its own connection, so that server's messages are lost even though the region is connected.
 
 import { REFUSAL_MILLIS } from "../../access/budgets/refusals.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { printable } from "../../lib/printable.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
 import { covers, type GatewayLogin, type GatewayRefusal } from "./admission.ts";
 
-/** The reason lists the names in a certificate, of which there can be hundreds. */
-const REASON_LENGTH_MAX = 500;
-
 export class RefusedServer {
-  #last: { readonly peer: string; readonly reason: string; readonly at: Millis } | null = null;
+  #last: { readonly peer: string; readonly ip: string; readonly at: Millis } | null = null;
 
   /** Records a refusal of the peer at `ip`. Anyone can claim a region's name, so the peer counts only if it
    *  has a verified certificate, and if that certificate or its address matches one of the region's
@@ -23,11 +19,10 @@ export class RefusedServer {
     urls: readonly ServerUrl[],
     now: Millis,
   ): void {
-    const { certificate, asked } = login;
-    if (certificate === null || refusal.reason !== "Authentication Failure") return;
+    const { certificate } = login;
+    if (certificate === null || !refusal.isUnknownHost) return;
     if (!urls.some(({ host }) => host === ip || certificate.hosts.some((name) => covers(name, host)))) return;
-    const reason = `refusing the server of ${asked.gateway} at ${ip}, so its messages do not arrive: ${refusal.why}`;
-    this.#last = { peer: peerOf(login, ip), reason: printable(reason.slice(0, REASON_LENGTH_MAX)), at: now };
+    this.#last = { peer: peerOf(login, ip), ip, at: now };
   }
 
   /** Forgets the refusal if it concerned this peer. */
@@ -35,9 +30,11 @@ export class RefusedServer {
     if (this.#last?.peer === peerOf(login, ip)) this.#last = null;
   }
 
-  /** Describes the latest refusal. Returns null if there was none within REFUSAL_MILLIS. */
+  /** Describes the latest refusal, or returns null if there was none within REFUSAL_MILLIS. Other regions may
+   *  read the text, so only the log names the certificate and the configured hosts. */
   reasonAt(now: Millis): string | null {
-    return this.#last !== null && now - this.#last.at < REFUSAL_MILLIS ? this.#last.reason : null;
+    if (this.#last === null || now - this.#last.at >= REFUSAL_MILLIS) return null;
+    return `refusing the server at ${this.#last.ip}, whose certificate matches no configured URL, so its messages do not arrive`;
   }
 }
 

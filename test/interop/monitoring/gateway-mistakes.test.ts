@@ -76,10 +76,11 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       const east = await startEast(deployment, url, {
         tls: { ...tls, verify_cert_and_check_known_urls: true },
       });
-      const refusal = () => entryOf(east, /its certificate is for second\.invalid/);
+      const refusal = () => entryOf(east, /certificate matches no configured URL/);
       expect(await until("the refusal is reported", refusal, 20_000)).toMatchObject({
         kind: "server down",
-        about: "west",
+        about: "a server of west",
+        reason: expect.not.stringMatching(/localhost|second\.invalid/),
         remedy: expect.stringContaining("urls in gateway.gateways"),
       });
       await east.reload((old) =>

@@ -338,6 +338,20 @@ describe("certificates", () => {
     expect(kinds()).toEqual([]);
   });
 
+  test("a wrong password is not reported as a server that is down, because its old connection may still work", () => {
+    const remotes = [{ name: "B", urls: [url("b")] }];
+    const server = new TestServer({ gateway: { remotes, user: "u", password: "old" } });
+    const logIn = (pass: string) =>
+      server
+        .rawInbound({ hosts: ["b"], all: [] })
+        .send(CONNECT.replace("{", `{"user":"u","pass":"${pass}",`), infoOf("B"));
+    server.core.start(server.now);
+    server.outbound("B");
+    logIn("old");
+    logIn("new");
+    expect(problemsOf(server.core)).toEqual([]);
+  });
+
   test("the log says which hosts the refused certificate has, and which are known", () => {
     const server = new TestServer({ gateway: { knownHosts: new Map([["B", ["10.0.0.1", "10.0.0.2"]]]) } });
     server.rawInbound(names).send(CONNECT);

@@ -155,12 +155,8 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [
-    /^: refusing the server.*its certificate is for/,
-    "add that server to its region's urls in gateway.gateways, with a host name that is in its certificate",
-  ],
-  [
     /^: refusing the server/,
-    "correct that server's gateway login, or the authorization that is configured for it here",
+    "add that server to its region's urls in gateway.gateways, with a host name that is in its certificate",
   ],
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
   [/nats-server does not stay connected/, "check that this nats-server is up and responds, and read its log"],

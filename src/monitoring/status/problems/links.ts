@@ -146,10 +146,10 @@ function* gatewaysDown(core: Core): Iterable<Found> {
 
 /** Finds servers whose login we refuse while their region is otherwise connected. */
 function* refusedServers(core: Core): Iterable<Found> {
-  for (const { name: about, refusedServer } of core.remotes?.all.values() ?? []) {
+  for (const { name, refusedServer } of core.remotes?.all.values() ?? []) {
     const reason = refusedServer.reasonAt(core.now());
-    if (reason !== null && regionStates(core).get(regionOf(about))?.state === "up")
-      yield { kind: "server down", about, reason };
+    if (reason !== null && regionStates(core).get(regionOf(name))?.state === "up")
+      yield { kind: "server down", about: `a server of ${regionOf(name)}`, reason };
   }
 }
 

@@ -85,9 +85,10 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
 
 /** Finds servers whose login we refuse while their region is reachable. */
 function* refusedServers(core: TunnelCore): Iterable<Found> {
-  for (const [about, region] of core.tunnel.regions) {
+  for (const [name, region] of core.tunnel.regions) {
     const reason = region.refusedServer.reasonAt(core.now());
-    if (reason !== null && outageAt(region) === null) yield { kind: "server down", about, reason };
+    if (reason !== null && outageAt(region) === null)
+      yield { kind: "server down", about: `a server of ${name}`, reason };
   }
 }
 
