@@ -11,8 +11,9 @@ import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 
-/** Six seeds of each deployment, which together cover every combination. */
-const SEEDS = Array.from({ length: 30 }, (_, seed) => seed);
+/** Six seeds of each deployment, which together cover every combination. The last seed restores an import
+ *  in an account's JWT. */
+const SEEDS = [...Array.from({ length: 30 }, (_, seed) => seed), 127340413];
 
 guardProcesses();
 

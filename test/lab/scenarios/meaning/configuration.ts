@@ -24,8 +24,10 @@ export class Configuration {
   readonly names = new Map<string, string>();
   readonly #dir = mkdtempSync(join(tmpdir(), "isthmus-keys-"));
   readonly #keys = new Map<string, AccountKeys>();
-  /** Account JWTs by their claims, because signing is slow. */
+  /** Account JWTs by their revision and claims, because signing is slow. */
   readonly #jwts = new Map<string, Promise<AccountKeys>>();
+  /** The successive claims of each account at each site. */
+  readonly #revisions = new Map<string, string[]>();
   #operator: Operator | undefined;
 
   private constructor(readonly plan: Plan) {}
@@ -70,7 +72,7 @@ export class Configuration {
       const accounts = ALL_ACCOUNTS.map((name) => [name, accountBlock(name, site, rules)]);
       return { accounts: Object.fromEntries(accounts), system_account: SYSTEM_ACCOUNT };
     }
-    const signed = await Promise.all(ACCOUNTS.map((name) => this.#sign(name, rules)));
+    const signed = await Promise.all(ACCOUNTS.map((name) => this.#sign(site, name, rules)));
     const jwts = [this.#operator!.system, ...signed].map(({ id, jwt }) => [id, jwt]);
     return { ...this.#operator!.config(), resolver_preload: Object.fromEntries(jwts) };
   }
@@ -140,7 +142,7 @@ export class Configuration {
     return join(this.#dir, `${account}-${user}.creds`);
   }
 
-  #sign(name: string, rules: readonly Rule[]): Promise<AccountKeys> {
+  #sign(site: Site, name: string, rules: readonly Rule[]): Promise<AccountKeys> {
     const { exports, imports, mappings } = trafficOf(name, rules);
     const claims = JSON.stringify({
       exports: exports.map(({ kind, subject, response }) => ({
@@ -158,7 +160,10 @@ export class Configuration {
       mappings: Object.fromEntries(mappings.map(({ subject, to }) => [subject, [{ subject: to }]])),
       limits: JETSTREAM_LIMITS,
     });
-    const key = `${name} ${claims}`;
+    // Restored claims need a new JWT, because a server ignores one that is older than the one in use.
+    const revisions = this.#revisions.getOrInsert(`${site.name} ${name}`, []);
+    if (revisions.at(-1) !== claims) revisions.push(claims);
+    const key = `${name} ${revisions.length} ${claims}`;
     if (!this.#jwts.has(key))
       this.#jwts.set(key, this.#operator!.renew(this.#keys.get(name)!, JSON.parse(claims)));
     return this.#jwts.get(key)!;
