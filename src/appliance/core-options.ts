@@ -43,7 +43,8 @@ export function coreOptions(
   const { accounts, pairs } = configuration;
   const { hasListener: _, listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
-  const cluster = configuration.clusterName ?? serverName;
+  // As in nats-server, the server's name stands in for a missing cluster name only if it dials a hub.
+  const cluster = configuration.clusterName ?? (credentials.remotes.length > 0 ? serverName : "");
   const domain = configuration.jetStreamDomain || undefined;
   const self = {
     serverId,
@@ -63,8 +64,6 @@ export function coreOptions(
     client: {
       ...client,
       ...self,
-      // As in nats-server, the server's name stands in for a missing cluster name only if it dials a hub.
-      cluster: configuration.clusterName ?? (credentials.remotes.length > 0 ? serverName : ""),
       ...advertisedAddress({ listen, advertise }),
       tls: tls && { verify: tls.verify, allowClear: tls.allowClear },
     },

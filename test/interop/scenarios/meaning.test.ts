@@ -11,9 +11,14 @@ import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 
-/** Six seeds of each deployment, which together cover every combination. The last seed restores an import
- *  in an account's JWT. */
-const SEEDS = [...Array.from({ length: 30 }, (_, seed) => seed), 127340413];
+const SEEDS = [
+  // Six seeds of each deployment together cover every combination.
+  ...Array.from({ length: 30 }, (_, seed) => seed),
+  // A reload restores an import in an account's JWT.
+  127340413,
+  // An edge server maps a message, and returns it to a queue group at a hub that has no cluster name.
+  1184172236,
+];
 
 guardProcesses();
 
