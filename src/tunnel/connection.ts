@@ -284,11 +284,11 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   refuse(refusal: TunnelRefusal, login: TunnelLogin, now: Millis): void {
-    const { reason, why, answer, isUnlisted } = refusal;
+    const { reason, why, answer, isUnlisted, isUnknownHost } = refusal;
     const { gateway } = login.asked;
     const region = this.tunnel.regions.get(gateway);
-    if (login.certificate !== null && login.purpose !== "ask")
-      region?.refusedServer.refused(login, this.accepted.remote.ip, refusal, serversOf(region), now);
+    if (isUnknownHost && login.purpose !== "ask")
+      region?.refusedServer.refused(login, this.accepted.remote.ip, serversOf(region), now);
     if (isUnlisted) this.tunnel.directory.unlisted.note(gateway, "refused", now);
     this.accepted.refuse(reason, why, answer);
   }

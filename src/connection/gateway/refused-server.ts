@@ -4,7 +4,7 @@
 import { REFUSAL_MILLIS } from "../../access/budgets/refusals.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
-import { covers, type GatewayLogin, type GatewayRefusal } from "./admission.ts";
+import { covers, type GatewayLogin } from "./admission.ts";
 
 export class RefusedServer {
   #last: { readonly peer: string; readonly ip: string; readonly at: Millis } | null = null;
@@ -12,15 +12,9 @@ export class RefusedServer {
   /** Records a refusal of the peer at `ip`. Anyone can claim a region's name, so the peer counts only if it
    *  has a verified certificate, and if that certificate or its address matches one of the region's
    *  `urls`. */
-  refused(
-    login: GatewayLogin,
-    ip: string,
-    refusal: GatewayRefusal,
-    urls: readonly ServerUrl[],
-    now: Millis,
-  ): void {
+  refused(login: GatewayLogin, ip: string, urls: readonly ServerUrl[], now: Millis): void {
     const { certificate } = login;
-    if (certificate === null || !refusal.isUnknownHost) return;
+    if (certificate === null) return;
     if (!urls.some(({ host }) => host === ip || certificate.hosts.some((name) => covers(name, host)))) return;
     this.#last = { peer: peerOf(login, ip), ip, at: now };
   }

@@ -249,7 +249,8 @@ export class Gateways implements InboundHost<GatewayInbound>, OutboundHost<Gatew
     if (refusal === "waits") return refusal;
     const remote = this.remotes.all.get(login.asked.gateway);
     if (refusal !== null) {
-      remote?.refusedServer.refused(login, from.remote.ip, refusal, remote.urls.all, this.core.now());
+      if (refusal.isUnknownHost)
+        remote?.refusedServer.refused(login, from.remote.ip, remote.urls.all, this.core.now());
       return refusal;
     }
     remote?.refusedServer.admitted(login, from.remote.ip);
