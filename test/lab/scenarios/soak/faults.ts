@@ -1,6 +1,7 @@
 // The faults of the soak, each with what it may do to messages. The servers of west, and north, are never
 // restarted, so that a leak in them has time to show.
 
+import { spread } from "../../../../bench/lib/stats.ts";
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import {
   cut,
@@ -313,7 +314,7 @@ const crowded: Act = async (server, { topology, isAlone }) => {
     heaps.push((await probe(server)).heapBytes);
   }
   const growths = heaps.slice(1).map((bytes, i) => bytes - heaps[i]!);
-  const kept = Math.round(growths.sort((one, other) => one - other)[Math.floor(WAVES / 2)]! / WAVE);
+  const kept = Math.round(spread(growths).median / WAVE);
   if (isAlone && kept > CLOSED_BYTES_MAX)
     throw new Error(`${server.name} keeps ${kept} bytes of each connection`);
 };
