@@ -5,7 +5,7 @@ import type { Configuration } from "../config/blocks/config.ts";
 import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
 import { effectiveOf } from "../config/read/effective.ts";
 import type { Loaded } from "../config/read/read.ts";
-import { withPorts } from "../config/running.ts";
+import { type Ports, withPorts } from "../config/running.ts";
 import { CHECKS_AGAIN } from "../config/schema/schema.ts";
 import { SYSTEM_SOCKETS } from "../connection/link/sockets.ts";
 import { callsOf, Driver } from "../connection/net/driver.ts";
@@ -139,7 +139,7 @@ export class IsthmusServer {
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
     const credentials = this.#credentials.read(configuration);
-    const options = coreOptions(withPorts(configuration, ports), this.#serverId, credentials);
+    const options = this.#coreOptions(configuration, ports, credentials);
     const core = new (router?.Core ?? TunnelCore)(options, {
       clock: this.#clock,
       random: this.#random,
@@ -311,9 +311,13 @@ export class IsthmusServer {
 
   /** Applies new credentials to the configuration in use, without reading the configuration file. */
   useCredentials(credentials: CredentialsSet): void {
-    const configuration = withPorts(this.#loaded.configuration, this.#listeners.ports);
-    this.core?.reconfigure(coreOptions(configuration, this.#serverId, credentials));
+    this.core?.reconfigure(this.#coreOptions(this.#loaded.configuration, this.#listeners.ports, credentials));
     this.#driver.turn();
+  }
+
+  #coreOptions(configuration: Configuration, ports: Ports, credentials: CredentialsSet) {
+    const cluster = this.core?.options.client.cluster;
+    return coreOptions(withPorts(configuration, ports), this.#serverId, credentials, cluster);
   }
 
   /** Applies a new configuration completely or not at all, and returns the changes. Throws an Error if the
@@ -370,7 +374,7 @@ export class IsthmusServer {
       const monitoring = stage.add(monitor.stage(monitorOptions(next, tls)));
       const { ports } = stage.add(this.#listeners.stage(next, tls));
       stage.add(this.#runFiles.stage(next, ports, monitoring.ports));
-      const options = coreOptions(withPorts(next, ports), this.#serverId, credentials);
+      const options = this.#coreOptions(next, ports, credentials);
       const use = (): void => {
         stage.use();
         logMonitoringListeners(this.log, before, next, monitoring.ports);

@@ -32,19 +32,19 @@ interface ServerIdentity {
   readonly maxPayload: number;
 }
 
-/** `configuration` must have the ports in use. Throws an Error that names an unusable credentials file, or a
- *  key that this system cannot apply. */
+/** `configuration` must have the ports in use. A running server passes its `cluster`, because no reload
+ *  changes that name. Throws an Error that names an unusable credentials file, or a key that this system
+ *  cannot apply. */
 export function coreOptions(
   configuration: Configuration,
   serverId: string,
   credentials: CredentialsSet = runAtOnce(readCredentials(configuration)),
+  cluster = clusterNameAtStart(configuration, credentials),
 ): CoreOptions {
   requireRatesPossible(configuration, process.platform);
   const { accounts, pairs } = configuration;
   const { hasListener: _, listen, advertise, tls, ...client } = configuration.client;
   const serverName = configuration.serverName ?? serverId;
-  // As in nats-server, the server's name stands in for a missing cluster name only if it dials a hub.
-  const cluster = configuration.clusterName ?? (credentials.remotes.length > 0 ? serverName : "");
   const domain = configuration.jetStreamDomain || undefined;
   const self = {
     serverId,
@@ -77,6 +77,12 @@ export function coreOptions(
     fastPath: configuration.fastPath,
     countsTraffic: configuration.countsTraffic,
   };
+}
+
+/** A configured server name stands in for a missing cluster name if the server dials a hub. Returns "" if the
+ *  server has no cluster name. Source: NewServer in nats-server's server.go. */
+function clusterNameAtStart({ clusterName, serverName }: Configuration, { remotes }: CredentialsSet): string {
+  return clusterName ?? (remotes.length > 0 ? serverName : null) ?? "";
 }
 
 /** Leaves out the accounts of other pairs, so that no region takes this server to have them. */

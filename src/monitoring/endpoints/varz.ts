@@ -28,7 +28,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
     ...identity(core, running),
     ...limits(core),
     ...listenerFields(listener),
-    cluster: clusterFields(core, running),
+    cluster: clusterFields(running),
     gateway: gatewayFields(core, running),
     leaf: leafFields(running),
     mqtt: {},
@@ -107,11 +107,12 @@ function listenerFields(listener: MonitorListener): JsonObject {
   };
 }
 
-function clusterFields(core: AnyCore, { configuration: { cluster } }: Running): JsonObject {
-  const { client } = core.options;
-  if (cluster === null) return omitEmpty({ name: client.cluster });
+/** Like nats-server, this leaves out a server name that only stands in for the cluster name. */
+function clusterFields({ configuration: { cluster, clusterName } }: Running): JsonObject {
+  const name = clusterName ?? "";
+  if (cluster === null) return omitEmpty({ name });
   return omitEmpty({
-    name: client.cluster,
+    name,
     addr: cluster.listen.host,
     cluster_port: cluster.listen.port,
     auth_timeout: cluster.authTimeoutMillis / 1_000,

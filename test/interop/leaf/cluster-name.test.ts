@@ -1,0 +1,76 @@
+// The cluster name of a server that has neither routes nor gateways. Its peers use that name to recognize
+// echoes, so it decides whether a mapped message returns to the server's queue groups.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { createInterface } from "node:readline";
+import type { JsonObject, Kind, Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { freePorts, loopback } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+async function clusterInInfo(port: number): Promise<string | undefined> {
+  const socket = connect(port, "127.0.0.1");
+  const [line] = await once(createInterface(socket), "line");
+  socket.destroy();
+  return JSON.parse(line.slice("INFO ".length)).cluster;
+}
+
+async function clusterNames(member: Member) {
+  return {
+    forClients: await clusterInInfo(member.ports.client),
+    forLeafNodes: await clusterInInfo(member.ports.leaf!),
+    inVarz: (await monitor<{ cluster: { name?: string } }>(member, "/varz")).cluster.name,
+  };
+}
+
+describeWith(
+  "a server without a cluster has the same cluster name as nats-server",
+  ["isthmus", "2.15"],
+  () => {
+    const world = useWorld("each");
+
+    test.each([
+      { when: "a reload adds its first remote", isNamed: true, startsAsSpoke: false },
+      { when: "a reload removes its last remote", isNamed: true, startsAsSpoke: true },
+      { when: "it has a remote but no server name", isNamed: false, startsAsSpoke: true },
+    ])("when $when", async ({ isNamed, startsAsSpoke }) => {
+      const hubPorts = freePorts();
+      await world.run("hub", "2.15", { leafnodes: { listen: loopback(hubPorts.leaf) } }, hubPorts);
+
+      async function namesAroundReload(kind: Kind) {
+        const ports = freePorts();
+        const member = world.add(kind, kind, {}, ports);
+        const configured = (isSpoke: boolean): JsonObject => ({
+          ...(isNamed ? { server_name: "edge" } : {}),
+          listen: loopback(ports.client),
+          http: loopback(ports.monitor),
+          leafnodes: {
+            listen: loopback(ports.leaf),
+            remotes: isSpoke ? [{ url: `nats://${loopback(hubPorts.leaf)}` }] : [],
+          },
+        });
+        async function observe(isSpoke: boolean) {
+          if (isSpoke) await reaches(await world.client("hub"), await world.client(kind));
+          return clusterNames(member);
+        }
+
+        await member.reconfigured(() => configured(startsAsSpoke));
+        const before = await observe(startsAsSpoke);
+        expect(await member.reload(() => configured(!startsAsSpoke))).toContain("Reloaded");
+        const after = await observe(!startsAsSpoke);
+        await world.closeClients();
+        await member.stop();
+        return { before, after };
+      }
+
+      expect(await namesAroundReload("isthmus")).toEqual(await namesAroundReload("2.15"));
+    });
+  },
+);
