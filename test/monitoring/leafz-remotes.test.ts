@@ -6,7 +6,7 @@ import { varz } from "../../src/monitoring/endpoints/varz.ts";
 import { inUrl } from "../../src/monitoring/query/options.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
-import { dialing, MonitoredInstance } from "./support.ts";
+import { dialing, leafInfo, MonitoredInstance } from "./support.ts";
 
 interface Remote {
   readonly state: string;
@@ -116,6 +116,17 @@ describe("a configured remote", () => {
     expect(up).toMatchObject({ state: "connected", reconnects: 1, last_close: { reason: "Read Error" } });
     expect(up).not.toHaveProperty("next_attempt");
     expect(up!.history!.map(({ event }) => event)).toEqual(["connected", "closed", "connected"]);
+  });
+
+  test("keeps the name of a hub without a cluster while it is down", () => {
+    const instance = new MonitoredInstance(dialing({}));
+    instance.core.start(instance.now);
+    const hub = instance.hub("east", false);
+    const info = { ...leafInfo("east"), cluster: undefined };
+    instance.feed(hub, `INFO ${JSON.stringify(info)}\r\n`);
+    instance.feed(hub, `INFO ${JSON.stringify({ ...info, connect_info: true })}\r\nPONG\r\n`);
+    hub.lost("Read Error", instance.now);
+    expect(ask(instance).remotes).toMatchObject([{ state: "waiting", remote_cluster: "east" }]);
   });
 
   test("has the URLs that its hub sent, with scheme and path, but without user and password", () => {

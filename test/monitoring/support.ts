@@ -346,7 +346,7 @@ export function leafConnectLine(name: string, user: string, more: object = {}): 
   return `CONNECT ${JSON.stringify(connect)}\r\n`;
 }
 
-function leafInfo(name: string): object {
+export function leafInfo(name: string): object {
   return {
     server_id: `N${name}`,
     server_name: name,

@@ -160,8 +160,8 @@ export class TrafficHistory {
   }
 }
 
-function keyOf({ isHub, cluster, remoteName }: LeafSession): string {
-  return `${isHub ? "spoke" : "hub"}:${cluster || remoteName}`;
+function keyOf({ isHub, displayCluster }: LeafSession): string {
+  return `${isHub ? "spoke" : "hub"}:${displayCluster}`;
 }
 
 function rounded(value: number): number | null {

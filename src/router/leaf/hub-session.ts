@@ -66,7 +66,7 @@ export class LeafRemote extends ResumableRemote<HubSession, "disabled"> {
   /** The last connection ended because another server logged in with our server name and cluster name; see
    *  fence.ts. */
   wasFenced = false;
-  /** The cluster of the hub at the last connection; "" before the first one. */
+  /** The `displayCluster` of the last connection; "" before the first one. */
   cluster = "";
   /** How many connections loop detection has closed, in total and consecutively. */
   loops = 0;

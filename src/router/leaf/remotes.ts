@@ -79,7 +79,7 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   ready(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
-    remote.cluster = remote.session?.cluster ?? "";
+    remote.cluster = remote.session?.displayCluster ?? "";
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
@@ -88,7 +88,7 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
-    remote.cluster = remote.session?.cluster ?? "";
+    remote.cluster = remote.session?.displayCluster ?? "";
     remote.outage.end(now);
     remote.reason = "Standby";
     remote.lastError = why;

@@ -404,6 +404,11 @@ export abstract class LeafSession extends CompressibleSession {
     this.reader.bind(account);
   }
 
+  /** Monitoring groups connections by this name: the peer's cluster, or the peer if it has none. */
+  get displayCluster(): string {
+    return this.cluster || this.remoteName;
+  }
+
   /** Must be called before the peer's first interest, which is stored under this origin. */
   setOrigin(): void {
     const own = this.remoteServerId === "" ? this.id : this.remoteServerId;

@@ -63,7 +63,7 @@ export interface LeafRemoteInfo extends RemoteFields {
   readonly account: string;
   readonly attempts: number;
   readonly loops: number;
-  /** The name of the peer's cluster; absent until the remote has connected once. */
+  /** The name of the peer's cluster, or of the peer if it has none; absent before the first connection. */
   readonly remote_cluster?: string;
   readonly resumptions?: number;
   readonly last_url?: string;
