@@ -1,6 +1,6 @@
 // A changed password is used by itself, also if the first reload fails, or has read the old one.
 
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,14 +18,14 @@ const IDLE = {
   reopenLog: () => false,
 };
 
-let dir: string;
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), "isthmus-control-"));
-});
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
+const root = mkdtempSync(join(tmpdir(), "isthmus-control-"));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-test("a reload for a changed password is repeated until it succeeds", async () => {
-  const secretFiles = [join(dir, "password")];
+/** The tests mostly wait for the next check of their files, so they run concurrently, in separate folders. */
+const newFolder = () => mkdtempSync(join(root, "test-"));
+
+test.concurrent("a reload for a changed password is repeated until it succeeds", async () => {
+  const secretFiles = [join(newFolder(), "password")];
   writeFileSync(secretFiles[0]!, "old");
   const lines: string[] = [];
   const log = new Log({ write: (_level, _at, line) => void lines.push(line) }, { now: () => 0 });
@@ -48,8 +48,8 @@ test("a reload for a changed password is repeated until it succeeds", async () =
   expect(control.reloadFailed).toBe(false);
 }, 60_000);
 
-test("a password that changes during a load causes another reload", async () => {
-  const file = join(dir, "password");
+test.concurrent("a password that changes during a load causes another reload", async () => {
+  const file = join(newFolder(), "password");
   writeFileSync(file, "old");
   const log = new Log({ write: () => {} }, { now: () => 0 });
   const server = { ...IDLE, log, reload: async () => ({ changes: [] }) };
@@ -65,7 +65,8 @@ test("a password that changes during a load causes another reload", async () => 
   control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
 }, 60_000);
 
-test("edits of the configuration are not applied with a changed password, nor in its way", async () => {
+test.concurrent("edits of the configuration are not applied with a changed password, nor in its way", async () => {
+  const dir = newFolder();
   const [file, included, secret] = [join(dir, "a.conf"), join(dir, "b.conf"), join(dir, "password")];
   const text = `include b.conf\nauthorization { user: a, password_file: "${secret}" }\n`;
   writeFileSync(file, text);
@@ -91,8 +92,8 @@ test("edits of the configuration are not applied with a changed password, nor in
   );
 }, 60_000);
 
-test("a renewed password does not hide that the last reload has failed", async () => {
-  const file = join(dir, "password");
+test.concurrent("a renewed password does not hide that the last reload has failed", async () => {
+  const file = join(newFolder(), "password");
   writeFileSync(file, "old");
   const loaded = { secretFiles: [file], texts: new Map(), warnings: [] } as unknown as Loaded;
   let reloads = 0;
