@@ -136,9 +136,12 @@ function leafOptions(
   // The tag is a part of the cluster name that this server sends to hubs; see loginCluster(). It is stable
   // across restarts, but differs between two servers that use copies of the same file.
   const tag = hash6(JSON.stringify([self.serverName, hostname(), gateway?.listen]));
+  // Unlike nats-server, always log in with a cluster name. Without one, the next hub after a failover would
+  // send back the interest that the previous hub still holds, which looks like a loop.
+  const login = gateway === null ? self.cluster || self.serverName : loginCluster(gateway.name, tag);
   return {
     ...options,
-    identity: gateway === null ? self : { ...self, loginCluster: loginCluster(gateway.name, tag) },
+    identity: { ...self, loginCluster: login },
     listen: leafListenOptions(configuration),
     remotes: credentials.remotes,
   };
