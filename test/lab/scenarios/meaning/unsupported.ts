@@ -24,6 +24,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
   { title: "Message traces are incomplete." },
   { title: "A message for a queue group is not sent back." },
+  { title: "A leaf node remote always logs in with a cluster name." },
   { title: "A leaf node's deny list does not apply to another account's subjects." },
 ];
 
