@@ -27,7 +27,7 @@ export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, 
     try {
       if (session.deadline <= now && !session.link.isLoginQueued) session.tick(now);
       session.observeOutput(now);
-      if (now - session.link.blockedSince >= writeDeadlineOf(options, session)) session.closeBlocked();
+      if (now - session.writeBlockedSince >= writeDeadlineOf(options, session)) session.closeBlocked();
     } catch (error) {
       session.onException(error);
     }
@@ -41,7 +41,7 @@ export function deadlineOfSessions(sessions: Iterable<Session>, options: CoreOpt
     earliest = Math.min(
       earliest,
       session.deadline,
-      session.link.blockedSince + writeDeadlineOf(options, session),
+      session.writeBlockedSince + writeDeadlineOf(options, session),
     );
   return earliest;
 }

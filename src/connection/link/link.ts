@@ -106,6 +106,10 @@ export class Link extends LinkInput implements SessionLink {
     return this.#blockedSince;
   }
 
+  get spareBufferBytes(): number {
+    return this.isClosed ? 0 : (this.unsentLimit?.sendBufferBytes ?? 0);
+  }
+
   /** Whether the output should wait for more messages; see BatchWindow.gathers(). */
   gathers(now: Millis): boolean {
     return this.#batchWindow?.gathers(now) ?? false;

@@ -91,10 +91,15 @@ export class SocketOptions {
     return this.#bytes[0] === TCP_CLOSE;
   }
 
+  /** Returns the present size of the socket's send buffer; 0 if it is closed. */
+  sendBufferBytes(fd: number): number {
+    this.#get(fd, SO_SNDBUF);
+    return this.#value[0]!;
+  }
+
   /** Returns the kernel's statistics for the socket; all 0 if it is closed. */
   tcpInfo(fd: number): TcpInfo {
-    this.#get(fd, SO_SNDBUF);
-    const bufferBytes = this.#value[0]!;
+    const bufferBytes = this.sendBufferBytes(fd);
     this.#get(fd, TCP_INFO);
     const u32 = (offset: number): number => this.#value[offset / 4]!;
     const u64 = (offset: number): number => u32(offset) + u32(offset + 4) * 2 ** 32;

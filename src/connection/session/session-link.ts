@@ -9,6 +9,9 @@ export interface SessionLink extends SourceInput {
   /** The time since which the transport has accepted none of the pending bytes, or NEVER if it is not
    *  blocked. */
   readonly blockedSince: Millis;
+  /** The size of the socket's send buffer if we deliberately leave it unused, and 0 otherwise. Reading it
+   *  takes a system call. */
+  readonly spareBufferBytes: number;
   /** True while the peer's login has arrived in time but still waits to be handled. The handshake must not
    *  time out meanwhile. */
   readonly isLoginQueued: boolean;
@@ -20,6 +23,7 @@ export interface SessionLink extends SourceInput {
 export const NO_LINK: SessionLink = {
   deferredAt: Number.NEGATIVE_INFINITY,
   blockedSince: NEVER,
+  spareBufferBytes: 0,
   isLoginQueued: false,
   heldBytes: 0,
   canPause: false,

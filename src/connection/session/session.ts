@@ -13,6 +13,7 @@ import { LinkProgress } from "../../wan/link-progress.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { PendingAge } from "../../wan/queueing/pending-age.ts";
 import { MessageSource } from "../../wan/queueing/source.ts";
+import { BlockedWrite } from "./blocked-write.ts";
 import type { CloseReason } from "./close.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
@@ -89,6 +90,7 @@ export abstract class Session {
   #stage: SessionStage = "Open";
   #closeReason: CloseReason | null = null;
   #link = NO_LINK;
+  readonly #blockedWrite = new BlockedWrite();
   /** What the link must do once the pending output is sent: start TLS, or pass the socket to a successor. */
   #transportRequest: "tls" | Successor | null = null;
   #resumable: ResumableState | null = null;
@@ -294,10 +296,17 @@ export abstract class Session {
   observeOutput(now: Millis): void {
     this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
     this.pendingAge.record(this.egress, now);
+    this.#blockedWrite.observe(this.#link, this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.#tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
     const text = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
     if (text !== null) this.log.warn(`${this.name} - ${text}`, { ...this.fields, reason: "Link Too Slow" });
+  }
+
+  /** The time from which the write deadline counts, or NEVER while the transport accepts the output. */
+  get writeBlockedSince(): Millis {
+    // A closing session sends no PINGs, so nothing else would end it.
+    return this.closing === null ? this.#blockedWrite.since(this.#link) : this.#link.blockedSince;
   }
 
   /** The number of messages written, minus those that wait in the queue or were dropped there. */

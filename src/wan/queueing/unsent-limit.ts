@@ -8,9 +8,10 @@ import { UNSENT_BYTES_MAX, UNSENT_BYTES_MIN, UNSENT_MILLIS } from "./constants.t
 /** The lower bound for a measured interval. Anything shorter is a clock artifact. */
 const MEASURED_MILLIS_MIN = 0.01;
 
-/** Sets the kernel's limit on a socket's unsent bytes. */
+/** Sets the kernel's limit on a socket's unsent bytes, and reads the size of its send buffer. */
 export interface UnsentLimiter {
   limitUnsent(fd: number, bytes: number): void;
+  sendBufferBytes(fd: number): number;
 }
 
 export class UnsentLimit {
@@ -25,6 +26,11 @@ export class UnsentLimit {
     private readonly clock: Clock,
   ) {
     limiter.limitUnsent(fd, UNSENT_BYTES_MIN);
+  }
+
+  /** Roughly the number of bytes that the kernel would accept without this limit. */
+  get sendBufferBytes(): number {
+    return this.limiter.sendBufferBytes(this.fd);
   }
 
   /** Records that the socket accepted `taken` of the `offered` bytes. */

@@ -31,6 +31,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
     limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
     setCongestionControl() {},
     congestionControl: () => algorithm,
+    sendBufferBytes: () => 0,
     isReset: () => false,
     tcpInfo: mock(() => ({ ...counts, ...state })),
   };

@@ -275,6 +275,35 @@ describe("connections", () => {
     expect(client.received()).toEqual(["PONG"]);
   });
 
+  describe("whose blocked output would fit into the send buffer", () => {
+    function blockedForAMinute() {
+      const server = new TestServer();
+      const spoke = server.spoke("one");
+      spoke.send("LS+ a");
+      spoke.readableBytes = 0;
+      spoke.link.spareBufferBytes = 1_000;
+      const client = server.client();
+      const publish = () => client.send(`PUB a 600\r\n${"x".repeat(600)}`);
+      publish();
+      server.wait(60_000);
+      expect(spoke.ended).toBeNull();
+      return { server, spoke, publish };
+    }
+
+    test("are closed at the write deadline once it no longer fits", () => {
+      const { server, spoke, publish } = blockedForAMinute();
+      publish();
+      server.wait(30_000);
+      expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
+    });
+
+    test("are closed when their pings time out", () => {
+      const { server, spoke } = blockedForAMinute();
+      server.wait(400_000);
+      expect(spoke.ended).toBe("Stale Connection");
+    });
+  });
+
   test("are looked up without an error if there are none", () => {
     const server = new TestServer();
     expect([...server.core.leafsOf(server.account("$G"))]).toEqual([]);

@@ -14,7 +14,10 @@ const KIB = 1024;
 function limits(bytesPerMilli: number, seconds: number): number[] {
   let now: Millis = 0;
   const set: number[] = [];
-  const limiter = { limitUnsent: (_fd: number, bytes: number) => void set.push(bytes) };
+  const limiter = {
+    limitUnsent: (_fd: number, bytes: number) => void set.push(bytes),
+    sendBufferBytes: () => 0,
+  };
   const limit = new UnsentLimit(limiter, 1, { now: () => now });
   while (now < seconds * 1_000) {
     const room = set.at(-1)!;
@@ -37,7 +40,10 @@ test("the queue holds what the link sends in 20 ms, and at least 12 KiB", () => 
 test("a link that becomes slow gets a short queue again, also if its output never stops", () => {
   let now: Millis = 0;
   const set: number[] = [];
-  const limiter = { limitUnsent: (_fd: number, bytes: number) => void set.push(bytes) };
+  const limiter = {
+    limitUnsent: (_fd: number, bytes: number) => void set.push(bytes),
+    sendBufferBytes: () => 0,
+  };
   const limit = new UnsentLimit(limiter, 1, { now: () => now });
   const send = (bytesPerMilli: number): void => {
     for (let i = 0; i < 1_000; i++) {
