@@ -1,6 +1,7 @@
 // Runs the sessions' timers and enforces their write deadlines. An exception in one session never aborts the
 // server's tick.
 
+import { serverWriteMillisMax } from "../connection/session/blocked-write.ts";
 import { Kind } from "../connection/session/kind.ts";
 import type { Session } from "../connection/session/session.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -10,14 +11,14 @@ import type { CoreOptions } from "./options.ts";
 
 /** Returns how long a write to this connection may block. A resumable link has no limit: it detects a stalled
  *  peer by itself, and resumes on a new connection. */
-function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Millis {
+function writeDeadlineOf(options: CoreOptions, { kind, resumable, link, transport }: Session): Millis {
   if (resumable !== null) return NEVER;
   const { client, gateway, tunnel, leaf, route } = options;
   if (kind === Kind.Client) return client.writeDeadlineMillis;
   if (tunnel != null) return blockedMillisMax(tunnel);
   const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : gateway;
   // Fall back to the clients' deadline if a reload has removed the configuration block.
-  return (block ?? client).writeDeadlineMillis;
+  return serverWriteMillisMax((block ?? client).writeDeadlineMillis, link.isTls || transport.secure);
 }
 
 /** Runs the sessions' due timers and checks their write deadlines. An exception closes only the session that

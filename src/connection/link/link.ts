@@ -106,6 +106,10 @@ export class Link extends LinkInput implements SessionLink {
     return this.#blockedSince;
   }
 
+  get isTls(): boolean {
+    return this.tls !== null;
+  }
+
   get spareBufferBytes(): number {
     return this.isClosed ? 0 : (this.unsentLimit?.sendBufferBytes ?? 0);
   }

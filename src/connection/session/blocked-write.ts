@@ -6,6 +6,13 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import type { SessionLink } from "./session-link.ts";
 
+/** Returns how long a write to another server may block. With TLS, the first write that times out ends the
+ *  connection. Without TLS, nats-server tries again if that write has sent anything, which it usually
+ *  has. Source: handleWriteTimeout in client.go of nats-server. */
+export function serverWriteMillisMax(writeDeadlineMillis: Millis, isTls: boolean): Millis {
+  return writeDeadlineMillis * (isTls ? 1 : 2);
+}
+
 export class BlockedWrite {
   /** When the output that the transport refuses would last have fitted into the send buffer. */
   #fittedAt: Millis = Number.NEGATIVE_INFINITY;

@@ -12,6 +12,7 @@ export interface SessionLink extends SourceInput {
   /** The size of the socket's send buffer if we deliberately leave it unused, and 0 otherwise. Reading it
    *  takes a system call. */
   readonly spareBufferBytes: number;
+  readonly isTls: boolean;
   /** True while the peer's login has arrived in time but still waits to be handled. The handshake must not
    *  time out meanwhile. */
   readonly isLoginQueued: boolean;
@@ -24,6 +25,7 @@ export const NO_LINK: SessionLink = {
   deferredAt: Number.NEGATIVE_INFINITY,
   blockedSince: NEVER,
   spareBufferBytes: 0,
+  isTls: false,
   isLoginQueued: false,
   heldBytes: 0,
   canPause: false,

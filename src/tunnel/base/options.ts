@@ -2,6 +2,7 @@
 
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
+import { serverWriteMillisMax } from "../../connection/session/blocked-write.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { LoopbackHop } from "./loopback.ts";
 
@@ -27,9 +28,7 @@ export interface TunnelOptions extends GatewayOptions {
   readonly writeDeadlineMillis: Millis;
 }
 
-/** Returns how long a plain gateway connection survives while the peer reads nothing. With TLS, the first
- *  write that times out ends it. Without TLS, nats-server tries again if that write has sent anything, and
- *  closes at the second deadline. Source: handleWriteTimeout in client.go of nats-server. */
+/** Returns how long a plain gateway connection survives while the peer reads nothing. */
 export function blockedMillisMax({ writeDeadlineMillis, identity }: TunnelOptions): Millis {
-  return writeDeadlineMillis * (identity.tlsRequired ? 1 : 2);
+  return serverWriteMillisMax(writeDeadlineMillis, identity.tlsRequired);
 }

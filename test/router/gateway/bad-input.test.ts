@@ -135,7 +135,8 @@ test("a remote that reads nothing is closed at the write deadline, with that clo
   const client = server.client();
   remote.readableBytes = 0;
   client.send("PUB foo 1\r\nx");
-  server.wait(2_900);
+  // Without TLS, the write is retried once.
+  server.wait(5_900);
   expect(remote.ended).toBeNull();
   server.wait(200);
   expect(remote.ended).toBe("Slow Consumer (Write Deadline)");

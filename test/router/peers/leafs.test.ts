@@ -259,21 +259,28 @@ describe("connections", () => {
     expect(server.leafDials).toEqual([]);
   });
 
-  test("that accept no data are closed at the write deadline, with the reason", () => {
-    const server = new TestServer();
-    const spoke = server.spoke("one");
-    spoke.send("LS+ a");
-    spoke.readableBytes = 0;
-    const client = server.client();
-    client.send("PUB a 1\r\nx");
-    server.wait(9_900);
-    expect(spoke.ended).toBeNull();
-    server.wait(200);
-    expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
-    expect(server.core.past.slowConsumers.leafs).toBe(1);
-    client.send("PING");
-    expect(client.received()).toEqual(["PONG"]);
-  });
+  test.each([
+    { isTls: true, millis: 10_000 },
+    { isTls: false, millis: 20_000 },
+  ])(
+    "that accept no data are closed after $millis ms (TLS: $isTls), with the reason",
+    ({ isTls, millis }) => {
+      const server = new TestServer();
+      const spoke = server.spoke("one");
+      spoke.link.isTls = isTls;
+      spoke.send("LS+ a");
+      spoke.readableBytes = 0;
+      const client = server.client();
+      client.send("PUB a 1\r\nx");
+      server.wait(millis - 100);
+      expect(spoke.ended).toBeNull();
+      server.wait(200);
+      expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
+      expect(server.core.past.slowConsumers.leafs).toBe(1);
+      client.send("PING");
+      expect(client.received()).toEqual(["PONG"]);
+    },
+  );
 
   describe("whose blocked output would fit into the send buffer", () => {
     function blockedForAMinute() {
