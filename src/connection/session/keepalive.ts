@@ -114,6 +114,12 @@ export class Keepalive {
     return "ping";
   }
 
+  /** Whether the peer has left so many PINGs unanswered that only its other input keeps it from being
+   *  stale. */
+  get isOverdue(): boolean {
+    return this.#unanswered > this.unansweredMax;
+  }
+
   /** Counts a PING that was written, for any reason. Pass `syncs` to learn when the peer has read all earlier
    *  output: `isSynced` is then false until the peer answers this PING. */
   asked(syncs = false): void {

@@ -305,8 +305,9 @@ export abstract class Session {
 
   /** The time from which the write deadline counts, or NEVER while the transport accepts the output. */
   get writeBlockedSince(): Millis {
-    // A closing session sends no PINGs, so nothing else would end it.
-    return this.closing === null ? this.#blockedWrite.since(this.#link) : this.#link.blockedSince;
+    // The send buffer postpones the deadline only while unanswered PINGs can still end the connection.
+    const canGoStale = this.closing === null && !this.keepalive.isOverdue;
+    return canGoStale ? this.#blockedWrite.since(this.#link) : this.#link.blockedSince;
   }
 
   /** The number of messages written, minus those that wait in the queue or were dropped there. */

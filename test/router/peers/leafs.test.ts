@@ -304,6 +304,15 @@ describe("connections", () => {
       expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
     });
 
+    test("are closed if they go on sending but answer no PING", () => {
+      const { server, spoke } = blockedForAMinute();
+      for (let i = 0; i < 40 && spoke.ended === null; i++) {
+        spoke.send("PING");
+        server.wait(10_000);
+      }
+      expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
+    });
+
     test("are closed when their pings time out", () => {
       const { server, spoke } = blockedForAMinute();
       server.wait(400_000);

@@ -51,7 +51,7 @@ export const DEGRADED_MILLIS: Millis = 1_000;
 
 /** How long the active server waits for a hub that keeps its connections open but does not respond. Such a
  *  nats-server has usually only paused, and a failover would lose and reorder the messages in its sockets.
- *  Source: a nats-server waits as long for a peer that does not read (the default `write_deadline`). */
+ *  Source: a nats-server waits at least as long for a peer that does not read (`write_deadline`). */
 export const HUB_PAUSE_MILLIS: Millis = 10_000;
 
 /** While logins at the cluster are queued, down accounts cause no failover for this long after each
