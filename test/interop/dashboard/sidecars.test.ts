@@ -65,6 +65,9 @@ describeInBrowser("the dashboard", () => {
       for (let i = 0; i < BURST; i++) here!.publish("burst");
       await until("the burst has crossed", () => burst.getReceived() === BURST, WAIT_MILLIS);
       await until("it is sampled", async () => (await sentToSingapore()) > 0.8 * BURST, WAIT_MILLIS);
+      const sampleCount = async () => (await ask<Historyz>("historyz")).at.length;
+      // The next sample may contain the rest of the burst, so only the one after it is sure to be quiet.
+      const quietSample = (await sampleCount()) + 2;
       earlier = (await ask<Eventz>("eventz")).events;
       const log = server().logFromNow();
       await until("the standby takes over", () => yields("frankfurt/1"), WAIT_MILLIS);
@@ -83,6 +86,7 @@ describeInBrowser("the dashboard", () => {
       const hasFailover = async () =>
         countOf("failover", (await ask<Eventz>("eventz")).events) > countOf("failover", earlier);
       await until("the failover is sampled", hasFailover, WAIT_MILLIS);
+      await until("a quiet sample follows", async () => (await sampleCount()) >= quietSample, WAIT_MILLIS);
       browser = await launchBrowser();
       watched = await openPage(browser, `${server().monitorUrl}/ui/`);
     });
