@@ -149,7 +149,10 @@ class Dashboard {
     if (subject.kind === "client") return this.#clients();
     if (subject.kind === "spoke") return this.#timeline();
     await this.page.getByRole("tab", { name: "Map" }).click();
-    const card = this.page.locator(".card").filter({ hasText: nameOf(this.world, subject) });
+    const cardOf = (name: string) => this.page.locator(".card").filter({ hasText: name });
+    let card = cardOf(nameOf(this.world, subject));
+    // A hub's card shows its address only until the first connection, and its name from then on.
+    if (subject.kind === "leaf") card = card.or(cardOf(this.world.world.member(subject.name).name));
     const why = await card.locator(".why").allInnerTexts();
     return why.map((text) => ({ code: codeOf(text), text }));
   }
