@@ -2,15 +2,13 @@
 // echoes, so it decides whether a mapped message returns to the server's queue groups.
 
 import { expect, onTestFinished, setDefaultTimeout, test } from "bun:test";
-import { once } from "node:events";
-import { connect } from "node:net";
-import { createInterface } from "node:readline";
 import { LinkTap } from "../../lab/faults/link-tap.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { dialRaw } from "../../lab/raw/raw-client.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
@@ -19,11 +17,10 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(60_000);
 guardProcesses();
 
-async function clusterInInfo(port: number): Promise<string | undefined> {
-  const socket = connect(port, "127.0.0.1");
-  const [line] = await once(createInterface(socket), "line");
-  socket.destroy();
-  return JSON.parse(line.slice("INFO ".length)).cluster;
+async function clusterInInfo(port: number): Promise<unknown> {
+  const { link, info } = await dialRaw(port);
+  link.close();
+  return info["cluster"];
 }
 
 async function clusterNames(member: Member) {
