@@ -137,7 +137,7 @@ export const CLUSTER = block(
     ...pingKeys("a route", "30s"),
     write_deadline: key(
       duration(WRITE_TIME),
-      "Maximum time a write to a route may block, doubled without TLS (default: write_deadline).",
+      "Time limit for a write to a route. Without TLS, Isthmus doubles it (default: write_deadline).",
     ),
     compression: key(
       ROUTE_COMPRESSION,

@@ -75,7 +75,7 @@ export const GATEWAY = block(
     ...pingKeys("a gateway connection", "15s"),
     write_deadline: key(
       duration(WRITE_TIME),
-      "Maximum time a write to a gateway may block, doubled without TLS (default: write_deadline).",
+      "Time limit for a write to a gateway. Without TLS, Isthmus doubles it (default: write_deadline).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),

@@ -175,7 +175,7 @@ export const LEAFNODES = block(
     ...pingKeys("a leaf node link", "15s on an unpaired sidecar"),
     write_deadline: key(
       duration(WAIT_RANGE),
-      "Maximum time a write to a leaf node or hub may block, doubled without TLS (default: write_deadline).",
+      "Time limit for a write to a leaf node or hub. Without TLS, Isthmus doubles it (default: write_deadline).",
     ),
     link: key(LEAF_LINK, "Queueing, compression and resumption on links to leaf nodes and hubs."),
     remotes: key(
