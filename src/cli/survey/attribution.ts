@@ -45,7 +45,7 @@ export interface Part {
 }
 
 /** Splits the links' rates into parts. `rates` must exclude the survey's own traffic. This reads samples from
- *  streams, which takes a few round trips. */
+ *  streams, which takes a few round trips, or longer while JetStream elects a leader. */
 export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amount>): Promise<Part[]> {
   const wholes = watch.accounts.divide(rates);
   const transfers = placed(watch.streams.transfers(), wholes);

@@ -27,6 +27,12 @@ const STORED_BYTES_MAX = 512 * 1024;
 const REQUESTS_MAX = 8;
 const REQUEST_MILLIS = 2_000;
 
+/** nats-server refuses to read a stream with this error, `JSClusterNotAvailErr`, while it knows of no meta
+ *  leader. A congested link causes such elections. A round takes up to 9 s, and the retries outlast two. */
+const JETSTREAM_UNAVAILABLE = 10_008;
+const RETRIES_MAX = 10;
+const RETRY_MILLIS = 2_000;
+
 /** Matches the subjects that are never sampled: inboxes (also with a custom prefix), system subjects, and
  *  subjects that are invalid in a SUB line. */
 const NOT_SAMPLED = /^$|^[_$]|(?:^|\.)[A-Za-z0-9]{22}(?:\.|$)|[\x00-\x20]/;
@@ -53,12 +59,19 @@ export class Sampler {
   readonly #withReplies = new Set<string>();
   /** The counts of each subscription when it was first seen. */
   readonly #first = new Map<string, { at: number; messages: number; bytes: number }>();
+  /** How often JetStream was unavailable. All streams share the limit, so that the waits do not add up. */
+  #refusalCount = 0;
 
   constructor(
     private readonly connection: NatsConnection,
     private readonly system: SystemClient,
   ) {
     this.server = serverAt(connection);
+  }
+
+  /** Whether read() has given up waiting for JetStream to elect a leader. */
+  get isJetStreamUnavailable(): boolean {
+    return this.#refusalCount > RETRIES_MAX;
   }
 
   /** Samples subjects for about `millis`. `servers` are the servers of this sampler's region. */
@@ -100,14 +113,10 @@ export class Sampler {
     const lastSeq = state.at("last_seq").number;
     const size = state.at("bytes").number / (state.at("messages").number || 1);
     const count = Math.min(STORED_MESSAGES_MAX, Math.ceil(STORED_BYTES_MAX / size));
-    const get = (seq: number): Promise<Field> =>
-      this.connection
-        .request(`$JS.API.STREAM.MSG.GET.${name}`, JSON.stringify({ seq }), { timeout: REQUEST_MILLIS })
-        .then(({ data }) => parsed(data).at("message"));
     const firstSeq = Math.max(1, state.at("first_seq").number, lastSeq - count + 1);
     for (let seq = firstSeq; seq <= lastSeq && trial.sizeBytes < STORED_BYTES_MAX; seq += REQUESTS_MAX) {
       const seqs = Array.from({ length: Math.min(REQUESTS_MAX, lastSeq - seq + 1) }, (_, at) => seq + at);
-      const messages = await Promise.all(seqs.map(get)).catch(() => null);
+      const messages = await this.#storedMessages(name, seqs);
       if (messages === null) break;
       for (const message of messages.filter(({ exists }) => exists)) {
         const bytesAt = (key: string): Uint8Array => Buffer.from(message.at(key).text, "base64");
@@ -121,6 +130,24 @@ export class Sampler {
       }
     }
     return trial.end();
+  }
+
+  /** Requests stored messages by their sequence numbers, and retries during an election. Returns null if a
+   *  request fails or JetStream stays unavailable. */
+  async #storedMessages(stream: string, seqs: readonly number[]): Promise<Field[] | null> {
+    const get = (seq: number): Promise<Field> =>
+      this.connection
+        .request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify({ seq }), { timeout: REQUEST_MILLIS })
+        .then(({ data }) => parsed(data));
+    while (true) {
+      const responses = await Promise.all(seqs.map(get)).catch(() => null);
+      if (responses === null) return null;
+      if (responses.every((response) => response.at("error", "err_code").number !== JETSTREAM_UNAVAILABLE))
+        return responses.map((response) => response.at("message"));
+      this.#refusalCount++;
+      if (this.isJetStreamUnavailable) return null;
+      await Bun.sleep(RETRY_MILLIS);
+    }
   }
 
   async #busiestClients(

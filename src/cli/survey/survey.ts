@@ -182,8 +182,13 @@ function missingDetails(
     );
   if (streams.skippedCount > 0)
     remarks.push(`${count(streams.skippedCount)} streams and consumers (there are too many to list safely)`);
-  for (const { account, server } of samplers.keys())
+  for (const { account, server, isJetStreamUnavailable } of samplers.keys()) {
     if (account === "") remarks.push(`a sample at ${server.name}, which has not answered the system account`);
+    if (isJetStreamUnavailable)
+      remarks.push(
+        `stored messages of ${account} in ${server.region} (JetStream has no leader; try again later)`,
+      );
+  }
   const unsampled = parts.filter(({ sample }) => sample === undefined);
   if (wireOf(unsampled) <= least) return remarks;
   const { account, link } = unsampled.reduce((a, b) => (bytesOf(a).wire >= bytesOf(b).wire ? a : b));

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
-import { throttle } from "../../lab/faults/faults.ts";
+import { kill, throttle } from "../../lab/faults/faults.ts";
 import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/survey.ts";
 import { OLD_LINES } from "../../lab/tools/nats-server.ts";
 import { describeIfInstalled, describeWith } from "../../lab/topology/sides.ts";
@@ -86,6 +86,63 @@ describe("a survey of JetStream", () => {
   test("counts a mirror once, though its origin lists it too and other traffic has the same rate", () =>
     surveysMirrorAndEvents("2.15"));
 });
+
+describe.concurrent("a survey while JetStream has no meta leader", () => {
+  test("samples a mirror as soon as a leader has been elected", async () => {
+    await using cluster = await up({ jetstream: true, servers: 2 });
+    const { home, east, west, restoreQuorum } = await mirrorWithoutQuorum(cluster);
+    using _orders = new Steady(west, "orders", 100, "JSON", 500);
+    const advisories = east.subscribe("$JS.EVENT.ADVISORY.API", { callback: () => {} });
+    await east.flush();
+    const surveying = survey(home, SECONDS, ["APP"]);
+    await until("the survey's requests are refused", () => advisories.getReceived() >= 8, 30_000);
+    await restoreQuorum();
+    const { causes, unseen } = await surveying;
+    expect(savedPercent(causes.find(({ name }) => name === "COPY")!)).toBeGreaterThan(60);
+    expect(unseen.join()).not.toContain("no leader");
+  });
+
+  test("says why the sample is missing if no leader is elected", async () => {
+    await using cluster = await up({ jetstream: true, servers: 2 });
+    const { home, west } = await mirrorWithoutQuorum(cluster);
+    using _orders = new Steady(west, "orders", 100, "JSON", 500);
+    const { causes, unseen } = await survey(home, SECONDS, ["APP"]);
+    expect(causes.find(({ name }) => name === "COPY")).toMatchObject({ sampled_bytes_per_second: 0 });
+    expect(unseen).toContain("stored messages of APP in east (JetStream has no leader; try again later)");
+  });
+});
+
+/** Mirrors west's stream ORDERS to COPY in east, and kills the two servers that hold neither stream. */
+async function mirrorWithoutQuorum(cluster: SuperCluster) {
+  const addIn = async (region: string, config: Parameters<typeof addStream>[2]) => {
+    const admin = await cluster.client(region);
+    await addStream(admin, region, config);
+    const { streams } = await jetstreamManager(admin, { checkAPI: false });
+    const leader = await until(
+      `${config.name} has a leader`,
+      async () => (await streams.info(config.name)).cluster?.leader,
+    );
+    const servers = cluster.servers(region);
+    const index = servers.findIndex(({ name }) => name === leader);
+    return {
+      holder: servers[index]!,
+      other: servers[1 - index]!,
+      client: await cluster.client(region, { index }),
+    };
+  };
+  const west = await addIn("west", { name: "ORDERS", subjects: ["orders"] });
+  const east = await addIn("east", { name: "COPY", mirror: { name: "ORDERS" } });
+  const errorOfRead = async (): Promise<string> => {
+    const response = await east.client.request("$JS.API.STREAM.MSG.GET.COPY", '{"seq":1}');
+    return response.json<{ error?: { description: string } }>().error?.description ?? "";
+  };
+  await west.client.request("orders", contentOf("JSON", 500, 0));
+  await until("the mirror works", async () => (await errorOfRead()) === "", 20_000);
+  const repairs = await Promise.all([kill(west.other), kill(east.other)]);
+  await until("the meta leader is lost", async () => /unavailable/.test(await errorOfRead()), 40_000);
+  const restoreQuorum = () => Promise.all(repairs.map((repair) => repair()));
+  return { home: east.holder, east: east.client, west: west.client, restoreQuorum };
+}
 
 async function surveysMirrorAndEvents(kind: (typeof OLD_LINES)[number] | "2.15"): Promise<void> {
   await using cluster = await up({ kind, jetstream: true, servers: 2 });
