@@ -3,10 +3,11 @@
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../../src/lib/counters.ts";
 import type { LeafSession } from "../../../src/router/leaf/session.ts";
+import { DEFAULT_TRAFFIC_CLASS, ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { interest } from "../../support/leaf-peer.ts";
 import type { Peer } from "../../support/peer.ts";
-import { complete, connectOf, leafInfoOf, start, TestServer } from "../../support/test-server.ts";
+import { complete, connectOf, leafInfoOf, start, TestServer, url } from "../../support/test-server.ts";
 
 const DUPLICATE = "-ERR 'Duplicate Remote LeafNode Connection'";
 
@@ -282,6 +283,33 @@ describe("connections", () => {
     },
   );
 
+  test("over a WebSocket with TLS are closed at the first write deadline", () => {
+    const server = new TestServer();
+    const spoke = server.rawLeaf({ secure: true, webSocket: true });
+    spoke.send(connectOf("one"), "LS+ a");
+    spoke.readableBytes = 0;
+    server.client().send("PUB a 1\r\nx");
+    server.wait(10_100);
+    expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
+  });
+
+  test("from a single sidecar to a frozen server last 30 to 45 s, and then another server is dialed", () => {
+    const urls = ["one", "two"].map((host) => ({ ...url(host, 7422), scheme: "nats" as const, path: "" }));
+    const server = new TestServer({ leaf: { remotes: [{ urls, hub: true }] } });
+    const hub = server.hub("one");
+    server.wait(5_000);
+    hub.send("PONG", "LS+ a");
+    hub.readableBytes = 0;
+    hub.link.spareBufferBytes = 1_000;
+    server.client().send("PUB a 1\r\nx");
+    server.wait(29_900);
+    expect(hub.ended).toBeNull();
+    server.wait(15_100);
+    expect(hub.ended).toBe("Stale Connection");
+    server.wait(3_000);
+    expect(server.leafDials.map((dial) => dial.url.host)).toEqual(["two"]);
+  });
+
   describe("whose blocked output would fit into the send buffer", () => {
     function blockedForAMinute() {
       const server = new TestServer();
@@ -301,6 +329,25 @@ describe("connections", () => {
       const { server, spoke, publish } = blockedForAMinute();
       publish();
       server.wait(30_000);
+      expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
+    });
+
+    test("are closed at the write deadline once their queue has dropped a message", () => {
+      const link = {
+        ...ONE_TRAFFIC_CLASS,
+        trafficClasses: [{ ...DEFAULT_TRAFFIC_CLASS, maxAgeMillis: 5_000 }],
+      };
+      const limits = { pingMillis: 120_000, pingMax: 2, pendingMax: 1 << 20, maxControlLine: 4_096, link };
+      const server = new TestServer({ leaf: { limits } });
+      const spoke = server.spoke("one");
+      spoke.send("LS+ a");
+      spoke.readableBytes = 0;
+      spoke.link.spareBufferBytes = 1_000_000;
+      const client = server.client();
+      for (let second = 0; second < 30; second++) {
+        client.send("PUB a 1\r\nx");
+        server.wait(1_000);
+      }
       expect(spoke.ended).toBe("Slow Consumer (Write Deadline)");
     });
 
