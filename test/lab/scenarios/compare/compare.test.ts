@@ -299,11 +299,14 @@ describe("the trade-offs", () => {
     expect([p99("box", "north"), p99("pairs", "north")]).toEqual(["p99 delay", "p99 delay"]);
   });
 
-  test("let a pair lose messages to a paused nats-server only after ten seconds", () => {
-    const paused = { deployment: "pairs", fault: "pause", target: "sidecar's server" } as const;
+  test.each([
+    ["pairs", 10],
+    ["sidecars", 30],
+  ] as const)("let %s lose messages to a paused nats-server only after %d seconds", (deployment, limit) => {
+    const paused = { deployment, fault: "pause", target: "sidecar's server" } as const;
     const lost = (seconds: number) =>
       worse(held(10, 10 + seconds), between(10, 14, LOST), { ...paused, seconds });
-    expect([lost(8), lost(12)]).toEqual([["lost"], ["lost: Leaving a frozen server"]]);
+    expect([lost(limit - 2), lost(limit + 2)]).toEqual([["lost"], ["lost: Leaving a frozen server"]]);
   });
 
   test("let only the flooding account wait, only until its backlog is gone, and lose nothing", () => {

@@ -42,8 +42,8 @@ const PINGS_SECONDS_MIN = 30;
 /** With the short ping settings of a plan, it does so after at most this time. */
 const SHORT_PINGS_SECONDS = 3;
 
-/** A sidecar waits this long for a nats-server whose connection is open but silent. */
-const SILENT_SERVER_SECONDS = 10;
+/** Sidecars wait at least this long for a nats-server whose connection is open but silent. */
+const SILENT_SERVER_SECONDS = { pair: 10, single: 30 };
 
 const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
@@ -128,9 +128,10 @@ export const TRADE_OFFS: readonly TradeOff[] = [
       const retries = isReader(application) && (application.acks?.maxDeliver ?? -1) < 0;
       if (measure === "lost" ? retries : measure === "duplicated" && application.acks === undefined)
         return [];
+      const waitSeconds = SILENT_SERVER_SECONDS[plan.deployment === "pairs" ? "pair" : "single"];
       return observed.faults.filter((_, at) => {
         const { kind, target, region, seconds } = plan.faults[at]!;
-        const isLeft = isPause(kind) && target === "sidecar's server" && seconds >= SILENT_SERVER_SECONDS;
+        const isLeft = isPause(kind) && target === "sidecar's server" && seconds >= waitSeconds;
         return isLeft && [application.from, ...application.to].includes(region);
       });
     },
