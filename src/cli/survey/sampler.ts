@@ -118,7 +118,7 @@ export class Sampler {
       const seqs = Array.from({ length: Math.min(REQUESTS_MAX, lastSeq - seq + 1) }, (_, at) => seq + at);
       const messages = await this.#storedMessages(name, seqs);
       if (messages === null) break;
-      for (const message of messages.filter(({ exists }) => exists)) {
+      for (const message of messages) {
         const bytesAt = (key: string): Uint8Array => Buffer.from(message.at(key).text, "base64");
         const at = isBehind ? 0 : 1_000 * message.at("time").time;
         trial.add({
@@ -142,8 +142,10 @@ export class Sampler {
     while (true) {
       const responses = await Promise.all(seqs.map(get)).catch(() => null);
       if (responses === null) return null;
-      if (responses.every((response) => response.at("error", "err_code").number !== JETSTREAM_UNAVAILABLE))
-        return responses.map((response) => response.at("message"));
+      // Any server without a leader refuses, so its refusals can be mixed with the stream's own responses.
+      const messages = responses.map((response) => response.at("message")).filter(({ exists }) => exists);
+      const codes = responses.map((response) => response.at("error", "err_code").number);
+      if (messages.length > 0 || !codes.includes(JETSTREAM_UNAVAILABLE)) return messages;
       this.#refusalCount++;
       if (this.isJetStreamUnavailable) return null;
       await Bun.sleep(RETRY_MILLIS);

@@ -186,7 +186,7 @@ function missingDetails(
     if (account === "") remarks.push(`a sample at ${server.name}, which has not answered the system account`);
     if (isJetStreamUnavailable)
       remarks.push(
-        `stored messages of ${account} in ${server.region} (JetStream has no leader; try again later)`,
+        `stored messages of ${account} in ${server.region} (JetStream is unavailable; try again later)`,
       );
   }
   const unsampled = parts.filter(({ sample }) => sample === undefined);

@@ -99,7 +99,7 @@ describe.concurrent("a survey while JetStream has no meta leader", () => {
     await restoreQuorum();
     const { causes, unseen } = await surveying;
     expect(savedPercent(causes.find(({ name }) => name === "COPY")!)).toBeGreaterThan(60);
-    expect(unseen.join()).not.toContain("no leader");
+    expect(unseen.join()).not.toContain("unavailable");
   });
 
   test("says why the sample is missing if no leader is elected", async () => {
@@ -108,7 +108,7 @@ describe.concurrent("a survey while JetStream has no meta leader", () => {
     using _orders = new Steady(west, "orders", 100, "JSON", 500);
     const { causes, unseen } = await survey(home, SECONDS, ["APP"]);
     expect(causes.find(({ name }) => name === "COPY")).toMatchObject({ sampled_bytes_per_second: 0 });
-    expect(unseen).toContain("stored messages of APP in east (JetStream has no leader; try again later)");
+    expect(unseen).toContain("stored messages of APP in east (JetStream is unavailable; try again later)");
   });
 });
 
@@ -140,6 +140,11 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
   await until("the mirror works", async () => (await errorOfRead()) === "", 20_000);
   const repairs = await Promise.all([kill(west.other), kill(east.other)]);
   await until("the meta leader is lost", async () => /unavailable/.test(await errorOfRead()), 40_000);
+  const before = crossed(cluster).length;
+  await until("the gateways have reconnected", async () => {
+    await west.client.request("orders", contentOf("JSON", 500, 1));
+    return crossed(cluster).length > before + 10;
+  });
   const restoreQuorum = () => Promise.all(repairs.map((repair) => repair()));
   return { home: east.holder, east: east.client, west: west.client, restoreQuorum };
 }
