@@ -19,6 +19,10 @@ const FIRST_WAIT_MILLIS = 3_000;
 const LAST_WAIT_MILLIS = 5_000;
 const STEP_MILLIS = 250;
 
+/** A sender with a backlog reports its progress only when a write ends, which can take as long as the default
+ *  `write_deadline` of 10 s. A shorter survey could therefore find no traffic at all on a congested link. */
+const ROUGH_SECONDS_MIN = 15;
+
 /** Accounts are not listed if the number of accounts times the number of servers exceeds this. */
 const ACCOUNT_ROWS_MAX = 20_000;
 
@@ -55,7 +59,8 @@ export class Watch {
     });
   }
 
-  /** Observes for `seconds`. It ends early if there are no gateways, or the connection is lost for good. */
+  /** Observes for `seconds`. It ends early if there are no gateways, or the connection is lost for good.
+   *  A short survey goes on until ROUGH_SECONDS_MIN while only the senders of a congested link respond. */
   async run(seconds: number, samples: readonly Endpoint[]): Promise<void> {
     const { system, gateways, endpoint } = this;
     const startedAt = performance.now();
@@ -73,7 +78,7 @@ export class Watch {
     const sampling = samples.map((each) => this.#sample(each, startedAt + 1_000 * seconds));
     const apart = Math.max(1, seconds / POLLS_MAX, serverCount / RESPONSES_PER_SECOND_MAX);
     const last = Math.max(1, Math.round(seconds / apart));
-    while (this.pollCount <= last && !endpoint.connection.isClosed()) {
+    while ((this.pollCount <= last || this.#needsMoreTime()) && !endpoint.connection.isClosed()) {
       await Bun.sleep(
         Math.max(STEP_MILLIS, startedAt + (1_000 * seconds * this.pollCount) / last - performance.now()),
       );
@@ -92,6 +97,13 @@ export class Watch {
     );
     this.accounts.dropIncomplete([...gateways.servers, ...dialers]);
     this.#subtractOwn(await systemAccount);
+  }
+
+  #needsMoreTime(): boolean {
+    const { gateways, seconds } = this;
+    return (
+      seconds < ROUGH_SECONDS_MIN && gateways.links.some((link) => gateways.trafficOf(link, seconds)?.isRough)
+    );
   }
 
   #poll(): void {

@@ -72,14 +72,16 @@ describe("a survey of JetStream", () => {
     // At the leader of ORDERS, the requests wait behind the mirror too, so that east never answers.
     const homes = ["east", "west"].flatMap((region) => cluster.servers(region));
     const surveys = await Promise.all(homes.map((home) => survey(home, 2 * SECONDS, ["APP"])));
-    for (const { causes, verdict } of surveys) {
+    for (const found of surveys) {
+      const { causes, verdict } = found;
       expect(verdict.kind).toBe("congested");
       const mirror = causes.find(({ kind }) => kind === "mirror");
       expect(mirror, JSON.stringify(causes)).toMatchObject({
         name: expect.stringMatching(/COPY|of ORDERS/),
         links: ["west → east"],
       });
-      expect(savedPercent(mirror!)).toBeGreaterThan(70);
+      expect(mirror!.bytes_per_second, JSON.stringify(found)).toBeGreaterThan(20_000);
+      expect(savedPercent(mirror!), JSON.stringify(found)).toBeGreaterThan(70);
     }
   });
 

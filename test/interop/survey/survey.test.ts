@@ -82,6 +82,21 @@ describe("isthmus survey", () => {
     expect([blind!.verdict.kind, sampled!.verdict.kind]).toEqual(["unclear", "not needed"]);
   });
 
+  test("waits for the end of a sender's long write, instead of reporting a congested link as idle", async () => {
+    await using cluster = await up();
+    throttle(cluster.taps("east"), 200_000);
+    for (const tap of cluster.taps()) tap.cut();
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    await listen(east, "bulk");
+    await reaches(west, east);
+    for (let at = 0; at < 2_000; at++) west.publish("bulk", new Uint8Array(10_000));
+    await west.flush();
+    const found = await survey(cluster.servers("west")[0]!, 2);
+    expect(linkOf(found, "west", "east").bytes_per_second).toBeWithin(20_000, 1_000_000);
+    expect(found.unseen).toContain("the exact rate of west → east, which only its receivers know");
+    expect(found.seconds).toBeGreaterThanOrEqual(15);
+  });
+
   test("finds a congested link from either end", async () => {
     await using cluster = await up();
     throttle(cluster.taps("east"), 200_000);
