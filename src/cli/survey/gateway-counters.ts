@@ -13,6 +13,8 @@ const REGIONS_MAX = 100;
 
 /** A link below this rate, in bytes per second, is not blamed for delayed responses. */
 export const BUSY_RATE_MIN = 20_000;
+/** Fewer pending bytes than this do not count as a backlog. */
+export const PENDING_BYTES_MIN = 64 * 1024;
 /** A backlog larger than this builds up only on a link that cannot keep up. */
 export const BACKLOG_BYTES_MIN = 1 << 20;
 /** The shortest time between two responses that gives a usable rate. */
@@ -138,7 +140,7 @@ export class GatewayCounters {
   /** Returns a link's average rate and its rate at each poll, or null if neither region has responded twice.
    *  It prefers the receivers' counters, because a sender also counts the bytes still in its socket, and
    *  lowers `pending_bytes` only after a complete write. So a sender's figure is rough if there is a
-   *  backlog. */
+   *  backlog, and so is that of receivers which the backlog has kept silent for most of the time. */
   trafficOf(link: WatchedLink, seconds: number): { rate: Amount; rates: Amount[]; isRough: boolean } | null {
     const [sent, received] = [link.from, link.to].map((region) => {
       const spans = this.serversOf(region).map(({ firstAt, lastAt }) => lastAt - firstAt);
@@ -146,11 +148,13 @@ export class GatewayCounters {
         sumOf(spans, (span) => Math.min(span, seconds)) / (spans.length + this.silentCount(region));
       return { share, span: Math.max(0, ...spans) };
     });
-    const hasBacklog = link.pending.some((bytes) => bytes > link.sender.sum.bytes / 10 + BACKLOG_BYTES_MIN);
-    const wanted = hasBacklog ? Math.max(received!.span, SPAN_SECONDS_MIN) : sent!.share;
+    const hasBacklogOf = (least: number): boolean =>
+      link.pending.some((bytes) => bytes > link.sender.sum.bytes / 10 + least);
+    const wanted = hasBacklogOf(BACKLOG_BYTES_MIN) ? Math.max(received!.span, SPAN_SECONDS_MIN) : sent!.share;
     const isReceived = received!.share >= 0.9 * Math.min(wanted, sent!.share);
     const [{ sum, rates }, { span }] = isReceived ? [link.receiver, received!] : [link.sender, sent!];
-    return span > 0 ? { rate: times(sum, 1 / span), rates, isRough: hasBacklog && !isReceived } : null;
+    const isRough = hasBacklogOf(PENDING_BYTES_MIN) && (!isReceived || span < sent!.span / 2);
+    return span > 0 ? { rate: times(sum, 1 / span), rates, isRough } : null;
   }
 
   *#connectionsOf(gatewayz: Field, region: string): Generator<[WatchedLink, LinkEnd, Field]> {

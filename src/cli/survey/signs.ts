@@ -1,12 +1,11 @@
 // Decides whether a link is congested, and collects other signs of trouble between the regions.
 
 import { bytes, duration, many } from "../../monitoring/api/format.ts";
-import { BUSY_RATE_MIN, type WatchedLink } from "./gateway-counters.ts";
+import { BUSY_RATE_MIN, PENDING_BYTES_MIN, type WatchedLink } from "./gateway-counters.ts";
 import type { SurveyLink } from "./shape.ts";
 import type { Watch } from "./watch.ts";
 
-/** A backlog counts only if it has at least this size, and the link needs at least this long to send it. */
-const PENDING_BYTES_MIN = 64 * 1024;
+/** A backlog counts only if the link needs at least this long to send it. */
 const PENDING_SECONDS_MIN = 0.1;
 /** Responses that are this late are a sign of congestion. A backlog in socket buffers shows only as such a
  *  delay. */

@@ -157,7 +157,11 @@ function missingServers({ gateways, pollCount, failure, seconds }: Watch): strin
   const gone = gateways.servers.filter(({ poll }) => poll < pollCount - 1).map(({ name }) => name);
   return [
     ...(failure === "" ? [] : [failure]),
-    ...(rough.length === 0 ? [] : [`the exact rate of ${listOf(rough)}, which only its receivers know`]),
+    ...(rough.length === 0
+      ? []
+      : [
+          `the exact rate of ${listOf(rough)} (the figure can be far off; run the survey in the receiving region)`,
+        ]),
     ...(silent.length === 0 ? [] : [`no response from ${listOf(silent)}`]),
     ...(gone.length === 0 ? [] : [`no final response from ${listOf(gone)}`]),
     ...(gateways.links.some(({ hasTunnel }) => hasTunnel)

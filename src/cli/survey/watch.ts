@@ -19,8 +19,8 @@ const FIRST_WAIT_MILLIS = 3_000;
 const LAST_WAIT_MILLIS = 5_000;
 const STEP_MILLIS = 250;
 
-/** A sender with a backlog reports its progress only when a write ends, which can take as long as the default
- *  `write_deadline` of 10 s. A shorter survey could therefore find no traffic at all on a congested link. */
+/** A sender with a backlog reports its progress only when a write ends, often at the default
+ *  `write_deadline` of 10 s and sometimes later. A shorter survey is likely to see no progress at all. */
 const ROUGH_SECONDS_MIN = 15;
 
 /** Accounts are not listed if the number of accounts times the number of servers exceeds this. */
@@ -78,7 +78,7 @@ export class Watch {
     const sampling = samples.map((each) => this.#sample(each, startedAt + 1_000 * seconds));
     const apart = Math.max(1, seconds / POLLS_MAX, serverCount / RESPONSES_PER_SECOND_MAX);
     const last = Math.max(1, Math.round(seconds / apart));
-    while ((this.pollCount <= last || this.#needsMoreTime()) && !endpoint.connection.isClosed()) {
+    while ((this.pollCount <= last || (await this.#needsMoreTime())) && !endpoint.connection.isClosed()) {
       await Bun.sleep(
         Math.max(STEP_MILLIS, startedAt + (1_000 * seconds * this.pollCount) / last - performance.now()),
       );
@@ -99,7 +99,9 @@ export class Watch {
     this.#subtractOwn(await systemAccount);
   }
 
-  #needsMoreTime(): boolean {
+  async #needsMoreTime(): Promise<boolean> {
+    // Give the nearby servers time to answer the latest poll.
+    await Bun.sleep(STEP_MILLIS);
     const { gateways, seconds } = this;
     return (
       seconds < ROUGH_SECONDS_MIN && gateways.links.some((link) => gateways.trafficOf(link, seconds)?.isRough)

@@ -91,9 +91,9 @@ describe("isthmus survey", () => {
     await reaches(west, east);
     for (let at = 0; at < 2_000; at++) west.publish("bulk", new Uint8Array(10_000));
     await west.flush();
-    const found = await survey(cluster.servers("west")[0]!, 2);
+    const found = await survey(cluster.servers("west")[0]!, 1);
     expect(linkOf(found, "west", "east").bytes_per_second).toBeWithin(20_000, 1_000_000);
-    expect(found.unseen).toContain("the exact rate of west → east, which only its receivers know");
+    expect(found.unseen.join()).toContain("the exact rate of west → east (the figure can be far off");
     expect(found.seconds).toBeGreaterThanOrEqual(15);
   });
 
