@@ -148,12 +148,15 @@ export class GatewayCounters {
         sumOf(spans, (span) => Math.min(span, seconds)) / (spans.length + this.silentCount(region));
       return { share, span: Math.max(0, ...spans) };
     });
-    const hasBacklogOf = (least: number): boolean =>
-      link.pending.some((bytes) => bytes > link.sender.sum.bytes / 10 + least);
-    const wanted = hasBacklogOf(BACKLOG_BYTES_MIN) ? Math.max(received!.span, SPAN_SECONDS_MIN) : sent!.share;
+    const pollsAbove = (least: number): number =>
+      link.pending.filter((bytes) => bytes > link.sender.sum.bytes / 10 + least).length;
+    const hasLargeBacklog = pollsAbove(BACKLOG_BYTES_MIN) > 0;
+    const wanted = hasLargeBacklog ? Math.max(received!.span, SPAN_SECONDS_MIN) : sent!.share;
     const isReceived = received!.share >= 0.9 * Math.min(wanted, sent!.share);
     const [{ sum, rates }, { span }] = isReceived ? [link.receiver, received!] : [link.sender, sent!];
-    const isRough = hasBacklogOf(PENDING_BYTES_MIN) && (!isReceived || span < sent!.span / 2);
+    // A small backlog at a single poll is only a burst.
+    const hasBacklog = hasLargeBacklog || pollsAbove(PENDING_BYTES_MIN) > 1;
+    const isRough = hasBacklog && (!isReceived || span < sent!.span / 2);
     return span > 0 ? { rate: times(sum, 1 / span), rates, isRough } : null;
   }
 

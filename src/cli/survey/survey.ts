@@ -160,7 +160,7 @@ function missingServers({ gateways, pollCount, failure, seconds }: Watch): strin
     ...(rough.length === 0
       ? []
       : [
-          `the exact rate of ${listOf(rough)} (the figure can be far off; run the survey in the receiving region)`,
+          `the exact rate of ${listOf(rough)} (the figure can be far off, so run the survey in the receiving region)`,
         ]),
     ...(silent.length === 0 ? [] : [`no response from ${listOf(silent)}`]),
     ...(gone.length === 0 ? [] : [`no final response from ${listOf(gone)}`]),
@@ -190,7 +190,7 @@ function missingDetails(
     if (account === "") remarks.push(`a sample at ${server.name}, which has not answered the system account`);
     if (isJetStreamUnavailable)
       remarks.push(
-        `stored messages of ${account} in ${server.region} (JetStream is unavailable; try again later)`,
+        `stored messages of ${account} in ${server.region} (JetStream is unavailable, so try again later)`,
       );
   }
   const unsampled = parts.filter(({ sample }) => sample === undefined);

@@ -100,12 +100,11 @@ export class Watch {
   }
 
   async #needsMoreTime(): Promise<boolean> {
+    const { gateways, seconds } = this;
+    if (Math.round(seconds) >= ROUGH_SECONDS_MIN) return false;
     // Give the nearby servers time to answer the latest poll.
     await Bun.sleep(STEP_MILLIS);
-    const { gateways, seconds } = this;
-    return (
-      seconds < ROUGH_SECONDS_MIN && gateways.links.some((link) => gateways.trafficOf(link, seconds)?.isRough)
-    );
+    return gateways.links.some((link) => gateways.trafficOf(link, seconds)?.isRough);
   }
 
   #poll(): void {

@@ -110,7 +110,7 @@ describe.concurrent("a survey while JetStream has no meta leader", () => {
     using _orders = new Steady(west, "orders", 100, "JSON", 500);
     const { causes, unseen } = await survey(home, SECONDS, ["APP"]);
     expect(causes.find(({ name }) => name === "COPY")).toMatchObject({ sampled_bytes_per_second: 0 });
-    expect(unseen).toContain("stored messages of APP in east (JetStream is unavailable; try again later)");
+    expect(unseen).toContain("stored messages of APP in east (JetStream is unavailable, so try again later)");
   });
 });
 
