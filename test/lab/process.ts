@@ -2,6 +2,7 @@
 
 import { afterAll } from "bun:test";
 import type { Subprocess } from "bun";
+import { watchLog } from "./unexpected-errors.ts";
 import { DEADLINE_MILLIS, until, within } from "./wait.ts";
 
 /** Several processes on a busy machine take long. One that ends is noticed at once. */
@@ -124,7 +125,9 @@ export class ServerProcess {
   async #follow(stream: ReadableStream<Uint8Array>): Promise<void> {
     const decoder = new TextDecoder();
     for await (const chunk of stream) {
-      this.#log = (this.#log + decoder.decode(chunk, { stream: true })).slice(-LOG_BYTES_MAX);
+      const text = decoder.decode(chunk, { stream: true });
+      watchLog(this.name, this.#log.slice(this.#log.lastIndexOf("\n") + 1) + text);
+      this.#log = (this.#log + text).slice(-LOG_BYTES_MAX);
     }
   }
 }

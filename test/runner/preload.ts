@@ -1,9 +1,10 @@
 // Runs before the tests of each process (bunfig.toml), and sets what bunfig.toml has no key for.
 
-import { setDefaultTimeout } from "bun:test";
+import { afterAll, setDefaultTimeout } from "bun:test";
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { restartSeededSequence, TEST_SEED } from "../lab/seed.ts";
+import { checkLogs } from "../lab/unexpected-errors.ts";
 import { UNIT_JIT } from "./jit.ts";
 
 /** Some tests compute for half a minute, and a busy machine takes several times as long. */
@@ -27,6 +28,8 @@ Bun.plugin({
     });
   },
 });
+
+afterAll(checkLogs);
 
 fc.configureGlobal({ seed: TEST_SEED });
 console.error(`TEST_SEED=${TEST_SEED}`);

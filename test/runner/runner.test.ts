@@ -150,3 +150,16 @@ test("a whole run and the parts that run by name have each test file in exactly 
 test("CI allows no skip", () => {
   expect(readFileSync(join(REPO_ROOT, ".ci/run"), "utf8")).toContain("test/run.ts all --no-skip");
 });
+
+test("an unexpected error in a server's log fails a file whose tests pass", async () => {
+  const startsServer = (line: string): string => `
+    import { ServerProcess } from "${REPO_ROOT}/test/lab/process.ts";
+    test("passes", async () => {
+      const command = ["sh", "-c", "echo '${line}'; echo ready; exec sleep 60"];
+      await (await ServerProcess.start({ name: "box", command, cwd: ".", ready: /ready/ })).stop();
+    });`;
+  const broken = await run(startsServer("cid:1: unexpected error: a read began inside other work"));
+  expect(broken.failures).toHaveLength(1);
+  expect(broken.output).toContain("box logged: cid:1: unexpected error: a read began inside other work");
+  expect((await run(startsServer("cid:1 - authentication error"))).failures).toEqual([]);
+});
