@@ -5,6 +5,7 @@ import type { TrafficMeter } from "../access/border/traffic-meter.ts";
 import { Refusals } from "../access/budgets/refusals.ts";
 import { SharedFilters } from "../access/permissions/permission.ts";
 import type { CloseReason } from "../connection/session/close.ts";
+import { ReadGate } from "../connection/session/read-gate.ts";
 import type { Connection, Session } from "../connection/session/session.ts";
 import { CLEAR } from "../connection/session/transport.ts";
 import type { Arena } from "../lib/arena.ts";
@@ -25,6 +26,7 @@ import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 
 export abstract class BaseCore {
   readonly frame = new Frame();
+  readonly gate = new ReadGate();
   abstract readonly arena: Arena;
   readonly random: Random;
   /** Seed of the hashes of names and subjects. */

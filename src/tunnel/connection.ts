@@ -241,10 +241,10 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
    *  a dial that several peers shared; see dial-limiter.ts. The same URL may lead to a different server by
    *  now, which is acceptable if that server has the same features. */
   #dialAfterLogin(accepted: LoggedInSession, shared: GreetedSession, now: Millis): void {
-    const greeted = (dialed: GreetedSession, at: Millis): void => {
+    const greeted = (dialed: GreetedSession): void => {
       this.#attach(dialed);
       if (canReplace(dialed.greeting, shared.greeting))
-        accepted.dialFinished(() => this.#admit(accepted, dialed, at), at);
+        accepted.dialFinished((at) => this.#admit(accepted, dialed, at));
       else accepted.close("Destination Down", "the server has changed during the handshake");
     };
     const failed = (failure: DialFailure): void => this.#unreached(failure);
@@ -360,7 +360,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   /** Called when the dialed socket is ready for the dialer's traffic. After a failover, it repeats the
    *  handshake and the unanswered PINGs for the new server. */
   opened(this: Admitted, now: Millis): void {
-    if (this.#dialerInfo === null) return this.accepted.resume(now);
+    if (this.#dialerInfo === null) return this.accepted.resume();
     const { relay, dialed } = this;
     relay.passInfo(dialed.greeting, this.accepted, now);
     relay.passInfo(this.#withCurrentUrls(this.#dialerInfo), dialed, now);

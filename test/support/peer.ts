@@ -1,8 +1,9 @@
 // The remote end of one session: sends text, and reads the session's pending output.
 
 import type { CloseReason } from "../../src/connection/session/close.ts";
+import type { ReadGate } from "../../src/connection/session/read-gate.ts";
 import type { Session } from "../../src/connection/session/session.ts";
-import { NO_LINK } from "../../src/connection/session/session-link.ts";
+import { type Continuation, NO_LINK } from "../../src/connection/session/session-link.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { NEVER } from "../../src/lib/clock.ts";
 import { lend } from "./bytes.ts";
@@ -10,6 +11,7 @@ import { lend } from "./bytes.ts";
 /** What a peer needs from Isthmus that it is connected to. */
 interface World {
   readonly now: number;
+  readonly core: { readonly gate: ReadGate };
   settle(): void;
 }
 
@@ -21,7 +23,14 @@ export class Peer<S extends Session> {
   /** Number of bytes that it still reads; 0 simulates a blocked peer. */
   readableBytes = Number.POSITIVE_INFINITY;
   /** What the session sees of its link. A test may change it. */
-  readonly link = { ...NO_LINK };
+  readonly link = {
+    ...NO_LINK,
+    readLater: (continuation: Continuation): void => {
+      this.#continuation = continuation;
+      this.session.egress.mark();
+    },
+  };
+  #continuation: Continuation | null = null;
   #received = "";
   readonly #decoder = new TextDecoder("utf-8");
 
@@ -98,7 +107,20 @@ export class Peer<S extends Session> {
     session.flushed(world.now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) {
       session.lost(session.closing, world.now);
-    } else if (this.answersPings) this.#pong();
+    }
+  }
+
+  /** Passes the session the input that it has held back, and the answers to its PINGs. Returns false if that
+   *  must wait, because another session is reading. */
+  respond(): boolean {
+    const { session, world } = this;
+    if (world.core.gate.isClosed) return false;
+    if (session.ended) return true;
+    const continuation = this.#continuation;
+    this.#continuation = null;
+    if (continuation !== null) session.read(continuation(world.now), world.now);
+    if (this.answersPings) this.#pong();
+    return true;
   }
 
   #pong(): void {

@@ -435,12 +435,16 @@ export class TestServer {
    *  closed. */
   settle(): void {
     const { list } = this.core.dirties;
+    const waiting: Egress[] = [];
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
       egress.dirty = false;
-      this.#peers.get(egress)?.flush();
+      const peer = this.#peers.get(egress);
+      peer?.flush();
+      if (peer?.respond() === false) waiting.push(egress);
     }
     list.length = 0;
+    for (const egress of waiting) egress.mark();
   }
 
   /** The log lines that contain all of these texts. */

@@ -1,12 +1,14 @@
 // The input half of a link: passes what a transport receives to its session. To keep one connection from
 // delaying the others, a session reads only for a limited time and number of lines in each turn, regardless
-// of how the input is split into chunks. The rest is deferred, and the transport is paused meanwhile.
+// of how the input is split into chunks. The rest is deferred, and the transport is paused meanwhile. Input
+// that arrives in the middle of other work is deferred too; see ../session/read-gate.ts.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import type { CloseReason } from "../session/close.ts";
 import type { Session } from "../session/session.ts";
+import type { Continuation } from "../session/session-link.ts";
 import { CHUNK_BYTES, DeferredInput, FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { InputBudget } from "./input-budget.ts";
 import type { Transport } from "./transport.ts";
@@ -64,6 +66,8 @@ export abstract class LinkInput {
   readonly #encodedInput = new DeferredInput();
   /** Deferred input that is already decoded. It is processed before `#encodedInput`. */
   readonly #plainInput = new DeferredInput();
+  /** It is called before any deferred input is read; see readLater(). */
+  #continuation: Continuation | null = null;
   /** How many more slow lines may be read in this turn. At 0, the remaining input is deferred. */
   #linesLeft = LINES_MAX;
   /** The reason with which a Finishing link will close. */
@@ -79,6 +83,10 @@ export abstract class LinkInput {
 
   abstract flush(): void;
   abstract close(reason: CloseReason): void;
+  /** Whether other work is in progress, inside which no read may begin. */
+  protected abstract get isGateClosed(): boolean;
+  /** Asks the driver to call drain(). After a read from the socket, it does so without being asked. */
+  protected abstract planDrain(): void;
 
   #on(event: Event): void {
     this.#state = STATES[this.#state][event] ?? this.#state;
@@ -174,6 +182,10 @@ export abstract class LinkInput {
   dataPart(chunk: Uint8Array): void {
     const { session } = this;
     if (session === null) return;
+    if (this.isGateClosed) {
+      this.#defer(chunk);
+      return this.planDrain();
+    }
     // Even a low-priority session processes a small chunk at once: deferring so little input is not worth
     // pausing the transport.
     if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES) || this.mustWait)
@@ -191,6 +203,13 @@ export abstract class LinkInput {
     // The session wants TLS, which only a flush starts. The peer sends nothing until it has our ClientHello,
     // so no other event would flush this link.
     if (session.wantsTls) this.flush();
+  }
+
+  readLater(continuation: Continuation): void {
+    this.#continuation = continuation;
+    this.#isLoginQueued ||= this.isUnauthenticated && this.clock.now() < this.session!.deadline;
+    this.pauseInput();
+    this.planDrain();
   }
 
   /** Whether the link must defer all input in this turn; see InputBudget.mustWait(). */
@@ -281,9 +300,14 @@ export abstract class LinkInput {
    *  decoded: it cannot expand any further, so the chunk's size limits its lines. */
   #readChunk(session: Session, bytes: number): void {
     this.#linesLeft = LINES_MAX;
-    if (this.#plainInput.length > 0) {
+    const continuation = this.#continuation;
+    if (continuation !== null || this.#plainInput.length > 0) {
       const now = this.#allow(session, CHUNK_BYTES);
-      this.attempt(() => session.read(this.#plainInput.take(bytes), now));
+      this.#continuation = null;
+      this.attempt(() => {
+        if (continuation !== null) this.#plainInput.unshift(continuation(now));
+        session.read(this.#plainInput.take(bytes), now);
+      });
       this.#deferRest(session);
     } else this.#encodedInput.putBack(this.#decode(session, this.#encodedInput.take(bytes)));
   }
@@ -293,12 +317,13 @@ export abstract class LinkInput {
   }
 
   get #hasWork(): boolean {
-    return this.unreadBytes > 0 || this.session?.hasUnfinishedLine === true;
+    return this.unreadBytes > 0 || this.#continuation !== null || this.session?.hasUnfinishedLine === true;
   }
 
   #clear(isReused: boolean): void {
     this.#on("drained");
     this.#linesLeft = LINES_MAX;
+    this.#continuation = null;
     this.#encodedInput.clear(isReused);
     this.#plainInput.clear();
   }
@@ -320,7 +345,7 @@ export abstract class LinkInput {
     this.pauseInput();
     this.#encodedInput.push(chunk);
     const isTooMuch = this.#encodedInput.length > UNPAUSED_BYTES_MAX;
-    if (isTooMuch && !this.canPause) this.readAll();
+    if (isTooMuch && !this.canPause && !this.isGateClosed) this.readAll();
   }
 
   /** Defers all input until drain() finds none left. */

@@ -11,6 +11,7 @@ import { UNKNOWN_REGION } from "../../wan/queueing/turn-queue.ts";
 import type { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
 import type { CloseReason } from "../session/close.ts";
 import { Kind } from "../session/kind.ts";
+import type { ReadGate } from "../session/read-gate.ts";
 import type { Session } from "../session/session.ts";
 import type { SessionLink } from "../session/session-link.ts";
 import type { CertificateNames } from "../session/transport.ts";
@@ -40,10 +41,12 @@ export interface SocketHandover {
 
 /** What all links of a driver share. */
 interface LinkHost {
+  readonly core: { readonly gate: ReadGate };
   readonly inputBudget: InputBudget;
   readonly outputBudget: OutputBudget;
   readonly handover: SocketHandover;
   planTurn(): void;
+  received(link: Link): void;
 }
 
 export class Link extends LinkInput implements SessionLink {
@@ -80,6 +83,14 @@ export class Link extends LinkInput implements SessionLink {
     // The write deadline keeps running when a session moves to another link.
     this.#blockedSince = session.link.blockedSince;
     session.attached(this);
+  }
+
+  protected get isGateClosed(): boolean {
+    return this.#host?.core.gate.isClosed === true;
+  }
+
+  protected planDrain(): void {
+    this.#host?.received(this);
   }
 
   /** Begins to carry a resumable link, whose `handler` receives all further input. */
@@ -250,9 +261,10 @@ export class Link extends LinkInput implements SessionLink {
   close(reason: CloseReason): void {
     if (this.isClosed) return;
     const { session } = this;
-    if (session !== null && this.hasDeferredInput && session.closing === null && !session.isLowPriority)
+    const { isGateClosed } = this;
+    if (this.hasDeferredInput && session?.closing === null && (isGateClosed || !session.isLowPriority))
       return this.closeAfterInput(reason);
-    if (session !== null) this.readLast(session);
+    if (session !== null && !isGateClosed) this.readLast(session);
     this.markClosed();
     this.attempt(() => session && this.#endOrPark(session, reason));
     this.transport.terminate();

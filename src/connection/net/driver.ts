@@ -196,14 +196,39 @@ export class Driver implements SocketHost, TickerHost {
   }
 
   /** Flushes every connection that has output, in one write each, and then processes deferred input. If work
-   *  remains, plans another turn and returns true. */
+   *  remains, plans another turn and returns true. Inside other work, it only plans the turn. */
   turn(): boolean {
+    const { gate, dirties } = this.core;
+    if (gate.isClosed) {
+      this.planTurn();
+      return true;
+    }
+    const startedAt = this.clock.now();
+    gate.enter();
+    try {
+      this.#flushAll(startedAt);
+    } finally {
+      gate.leave();
+    }
+    this.outputBudget.turn();
+    this.inputBudget.renew();
+    // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
+    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - startedAt);
+    this.inputBudget.renew();
+    const isCleaning = this.core.cleanup?.step() ?? false;
+    const hasMore =
+      isCleaning || dirties.list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
+    if (hasMore) this.planTurn();
+    this.ticker.review();
+    return hasMore;
+  }
+
+  #flushAll(startedAt: Millis): void {
     this.core.dirties.prioritize();
     const { list } = this.core.dirties;
     // Output that the flush itself produces (the next slice of an interest snapshot) waits for the next turn,
     // so that messages can come in between.
     const count = list.length;
-    const startedAt = this.clock.now();
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
@@ -217,16 +242,6 @@ export class Driver implements SocketHost, TickerHost {
     }
     if (list.length === count) list.length = 0;
     else list.splice(0, count);
-    this.outputBudget.turn();
-    this.inputBudget.renew();
-    // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
-    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - startedAt);
-    this.inputBudget.renew();
-    const isCleaning = this.core.cleanup?.step() ?? false;
-    const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
-    if (hasMore) this.planTurn();
-    this.ticker.review();
-    return hasMore;
   }
 
   /** Called after the link has received input. */
@@ -249,16 +264,23 @@ export class Driver implements SocketHost, TickerHost {
   /** Flushes connections that have enough output for a full write, while that output is still in the CPU
    *  cache. */
   flushLarge(leastBytes = LARGE_OUTPUT_BYTES): void {
+    const { gate } = this.core;
+    gate.enter();
+    try {
+      this.#flushLarge(leastBytes);
+    } finally {
+      gate.leave();
+    }
+  }
+
+  #flushLarge(leastBytes: number): void {
     const { list } = this.core.dirties;
     let kept = 0;
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
-      const isSmall = egress.sendableBytes < leastBytes;
-      const link = isSmall ? undefined : this.#links.get(egress);
-      // Skip links with deferred input. A flush may close such a link, which then processes that input at
-      // once, while another session is in the middle of a message.
-      if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
+      if (egress.sendableBytes < leastBytes) list[kept++] = egress;
       else {
+        const link = this.#links.get(egress);
         egress.dirty = false;
         link?.flush();
         if (link?.isOutputQueued && egress.pendingBytes >= LARGE_OUTPUT_BYTES) this.#stallSenderTo(link);

@@ -8,6 +8,7 @@ import type { DirtyList } from "../../wan/queueing/egress.ts";
 import type { LeafDialTarget, RouteDialTarget } from "../dialing/targets.ts";
 import type { DialRequest } from "../gateway/dial-request.ts";
 import type { DialFailure } from "../session/close.ts";
+import type { ReadGate } from "../session/read-gate.ts";
 import type { Address, Session } from "../session/session.ts";
 import type { CertificateNames, SessionTransport } from "../session/transport.ts";
 
@@ -48,6 +49,7 @@ interface GatewayCore {
 export interface ServerCore extends GatewayCore {
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
+  readonly gate: ReadGate;
   readonly arena: Arena;
   /** Each step removes some of the closed connections' interest, and returns true if more remains. The driver
    *  runs one step at the end of each turn. */

@@ -17,6 +17,7 @@ import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../wan/queueing/backpressure.ts";
 import type { InterestKind } from "./kind.ts";
+import type { ReadGate } from "./read-gate.ts";
 import type { Session } from "./session.ts";
 
 /** The parts that a router and a tunnel both provide. */
@@ -24,6 +25,7 @@ export interface SessionBase {
   readonly arena: Arena;
   /** The message or line that was parsed last. All connections share this one frame. */
   readonly frame: Frame;
+  readonly gate: ReadGate;
   readonly random: Random;
   readonly replyKeys: ReplyKeys;
   readonly filters: SharedFilters;

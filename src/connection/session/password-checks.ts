@@ -1,7 +1,6 @@
 // Checks passwords on other threads, a few at a time, with round robin between source addresses. One bcrypt
 // check takes about 0.1 s.
 
-import type { Clock, Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import { WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
@@ -25,11 +24,10 @@ export interface Waiter {
   /** If not null, the connection is closing and needs no decision. */
   readonly closing: CloseReason | null;
   /** Repeats the login. Does nothing if the connection is closed. */
-  resume(now: Millis): void;
+  resume(): void;
 }
 
 export interface PasswordWorld {
-  readonly clock: Clock;
   readonly log: Log;
   readonly passwordMatches: PasswordMatches;
   /** How many passwords are checked in parallel, on other threads. The default is one. */
@@ -133,6 +131,6 @@ export class PasswordChecks {
 
   #decide({ from, given, wanted }: Check, isRight: boolean): void {
     this.#answers.set(from, { given, wanted, isRight });
-    from.resume(this.world.clock.now());
+    from.resume();
   }
 }

@@ -60,13 +60,24 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
 
   read(plain: Uint8Array, now: Millis): void {
     if (this.closing !== null) return;
-    if (this.held === null) {
-      this.noteActivity(now);
+    // This is not an assertion, because a peer that finds a way here must not end the process.
+    if (this.core.gate.isClosed) this.onException(new Error("a read began inside other work"));
+    else if (this.held === null) this.#readBehindGate(plain, now);
+    else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
+  }
+
+  #readBehindGate(plain: Uint8Array, now: Millis): void {
+    const { gate } = this.core;
+    this.noteActivity(now);
+    gate.enter();
+    try {
       this.reader.feed(plain);
       this.readLines(now);
-      // A closing session stops in the middle of the chunk, which the caller is about to reuse.
-      if (this.closing !== null) this.reader.drop();
-    } else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
+    } finally {
+      gate.leave();
+    }
+    // A closing session stops in the middle of the chunk, which the caller is about to reuse.
+    if (this.closing !== null) this.reader.drop();
   }
 
   /** Parses and handles the input that the reader holds. */
@@ -171,7 +182,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     return this.held.first;
   }
 
-  /** Stops reading until resume(), which calls `decide` first. */
+  /** Stops reading until resume(). `decide` is called before the reading continues. */
   postpone(decide: (now: Millis) => void, bytesMax = HELD_BYTES_MAX): void {
     this.held = new HeldInput(this.reader.take(), bytesMax, decide);
   }

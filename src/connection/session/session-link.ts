@@ -1,7 +1,10 @@
-// Describes what a session may know about its link. The link owns this state, and the session only reads it.
+// Describes what a session may know about its link, and what it may ask of it.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { SourceInput } from "../../wan/queueing/source.ts";
+
+/** Prepares a session to read again, and returns the decoded input that it has held back. */
+export type Continuation = (now: Millis) => Uint8Array;
 
 export interface SessionLink extends SourceInput {
   /** When reading last resumed after input was deferred, or NEVER while input is deferred. */
@@ -18,6 +21,9 @@ export interface SessionLink extends SourceInput {
   readonly isLoginQueued: boolean;
   /** The memory that deferred input and the transport's own buffers occupy, in bytes. */
   readonly heldBytes: number;
+  /** Defers all input. When the link next reads, it calls `continuation` and reads the returned bytes
+   *  first. */
+  readLater(continuation: Continuation): void;
 }
 
 /** Stands in for the link until the driver attaches one. */
@@ -30,4 +36,5 @@ export const NO_LINK: SessionLink = {
   heldBytes: 0,
   canPause: false,
   rest() {},
+  readLater() {},
 };

@@ -216,14 +216,17 @@ export abstract class Session {
     return this.#closeReason === null && this.held === null;
   }
 
-  /** Makes the postponed decision and reads the held input. Does nothing if no decision is postponed or the
-   *  connection is closed. */
-  resume(now: Millis): void {
-    const decide = this.held?.decide ?? null;
-    if (decide === null || this.closing !== null) return;
-    const input = this.release();
-    decide(now);
-    this.read(input, now);
+  /** Asks the link to make the postponed decision, or `decide` in its place, and then to read the held input.
+   *  Both wait for this connection's time in a turn, because the caller may be handling another connection's
+   *  input. Does nothing if no decision is postponed or the connection is closed. */
+  resume(decide = this.held?.decide ?? null): void {
+    if (decide === null || this.held === null || this.closing !== null) return;
+    this.held.decide = null;
+    this.#link.readLater((now) => {
+      const input = this.release();
+      if (this.closing === null) decide(now);
+      return input;
+    });
   }
 
   /** Ends the wait for a decision, and returns the buffered input. */
@@ -582,8 +585,9 @@ export class HeldInput {
     /** The input that was unread when the wait began. It is not copied. */
     readonly first: Uint8Array,
     private readonly bytesMax: number,
-    /** Makes the decision when the session is resumed; null if the session ends the wait itself. */
-    readonly decide: ((now: Millis) => void) | null,
+    /** Makes the decision when the session is resumed. It is null if the session ends the wait itself, or has
+     *  already been resumed. */
+    public decide: ((now: Millis) => void) | null,
   ) {
     this.#chunks = [first];
     this.#bytes = first.length;

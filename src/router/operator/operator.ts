@@ -60,9 +60,6 @@ export class Operator {
   #preloaded: ReadonlySet<string>;
   /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
-  /** The account that could not be fetched. It is set only while the logins that waited for it are
-   *  resumed. */
-  #missing = "";
 
   constructor(
     private readonly core: OperatorContext,
@@ -167,8 +164,7 @@ export class Operator {
   /** Fetches the account if it is unknown. Called when another server of this cluster has interest in it:
    *  regions may send its messages to any of our servers, so this one must know it too. */
   needed(key: string): void {
-    const isAbsent = (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
-    if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
+    if (!this.#isMissing(key) && this.#claims(key) === null) this.#startFetch(key);
   }
 
   /** Completes a fetch. `jwt` is null if the fetch failed, and `why` then gives the reason. */
@@ -244,16 +240,13 @@ export class Operator {
   #claims(key: string): AccountClaims | null {
     const claims = this.resolver.store.claims(key);
     const isExpired = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
-    return isExpired && key !== this.#missing && this.#canFetch(key) ? null : claims;
+    return isExpired && !this.#isMissing(key) && this.#canFetch(key) ? null : claims;
   }
 
   /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
    *  and the fetches that they cause are limited by source address. */
   #awaitAccount(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginResult {
-    const isAbsent = (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
-    if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
-      return this.#refused(from, `account ${key} is unknown`);
-    }
+    if (!this.#canFetch(key) || this.#isMissing(key)) return this.#refused(from, `account ${key} is unknown`);
     const refusal = this.#trust.earlyRefusal(jwt, from.nonce, sig);
     if (refusal !== null) return this.#refused(from, refusal.text);
     const { ip } = from.remote;
@@ -289,11 +282,13 @@ export class Operator {
     this.#fetching.delete(key);
     this.#fetches.giveBack(ip);
     for (const { remote } of logins) this.#waiting.giveBack(remote.ip);
-    const now = this.core.world.clock.now();
-    if (isMissing) this.#rememberMissing(key, now + MISSING_MILLIS);
-    this.#missing = isMissing ? key : "";
-    for (const arrival of logins) arrival.resume(now);
-    this.#missing = "";
+    if (isMissing) this.#rememberMissing(key, this.core.world.clock.now() + MISSING_MILLIS);
+    for (const arrival of logins) arrival.resume();
+  }
+
+  /** Whether a fetch of the account has failed recently. */
+  #isMissing(key: string): boolean {
+    return (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
   }
 
   #rememberMissing(key: string, until: Millis): void {

@@ -91,7 +91,7 @@ export class Routes implements RouteHost, RouteTable {
   /** Resumes each waiting duplicate connection once the route that it duplicates has closed. */
   tick(now: Millis): void {
     for (const session of this.#waiting) {
-      if (this.#duplicateOf(session) === undefined) session.resume(now);
+      if (this.#duplicateOf(session) === undefined) session.resume();
     }
     this.#poolCheck.tick(now);
   }

@@ -125,8 +125,8 @@ export class AcceptedSession extends TunnelSession {
     return (this.closing === null && isWaiting) || super.awaitsRoom;
   }
 
-  /** Stops reading until resume(), which calls `decide` first. A read that is already in progress may still
-   *  deliver input, which is buffered. */
+  /** Like postpone(), and pauses the socket. A read that is already in progress may still deliver input,
+   *  which is buffered. */
   waitFor(decide: (now: Millis) => void): void {
     this.postpone(decide, this.opposite === null && this.login === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
@@ -143,13 +143,12 @@ export class AcceptedSession extends TunnelSession {
     this.waitFor(() => {});
   }
 
-  /** Calls `admit`, and then reads the input that has arrived since awaitDial(). */
-  dialFinished(admit: () => void, now: Millis): void {
-    if (this.closing !== null) return;
-    const input = this.release();
-    this.#loginHandshake.startTimer(now);
-    admit();
-    this.read(input, now);
+  /** Resumes the session. It calls `admit` before it reads the input that has arrived since awaitDial(). */
+  dialFinished(admit: (now: Millis) => void): void {
+    this.resume((now) => {
+      this.#loginHandshake.startTimer(now);
+      admit(now);
+    });
   }
 
   /** Starts the second half of the handshake, with a resumable link if both tunnels want one. */

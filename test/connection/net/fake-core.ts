@@ -7,6 +7,7 @@ import { Driver } from "../../../src/connection/net/driver.ts";
 import type { RouterCore } from "../../../src/connection/net/server-core.ts";
 import type { CloseReason, DialFailure } from "../../../src/connection/session/close.ts";
 import { Kind } from "../../../src/connection/session/kind.ts";
+import { ReadGate } from "../../../src/connection/session/read-gate.ts";
 import { type Address, type Connection, Session } from "../../../src/connection/session/session.ts";
 import type { CertificateNames, SessionTransport } from "../../../src/connection/session/transport.ts";
 import { CLEAR } from "../../../src/connection/session/transport.ts";
@@ -95,6 +96,7 @@ export class FakeCore implements RouterCore {
     ),
   };
   readonly dirties = new DirtyList();
+  readonly gate = new ReadGate();
   readonly sessions: FakeSession[] = [];
   readonly failures: string[] = [];
   /** The scripts of accepted leaf nodes, dialed hubs, clients and gateways. */

@@ -10,7 +10,6 @@ function checking(passwordThreads = 1) {
   const told: string[] = [];
   const checks = new PasswordChecks({
     log: new Log(SILENT, { now: () => 0 }),
-    clock: { now: () => 0 },
     passwordThreads,
     passwordMatches: (given) => () => {
       const { promise, resolve } = Promise.withResolvers<boolean>();

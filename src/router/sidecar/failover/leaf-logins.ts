@@ -52,7 +52,6 @@ export class LeafLogins {
     this.#waiting.delete(session);
   }
 
-  /** Do not call it while a session reads its input, because resumed sessions use the same buffers. */
   tick(now: Millis): void {
     if (now < this.deadline) return;
     this.deadline = now + TICK_MILLIS;
@@ -60,11 +59,7 @@ export class LeafLogins {
     this.#hubs = [];
     for (const session of this.#waiting.values().take(RESUMED_MAX)) {
       this.#waiting.delete(session);
-      try {
-        session.resume(now);
-      } catch (error) {
-        session.onException(error);
-      }
+      session.resume();
     }
     if (this.#waiting.size === 0) this.deadline = NEVER;
   }
