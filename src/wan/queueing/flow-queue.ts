@@ -36,6 +36,7 @@ import { pullTimeoutMillis } from "./pull-request.ts";
 import { Redeliveries } from "./redeliveries.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
+import { WaitingLines } from "./waiting-lines.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
@@ -75,7 +76,7 @@ export class FlowQueue {
   #messages = 0;
   /** The part of `heldBytes` that is bookkeeping. */
   #tableBytes = 0;
-  readonly #lines = new WaitingMessages();
+  readonly #lines = new WaitingLines();
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #out = new DequeueBuffer();
@@ -300,7 +301,7 @@ export class FlowQueue {
     const line = this.#line;
     // Consecutive messages for the same list, `into`, are copied together. buf[first, at) is not copied yet.
     let first = from;
-    let into = this.#lines;
+    let into: WaitingLines | WaitingMessages = this.#lines;
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
       const next = line.isMessage ? this.#addMessage(buf, line.end - at, now) : this.#addLine(line.end - at);
@@ -329,9 +330,8 @@ export class FlowQueue {
     return this.lastFlow;
   }
 
-  #addLine(size: number): WaitingMessages {
+  #addLine(size: number): WaitingLines {
     this.bytes += size;
-    this.#lines.note(size, 0, 0);
     return this.#lines;
   }
 
@@ -375,9 +375,11 @@ export class FlowQueue {
   #takeLines(from: number): number {
     const lines = this.#lines;
     let to = from;
-    while (lines.count > 0 && this.#out.hasRoom(to, lines.nextBytes)) {
-      this.bytes -= lines.nextBytes;
-      to = lines.take(this.#out.buf, to);
+    while (lines.bytes > 0) {
+      const { nextBytes } = lines;
+      if (!this.#out.hasRoom(to, nextBytes)) break;
+      this.bytes -= nextBytes;
+      to = lines.take(nextBytes, this.#out.buf, to);
     }
     return to;
   }

@@ -15,6 +15,7 @@ import { INPUT_PAUSE_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "
 import { ownReport } from "../../../src/monitoring/status/problems/own-report.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import { SubjectHeaders } from "../../../src/protocol/subject-headers.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { complete, start, TestServer, url } from "../../support/test-server.ts";
 
 const MIB = 1024 * 1024;
@@ -207,6 +208,26 @@ test("the connection that leaves most lines unread is closed when all together h
   server.core.tick(server.now);
   server.settle();
   expect(peers.map(({ ended }) => ended)).toEqual([null, "Over Budget", null]);
+});
+
+test("unread PONGs take no more memory than the bytes that the budget counts", () => {
+  const server = serverOf();
+  const peer = wanting(server, "us");
+  const { egress } = peer.session;
+  const pings = Buffer.from("PING\r\n".repeat(10_000));
+  peer.readableBytes = 0;
+  const grownBytes = retainedBytes(() => {
+    for (let round = 0; round < 30; round++) {
+      peer.sendRaw(pings);
+      server.wait(100);
+    }
+  });
+  expect(egress.queue!.lineBytes).toBeGreaterThan(1_500_000);
+  // The margin is for what the JIT allocates.
+  expect(grownBytes).toBeLessThan(1.25 * egress.pendingBytes + MIB);
+  peer.received();
+  peer.resumeReading();
+  expect(peer.received().filter((line) => line === "PONG").length).toBe(300_000);
 });
 
 test("a burst of our subscriptions that waits for each server of a region closes none of them", () => {
