@@ -578,7 +578,8 @@ export abstract class Session {
 
 /** Input that a session does not read yet, because it waits for a decision such as the login. */
 export class HeldInput {
-  readonly #chunks: Uint8Array[];
+  /** The input is #buf[0, #bytes). A list of chunks would grow with each chunk, even with an empty one. */
+  #buf: Uint8Array;
   #bytes: number;
 
   constructor(
@@ -589,19 +590,25 @@ export class HeldInput {
      *  already been resumed. */
     public decide: ((now: Millis) => void) | null,
   ) {
-    this.#chunks = [first];
+    this.#buf = first;
     this.#bytes = first.length;
   }
 
   /** Keeps a copy of the chunk. Returns false if the peer has sent more than `bytesMax`. */
   add(chunk: Uint8Array): boolean {
-    this.#bytes += chunk.length;
-    if (this.#bytes > this.bytesMax) return false;
-    this.#chunks.push(chunk.slice());
+    const end = this.#bytes + chunk.length;
+    if (end > this.bytesMax) return false;
+    if (end > this.#buf.length) {
+      const larger = new Uint8Array(Math.min(2 * end, this.bytesMax));
+      larger.set(this.#buf);
+      this.#buf = larger;
+    }
+    this.#buf.set(chunk, this.#bytes);
+    this.#bytes = end;
     return true;
   }
 
   all(): Uint8Array {
-    return Buffer.concat(this.#chunks);
+    return this.#buf.subarray(0, this.#bytes);
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { CloseReason } from "../../../src/connection/session/close.ts";
 import { Kind } from "../../../src/connection/session/kind.ts";
-import { Session } from "../../../src/connection/session/session.ts";
+import { HeldInput, Session } from "../../../src/connection/session/session.ts";
 import { CLEAR } from "../../../src/connection/session/transport.ts";
 import { Arena } from "../../../src/lib/arena.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
@@ -9,6 +9,7 @@ import { Log, SILENT } from "../../../src/lib/log.ts";
 import { DirtyList, Egress } from "../../../src/wan/queueing/egress.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { latin } from "../../support/bytes.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { makeResumable } from "../../support/resumable-session.ts";
 
 const arena = new Arena(1024 * 1024);
@@ -123,4 +124,14 @@ test("PING is sent when due, measured from its own last byte, and closes the ses
 
 test("the name of a connection contains its remote address and its id", () => {
   expect(new Plain().name).toBe("10.0.0.1:50 - cid:7");
+});
+
+test("input that waits for a login takes little more memory than its bytes, however it is cut", () => {
+  const held = new HeldInput(Buffer.from("a"), 65_536, null);
+  const grownBytes = retainedBytes(() => {
+    for (let i = 0; i < 130_000; i++) held.add(Buffer.alloc(i % 2, "b"));
+  });
+  expect(grownBytes).toBeLessThan(1_000_000);
+  expect(latin(held.all())).toBe(`a${"b".repeat(65_000)}`);
+  expect(held.add(new Uint8Array(536))).toBe(false);
 });
