@@ -5,6 +5,8 @@
 /** The output buffer of a connection. Sizes are in bytes. */
 export interface Output {
   readonly pendingBytes: number;
+  /** The memory of the pending bytes, including their bookkeeping. */
+  readonly heldBytes: number;
   readonly pendingMax: number;
   readonly queue: { readonly isOverBound: boolean } | null;
 }
@@ -16,7 +18,7 @@ const COUNTED_BYTES_MIN = 64 * 1024;
 const OUTPUT_LIMIT = 2;
 
 export class ClusterBacklog {
-  /** The maximum number of pending bytes in all outputs together. */
+  /** The maximum memory in bytes of all outputs together. */
   max = 0;
   /** The outputs that hold the region's messages. All their pending bytes count, even those from other
    *  regions. */
@@ -34,7 +36,7 @@ export class ClusterBacklog {
       const { pendingBytes, pendingMax, queue } = output;
       if (pendingBytes > pendingMax * OUTPUT_LIMIT || queue?.isOverBound === true) return true;
       if (pendingBytes < COUNTED_BYTES_MIN) this.#outputs.delete(output);
-      else sum += pendingBytes;
+      else sum += output.heldBytes;
     }
     return sum > this.max;
   }

@@ -33,7 +33,7 @@ export class OutboundMemory {
    *  left out, because `max_backlog` limits them. */
   get heldBytes(): number {
     const { reader, egress, resumable, isUntrusted } = this.session;
-    const output = isUntrusted ? egress.pendingBytes : egress.bytesBeforeLines;
+    const output = isUntrusted ? egress.heldBytes : egress.bytesBeforeLines;
     return reader.heldBytes + output + (resumable?.sent?.unconfirmedBytes ?? 0);
   }
 

@@ -125,6 +125,12 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
+  /** The memory of the pending output in bytes. It exceeds `pendingBytes` by the queue's bookkeeping, which
+   *  for small messages is larger than the messages themselves. */
+  get heldBytes(): number {
+    return this.bytesBeforeLines + (this.queue?.heldBytes ?? 0);
+  }
+
   /** The pending bytes, excluding the messages that holdMessages() holds back. */
   get sendableBytes(): number {
     return this.queue?.isHeld ? this.bytesBeforeLines : this.pendingBytes;

@@ -267,6 +267,32 @@ test("our messages for an untrusted region that does not read stay within its bu
   expect(us.session.closing).toBeNull();
 });
 
+test("small messages that wait for an untrusted region count with their bookkeeping", () => {
+  const server = serverOf({ memoryBytes: 4 * MIB, isUntrusted: true });
+  const peers = ["us/1", "us/2", "us/3", "us/4"].map((name) => wanting(server, name));
+  for (const peer of peers) {
+    peer.send("RS+ ACC a");
+    peer.readableBytes = 0;
+  }
+  // Each name gets 240 kB of messages, which take 840 kB in its queue. The region may hold 2 MiB.
+  server.client({ user: "a", pass: "a" }).sendRaw("PUB a 0\r\n\r\n".repeat(15_000));
+  for (const { session } of peers) session.egress.sort(session.egress.queue!);
+  server.core.tick(server.now);
+  expect(peers.filter(({ session }) => session.closing === null).length).toBe(2);
+});
+
+test("small messages that wait for our cluster count with their bookkeeping", () => {
+  const server = new TestServer({ route: {}, gateway: { budgets: budgets({ memoryBytes: 4 * MIB }) } });
+  const [route, us] = [server.route("other"), server.inbound("us")];
+  route.send("RS+ ACC a");
+  route.readableBytes = 0;
+  // The budget has 512 KiB for these messages. They have 190 kB, and take 670 kB in the queue.
+  us.sendRaw("RMSG ACC a 0\r\n\r\n".repeat(12_000));
+  expect(us.session.awaitsRoom).toBe(false);
+  route.session.egress.sort(route.session.egress.queue!);
+  expect(us.session.awaitsRoom).toBe(true);
+});
+
 describe("interest", () => {
   const interestBytes = MIB;
   const subjects = (count: number) => times(count, (at) => `RS+ ACC public.${at}`);
