@@ -54,7 +54,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     /** Returns the current rules for messages from the region. */
     private readonly rulesOf: (account: number) => SubjectRules,
   ) {
-    super(core, egress);
+    super(core, egress, HOLDERS);
   }
 
   /** Appends a snapshot to the queue. Call pump() afterwards. */
@@ -82,15 +82,12 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
       this.#writePart(false, account, Buffer.from(part, "latin1"), pattern, queue);
   }
 
-  #reviewSubject({ account, content }: GatewaySnapshot, review: InterestReview, node: number): void {
+  #reviewGroup({ account, content }: GatewaySnapshot, review: InterestReview, queue: number): void {
     if (review !== this.#reviews.get(account)) return;
-    const length = this.copySubject(node);
-    const pattern = latin1TextOf(this.subject, 0, length);
+    const pattern = latin1TextOf(this.subject, 0, this.subjectLength);
     const added = content === "allowed";
-    for (const queue of [...this.queuesAt(node, HOLDERS)]) {
-      for (const part of added ? review.toAdvertise(pattern, queue) : review.toWithdraw(pattern, queue))
-        this.#writePart(added, account, Buffer.from(part, "latin1"), pattern, queue);
-    }
+    for (const part of added ? review.toAdvertise(pattern, queue) : review.toWithdraw(pattern, queue))
+      this.#writePart(added, account, Buffer.from(part, "latin1"), pattern, queue);
   }
 
   override close(): void {
@@ -113,7 +110,9 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   }
 
   protected override writeNext(snapshot: GatewaySnapshot, cursor: Cursor): boolean {
-    if (snapshot.content !== "plain") return super.writeNext(snapshot, cursor);
+    // Under an allow list, one subject may become many lines, so a whole batch of them could take too long.
+    if (snapshot.content !== "plain" || this.rulesOf(snapshot.account).hasAllowList)
+      return super.writeNext(snapshot, cursor);
     this.#writePlain(snapshot, cursor);
     return false;
   }
@@ -144,17 +143,13 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
   }
 
-  protected writeSubject(snapshot: GatewaySnapshot, node: number): void {
-    const { account, review } = snapshot;
-    if (review !== undefined) return this.#reviewSubject(snapshot, review, node);
-    const rules = this.rulesOf(account);
-    // filter() makes a copy, which is needed because write() may call queuesAt() too.
-    const queues = this.queuesAt(node, HOLDERS).filter((queue) => queue !== 0);
-    if (queues.length === 0) return;
-    const length = this.copySubject(node);
-    const { subject } = this;
-    if (hasRoutingPrefix(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
-    for (const queue of queues) this.write(true, account, subject, 0, length, queue);
+  protected writeGroup(snapshot: GatewaySnapshot, _node: number, queue: number): void {
+    const { account, content, review } = snapshot;
+    if (review !== undefined) return this.#reviewGroup(snapshot, review, queue);
+    if ((queue === 0) !== (content === "plain")) return;
+    const { subject, subjectLength: length } = this;
+    if (!hasRoutingPrefix(subject, 0, length) && this.rulesOf(account).allowsInterest(subject, 0, length))
+      this.write(true, account, subject, 0, length, queue);
   }
 
   protected override finished({ account, content, review }: GatewaySnapshot): void {
@@ -194,7 +189,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** Whether we have interest in exactly this subject and queue group. */
   #isSubscribed(account: number, subject: Uint8Array, queue: number): boolean {
     const node = this.core.store.node(account, subject, 0, subject.length);
-    return node !== 0 && this.queuesAt(node, HOLDERS).includes(queue);
+    return node !== 0 && this.isSubscribed(node, queue);
   }
 
   /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No

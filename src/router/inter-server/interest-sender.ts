@@ -1,17 +1,24 @@
 // The base class that sends our interest to a region, a leaf node or a route. It sends a *snapshot* of each
 // account's whole interest, and then every change. A snapshot is written in bounded *slices*, as fast as the
-// socket accepts them, so a million lines neither fill memory nor delay messages. Each protocol's subclass
-// chooses the lines.
+// socket accepts them, so a million lines neither fill memory nor delay messages. A slice may end within a
+// subject, which can have any number of queue groups. Each protocol's subclass chooses the lines.
 //
 // A leaf node or route must not get the same line of *plain* interest (without a queue group) twice. A
 // nats-server would count the interest twice, and keep it in its cluster forever. Source: leafnode.md §3.
 
 import type { SessionCore } from "../../connection/session/core.ts";
+import { InterestKind } from "../../connection/session/kind.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
+import { type Holders, hasHolder } from "./receivers.ts";
+
+const KINDS = Object.values(InterestKind);
+
+/** Listing this many queue groups takes about as long as writing one subject. */
+const GROUPS_PER_SUBJECT = 8;
 
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {
@@ -19,29 +26,60 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Index of the current snapshot; all earlier snapshots are written. */
   #at = 0;
   #cursor: Cursor | null = null;
-  /** Holds the result of copySubject(). */
+  /** The subject that the snapshot has reached is subject[0, subjectLength). */
   protected subject = new Uint8Array(256);
-  readonly #queues: number[] = [];
+  protected subjectLength = 0;
+  /** The queue groups of that subject that are still to be written, last first. 0 stands for plain
+   *  interest. */
+  readonly #dueQueues: number[] = [];
   /** Plain lines that were sent as changes while snapshots were pending. A snapshot may reach the same
    *  subjects later, and must not repeat these lines. */
   readonly #ahead = new Set<string>();
   /** The current line is part of a snapshot. */
   #isInSnapshot = false;
-  /** How many more subjects the current slice may search. Each queue group counts as one more. */
+  /** How many more subjects the current slice may search. Each queue group counts as a subject. */
   protected subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
 
   constructor(
     protected readonly core: SessionCore,
     protected readonly egress: Egress,
+    /** A bit set of the kinds of subscribers whose interest a snapshot visits. */
+    private readonly holders: Holders,
   ) {}
 
-  /** Writes the lines for the subject at this node of the interest store. */
-  protected abstract writeSubject(snapshot: Snapshot, node: number): void;
+  /** Writes the lines for one queue group of `subject`, whose node in the interest store is `node`. `queue`
+   *  is 0 for plain interest. */
+  protected abstract writeGroup(snapshot: Snapshot, node: number, queue: number): void;
+
+  /** Called once for each subject, before its groups. Returns false to skip them. */
+  protected wantsSubject(_snapshot: Snapshot): boolean {
+    return true;
+  }
 
   /** Writes the next part of a snapshot. Returns false to end the current slice. */
   protected writeNext(snapshot: Snapshot, cursor: Cursor): boolean {
-    this.writeSubject(snapshot, cursor.next());
+    this.beginSubject(snapshot, cursor.next());
     return true;
+  }
+
+  /** Writes the first group of the subject at this node, and leaves the others to later steps. */
+  protected beginSubject(snapshot: Snapshot, node: number): void {
+    const { store } = this.core;
+    this.subjectLength = store.subjectLength(node);
+    if (this.subject.length < this.subjectLength) this.subject = new Uint8Array(this.subjectLength * 2);
+    store.copySubject(node, this.subject, 0);
+    if (!this.wantsSubject(snapshot)) return;
+    this.#listQueues(node);
+    const queue = this.#dueQueues.pop();
+    if (queue !== undefined) this.writeGroup(snapshot, node, queue);
+  }
+
+  /** Writes the next group of the current subject. The store may have changed since the groups were listed,
+   *  so the group is looked up again. A group that was added since then has been sent as a change. */
+  #continueSubject(snapshot: Snapshot): void {
+    const queue = this.#dueQueues.pop()!;
+    const node = this.core.store.node(snapshot.account, this.subject, 0, this.subjectLength);
+    if (node !== 0 && this.isSubscribed(node, queue)) this.writeGroup(snapshot, node, queue);
   }
 
   /** Called when the last line of a snapshot is written. */
@@ -75,9 +113,11 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.#cursor ??= this.core.store.cursor(snapshot.account);
     const cursor = this.#cursor;
     this.#isInSnapshot = true;
-    const goesOn = cursor.isDone || this.writeNext(snapshot, cursor);
+    let goesOn = true;
+    if (this.#dueQueues.length > 0) this.#continueSubject(snapshot);
+    else if (!cursor.isDone) goesOn = this.writeNext(snapshot, cursor);
     this.#isInSnapshot = false;
-    if (!cursor.isDone) return goesOn;
+    if (!cursor.isDone || this.#dueQueues.length > 0) return goesOn;
     cursor.close();
     this.#cursor = null;
     this.#at++;
@@ -89,7 +129,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   close(): void {
     this.#cursor?.close();
     this.#cursor = null;
-    this.#snapshots.length = this.#at = 0;
+    this.#snapshots.length = this.#dueQueues.length = this.#at = 0;
     this.#ahead.clear();
   }
 
@@ -135,32 +175,30 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return queue === 0 ? null : this.core.queues.bytes(queue);
   }
 
-  /** Copies the subject of a node to `subject`, and returns its length. */
-  protected copySubject(node: number): number {
+  /** Lists the node's groups in `#dueQueues`, so that plain interest is written last. A queue group may
+   *  appear twice if several kinds of holders have it. That is harmless: unlike a plain line, the line of a
+   *  queue group may be sent twice. */
+  #listQueues(node: number): void {
     const { store } = this.core;
-    const length = store.subjectLength(node);
-    if (this.subject.length < length) this.subject = new Uint8Array(length * 2);
-    store.copySubject(node, this.subject, 0);
-    return length;
-  }
-
-  /** Returns the ids of the queue groups with interest in a node's subject, counting only the kinds of
-   *  holders in the bit set `holders`. The id 0 stands for plain interest. The array is valid until the next
-   *  call. A queue group may appear twice if several kinds of holders have it. That is harmless: unlike a
-   *  plain line, the line of a queue group may be sent twice. The id 0 appears at most once. */
-  protected queuesAt(node: number, holders: number): readonly number[] {
-    const { store } = this.core;
-    this.#queues.length = 0;
+    const queues = this.#dueQueues;
     let hasPlain = false;
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
       const queue = store.groupQueue(group);
-      if (queue !== 0) this.subjectsLeft--;
-      const isHeld = (holders & (1 << store.groupClass(group))) !== 0 && this.#hasMembers(group);
-      if (!isHeld || (queue === 0 ? hasPlain : queue === this.#queues.at(-1))) continue;
-      this.#queues.push(queue);
-      hasPlain ||= queue === 0;
+      if (queue !== 0) this.subjectsLeft -= 1 / GROUPS_PER_SUBJECT;
+      if (!hasHolder(this.holders, store.groupClass(group)) || !this.#hasMembers(group)) continue;
+      if (queue === 0) hasPlain = true;
+      else if (queue !== queues.at(-1)) queues.push(queue);
     }
-    return this.#queues;
+    if (hasPlain) queues.push(0);
+    queues.reverse();
+  }
+
+  /** Whether the node's subject has a subscriber in this queue group whose interest the peer may get. */
+  protected isSubscribed(node: number, queue: number): boolean {
+    return KINDS.some((kind) => {
+      const group = hasHolder(this.holders, kind) ? this.core.store.groupOf(node, queue, kind) : 0;
+      return group !== 0 && this.#hasMembers(group);
+    });
   }
 
   /** Whether any row of the group has members. Members behind a disconnected leaf node do not count: their

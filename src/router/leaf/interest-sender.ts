@@ -52,7 +52,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     private readonly host: { loopSubject(account: number): Uint8Array },
     private readonly session: AdvertisingLeaf,
   ) {
-    super(core, session.egress);
+    super(core, session.egress, ALL_HOLDERS);
   }
 
   /** Sends the loop detection subject, and then all interest. */
@@ -103,28 +103,35 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
     const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);
-    if (node !== 0) this.writeSubject(snapshot, node);
+    if (node !== 0) this.beginSubject(snapshot, node);
     return true;
   }
 
-  protected writeSubject({ allowed, wasSent }: LeafSnapshot, node: number): void {
-    const length = this.copySubject(node);
-    const { session, subject } = this;
-    const isAllowed = session.maySendInterest(subject, 0, length);
-    if (isAllowed ? allowed === "keep" : !this.#removesDenied) return;
-    const isAdded = isAllowed && allowed === "add";
+  protected override wantsSubject({ allowed }: LeafSnapshot): boolean {
+    const { subject, subjectLength: length } = this;
+    const line = this.#lineFor(allowed);
     // Withdraw a loop detection subject whatever its weight: the peer may still have one whose weight is now
     // 0 because its region is disconnected.
-    if (!isAdded && isLoopSubject(subject, 0, length)) this.write(subject, 0, length, 0, 0);
-    let isPlain = false;
-    for (const queue of this.queuesAt(node, ALL_HOLDERS)) {
-      const weight = this.core.interest.weightFor(session, node, queue);
-      if (weight === 0) continue;
-      if (queue === 0) isPlain = true;
-      else this.write(subject, 0, length, queue, isAdded ? weight : 0);
-    }
-    if (isPlain && !(isAdded && wasSent?.(subject, 0, length)))
-      this.write(subject, 0, length, 0, Number(isAdded));
+    if (line === "LS-" && isLoopSubject(subject, 0, length)) this.write(subject, 0, length, 0, 0);
+    return line !== null;
+  }
+
+  protected writeGroup({ allowed, wasSent }: LeafSnapshot, node: number, queue: number): void {
+    const { session, subject, subjectLength: length } = this;
+    // The permissions may have changed since the subject began.
+    const line = this.#lineFor(allowed);
+    const weight = line === null ? 0 : this.core.interest.weightFor(session, node, queue);
+    if (weight === 0) return;
+    if (line === "LS-") this.write(subject, 0, length, queue, 0);
+    else if (queue !== 0) this.write(subject, 0, length, queue, weight);
+    else if (!wasSent?.(subject, 0, length)) this.write(subject, 0, length, 0, 1);
+  }
+
+  /** Returns the kind of line that a snapshot writes for the current subject, or null if it writes none. */
+  #lineFor(allowed: LeafSnapshot["allowed"]): "LS+" | "LS-" | null {
+    const isAllowed = this.session.maySendInterest(this.subject, 0, this.subjectLength);
+    if (isAllowed ? allowed === "keep" : !this.#removesDenied) return null;
+    return isAllowed && allowed === "add" ? "LS+" : "LS-";
   }
 
   /** Writes one LS+, or LS- if the weight is 0. */

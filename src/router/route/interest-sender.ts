@@ -27,7 +27,7 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
     core: SessionCore,
     private readonly session: AdvertisingRoute,
   ) {
-    super(core, session.egress);
+    super(core, session.egress, RECEIVERS.route.interest);
   }
 
   /** Sends all interest of the given accounts, skipping accounts that this connection does not carry. */
@@ -36,13 +36,10 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
     this.pump();
   }
 
-  protected writeSubject({ account }: RouteSnapshot, node: number): void {
-    for (const queue of this.queuesAt(node, RECEIVERS.route.interest)) {
-      const length = this.copySubject(node);
-      const advertise = (origin: string | null, weight: number): void =>
-        this.write(account, this.subject, length, queue, origin, weight);
-      this.core.interest.advertiseToRoute(this.session, node, queue, advertise);
-    }
+  protected writeGroup({ account }: RouteSnapshot, node: number, queue: number): void {
+    const advertise = (origin: string | null, weight: number): void =>
+      this.write(account, this.subject, this.subjectLength, queue, origin, weight);
+    this.core.interest.advertiseToRoute(this.session, node, queue, advertise);
   }
 
   /** Writes one line for subject[0, length). A weight of 0 withdraws the interest. `origin` is the leaf

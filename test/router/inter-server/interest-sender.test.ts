@@ -1,0 +1,81 @@
+// A slice of an interest snapshot stays short, however a tenant arranges its subscriptions.
+
+import { expect, test } from "bun:test";
+import type { Session } from "../../../src/connection/session/session.ts";
+import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import type { Peer } from "../../support/peer.ts";
+import { connectOf, infoOf, routeInfoOf, TestServer } from "../../support/test-server.ts";
+
+const GROUPS = 10_000;
+const times = <T>(count: number, make: (at: number) => T): T[] =>
+  Array.from({ length: count }, (_, at) => make(at));
+
+/** Reads nothing more, and then sends the lines. */
+function blocked(peer: Peer<Session>, ...lines: string[]): Peer<Session> {
+  peer.received();
+  peer.readableBytes = 0;
+  peer.send(...lines);
+  return peer;
+}
+
+const RECEIVERS: Record<string, (server: TestServer) => Peer<Session>> = {
+  "a region": (server) => blocked(server.rawInbound(), 'CONNECT {"gateway":"B"}', infoOf("B")),
+  "a leaf node": (server) => blocked(server.rawLeaf(), connectOf("edge")),
+  "a route": (server) => blocked(server.rawRoute(), 'CONNECT {"name":"NB","cluster":"A"}', routeInfoOf("B")),
+};
+
+/** Returns the queue groups in which these lines leave interest. */
+function groupsAfter(lines: readonly string[]): Set<string> {
+  const groups = new Set<string>();
+  for (const line of lines) {
+    const [, sign, group] = /^[LR]S([+-]) .* (q\d+)\b/.exec(line) ?? [];
+    if (sign === "+") groups.add(group!);
+    if (sign === "-") groups.delete(group!);
+  }
+  return groups;
+}
+
+test.each(Object.keys(RECEIVERS))("%s gets the queue groups of one subject in slices", (name) => {
+  const server = new TestServer({ route: {} });
+  const client = server.client();
+  client.send(...times(GROUPS, (at) => `SUB orders.> q${at} ${at}`));
+  const peer = RECEIVERS[name]!(server);
+  expect(peer.session.egress.pendingBytes).toBeWithin(SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_BYTES + 4_096);
+  // The groups change between two slices. The new ones take the places of the old ones in the store.
+  client.send(...times(GROUPS / 2, (at) => `UNSUB ${2 * at}`));
+  client.send(...times(100, (at) => `SUB orders.> q${GROUPS + at} ${GROUPS + at}`));
+  peer.resumeReading();
+  const expected = [...times(GROUPS / 2, (at) => 2 * at + 1), ...times(100, (at) => GROUPS + at)];
+  expect(groupsAfter(peer.received())).toEqual(new Set(expected.map((at) => `q${at}`)));
+});
+
+test.each(Object.keys(RECEIVERS))("%s keeps no group of a subject that ends between two slices", (name) => {
+  const server = new TestServer({ route: {} });
+  const client = server.client();
+  client.send(...times(GROUPS, (at) => `SUB orders.> q${at} ${at}`));
+  const peer = RECEIVERS[name]!(server);
+  client.send(...times(GROUPS, (at) => `UNSUB ${at}`), "SUB others.> q1 1");
+  peer.resumeReading();
+  const lines = peer.received();
+  expect(groupsAfter(lines.filter((line) => line.includes("orders.>"))).size).toBe(0);
+  expect(groupsAfter(lines.filter((line) => line.includes("others.>")))).toEqual(new Set(["q1"]));
+});
+
+/** A server whose regions are under this allow list. */
+function allowing(allow: string[]): TestServer {
+  const rules = [{ name: "rule", permission: { allow, deny: [] } }];
+  const others = { in: rules, out: [], accounts: null, accountsName: "" };
+  return new TestServer({ gateway: { rules: { others, remotes: new Map() } } });
+}
+
+test.each([
+  ["queue groups", (at: number) => `SUB > q${at} ${at}`],
+  ["patterns", (at: number) => `SUB *.${at} ${at}`],
+])("a region gets the allowed parts of many %s in slices", (_, subscription) => {
+  const server = allowing(times(10, (at) => `public${at}.>`));
+  server.client().send(...times(2_000, subscription));
+  const peer = RECEIVERS["a region"]!(server);
+  expect(peer.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + 4_096);
+  peer.resumeReading();
+  expect(new Set(peer.received().filter((line) => line.startsWith("RS+ $G public"))).size).toBe(20_000);
+});
