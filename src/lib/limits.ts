@@ -179,6 +179,12 @@ export const CACHED_GROUPS_MAX = 262_144;
  *  replace the pattern. */
 export const PARTS_BYTES_MAX = 256 * KIB;
 
+/** Maximum size in bytes of the receivers that one message trace lists. Further receivers get the message,
+ *  but are only counted. Each entry repeats the receiver's name, so without a limit, a trace would grow with
+ *  the length of a client's name times the number of its subscriptions. It is half of nats-server's default
+ *  max_payload, so that the trace can pass other servers. nats-server has no limit. */
+export const TRACED_RECEIVERS_BYTES_MAX = 512 * KIB;
+
 /** Maximum bytes of interest lines that a snapshot adds to an output buffer before it waits for the socket to
  *  take them. That is two thousand lines, which delay messages by about 0.2 ms. */
 export const SNAPSHOT_SLICE_BYTES = 64 * KIB;

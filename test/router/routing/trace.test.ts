@@ -403,3 +403,18 @@ test.each(["NATS/1.0\n", "NATS/1.0\r\nNats-Trace-Hop: 1\n"])(
     expect(crossed).not.toContain('\r\nNats-Request-Info: {"acc":"ACC2"}');
   },
 );
+
+test("a trace lists receivers up to a fixed size and counts the others, who still get the message", () => {
+  const isthmus = new TestServer();
+  speaking(isthmus);
+  const [client, other] = [isthmus.client(A), isthmus.client({ ...A, name: "n".repeat(3_900) })];
+  client.send("SUB told 1");
+  other.send(...Array.from({ length: 2_000 }, (_, sid) => `SUB foo ${sid}`));
+  client.send(message("HPUB foo", { "Nats-Trace-Dest": "told" }));
+  const [ingress, ...listed] = told(client);
+  expect(JSON.stringify(listed).length).toBeWithin(500 * 1024, 512 * 1024);
+  expect(ingress!.error).toBe(
+    `Trace is too large, so ${2_000 - listed.length} more receivers are not listed`,
+  );
+  expect(other.received().filter((line) => line.startsWith("HMSG foo")).length).toBe(2_000);
+});

@@ -36,10 +36,9 @@ export class TraceWriter extends MessageWriter {
   }
 
   override toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
-    const { session, queue } = subscription;
+    const { session } = subscription;
     const error = session.egress.full ? "Not delivered because client is closed" : "";
-    if (session.account === this.trace.account)
-      this.#note(session, "", error, this.names.subscriptionSubject(subscription), queue);
+    if (session.account === this.trace.account) this.#note(session, "", error, subscription);
     if (!this.trace.only) super.toClient(frame, view, subscription);
   }
 
@@ -103,15 +102,16 @@ export class TraceWriter extends MessageWriter {
     return numbered.size <= sizeMax ? numbered : frame;
   }
 
-  #note(session: Session, hop: string, error: string, subject = "", queue = 0): void {
-    this.trace.left({
+  #note(session: Session, hop: string, error: string, subscription?: Subscription): void {
+    const queue = subscription?.queue ?? 0;
+    this.trace.left(() => ({
       session,
       name: nameOf(session),
       hop,
-      subject,
+      subject: subscription === undefined ? "" : this.names.subscriptionSubject(subscription),
       queue: queue === 0 ? "" : this.names.queueName(queue),
       error,
-    });
+    }));
   }
 }
 

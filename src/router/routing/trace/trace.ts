@@ -6,6 +6,7 @@ import type { Session } from "../../../connection/session/session.ts";
 import { SP, TAB } from "../../../lib/ascii.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
+import { TRACED_RECEIVERS_BYTES_MAX } from "../../../lib/limits.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { headerBlockOf, headerLineEnd, headerLines, headerValue } from "../../../protocol/headers.ts";
 import { hasRoutingPrefix, isRaftSubject } from "../../../protocol/subject/reserved.ts";
@@ -24,6 +25,8 @@ const REPORTED_HEADER_BYTES_MAX = 4_096;
 /** The maximum length in characters of a hop number from a peer. It is limited because each event in the
  *  trace repeats the hop number. */
 const HOP_LENGTH_MAX = 128;
+/** The bytes that document() adds to each event for its timestamp. */
+const TIMESTAMP_BYTES = 40;
 
 /** Connection kinds as nats-server numbers them. */
 const KINDS = {
@@ -74,6 +77,9 @@ export class Trace {
   readonly #events: object[] = [];
   readonly #bytes: number;
   #hops = 0;
+  /** The bytes that are left for receivers, and the number of receivers for which there was no room. */
+  #roomBytes = TRACED_RECEIVERS_BYTES_MAX;
+  #omitted = 0;
 
   constructor(
     frame: Frame,
@@ -141,8 +147,11 @@ export class Trace {
     this.#events.push({ type: "sm", to: subject });
   }
 
-  left({ session, name, hop, subject, queue, error }: TracedEgress): void {
-    this.#events.push({
+  /** Records a receiver. Once the trace is full, receivers are only counted, and `describe` is not called. */
+  left(describe: () => TracedEgress): void {
+    if (this.#roomBytes <= 0) return void this.#omitted++;
+    const { session, name, hop, subject, queue, error } = describe();
+    const event = {
       type: "eg",
       kind: KINDS[session.kind],
       cid: session.id,
@@ -151,18 +160,24 @@ export class Trace {
       ...(subject === "" ? {} : { sub: subject }),
       ...(queue === "" ? {} : { queue }),
       ...(error === "" ? {} : { error }),
-    });
+    };
+    this.#roomBytes -= Buffer.byteLength(JSON.stringify(event)) + TIMESTAMP_BYTES;
+    if (this.#roomBytes < 0) this.#omitted++;
+    else this.#events.push(event);
   }
 
   /** Returns the trace event to publish. `server` describes the reporting server, and `time` formats
    *  timestamps. */
   document(server: object, time: (at: Millis) => string): object {
     const ts = time(this.now);
+    const [ingress, ...others] = this.#events;
+    const error = `Trace is too large, so ${this.#omitted} more receivers are not listed`;
+    const events = [this.#omitted === 0 ? ingress : { ...ingress, error }, ...others];
     return {
       server,
       request: { header: this.#headers, msgsize: this.#bytes },
       ...(this.#hops === 0 ? {} : { hops: this.#hops }),
-      events: this.#events.map((event) => ({ ...event, ts })),
+      events: events.map((event) => ({ ...event, ts })),
     };
   }
 }
