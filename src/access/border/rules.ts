@@ -105,6 +105,8 @@ export class SubjectRules {
   /** Whether nothing is denied or tagged, so that callers can skip the check. */
   readonly isOpen: boolean;
   readonly hasAllowList: boolean;
+  /** The number of entries in all allow lists. allowedParts() compares a pattern with each of them. */
+  readonly allowEntries: number;
   /** The rules of the other direction. */
   opposite: SubjectRules = this;
   /** The rules' names, by index. */
@@ -127,6 +129,10 @@ export class SubjectRules {
     readonly tag: ReplyTag | null = null,
   ) {
     this.hasAllowList = hasAllowList(rules);
+    this.allowEntries = rules.reduce(
+      (sum, { filter }) => sum + (filter.toPermission().allow?.length ?? 0),
+      0,
+    );
     this.isOpen = closed === null && tag === null && rules.every(({ filter }) => filter.isOpen);
     this.names = closed === null ? rules.map(({ name }) => name) : [closed];
   }

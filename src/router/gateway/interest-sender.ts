@@ -2,7 +2,7 @@
 // account has two snapshots: one of its queue groups, and one of its plain interest, which WebAssembly
 // writes. Source: gateway.md §3.5.
 
-import { AdvertisedParts } from "../../access/border/advertised-parts.ts";
+import { AdvertisedParts, type AdvertisedPattern } from "../../access/border/advertised-parts.ts";
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
@@ -37,6 +37,8 @@ const HEAD_BYTES = 5;
 /** A slice of a snapshot may search only a limited number of subjects. This many rows count as one subject if
  *  WebAssembly searches them. */
 const ROWS_PER_SUBJECT = 8;
+/** Comparing a pattern with this many entries of an allow list counts as one subject. */
+const ENTRIES_PER_SUBJECT = 8;
 
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** One line object is reused, because each change of interest is written for every region. */
@@ -78,16 +80,15 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const review = this.#reviews.size === 0 ? undefined : this.#reviews.get(account);
     if (review === undefined) return;
     const pattern = latin1TextOf(buf, from, to);
-    for (const part of review.changed(added, pattern, queue))
-      this.#writePart(false, account, Buffer.from(part, "latin1"), pattern, queue);
+    this.#withdraw({ account, queue, pattern }, review.changed(added, pattern, queue));
   }
 
   #reviewGroup({ account, content }: GatewaySnapshot, review: InterestReview, queue: number): void {
     if (review !== this.#reviews.get(account)) return;
     const pattern = latin1TextOf(this.subject, 0, this.subjectLength);
-    const added = content === "allowed";
-    for (const part of added ? review.toAdvertise(pattern, queue) : review.toWithdraw(pattern, queue))
-      this.#writePart(added, account, Buffer.from(part, "latin1"), pattern, queue);
+    if (content === "allowed")
+      this.#advertise({ account, queue, pattern }, review.toAdvertise(pattern, queue));
+    else this.#withdraw({ account, queue, pattern }, review.toWithdraw(pattern, queue));
   }
 
   override close(): void {
@@ -143,16 +144,20 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
   }
 
-  protected writeGroup(snapshot: GatewaySnapshot, _node: number, queue: number): void {
+  protected writeGroup(snapshot: GatewaySnapshot, node: number, queue: number): void {
     const { account, content, review } = snapshot;
+    const rules = this.rulesOf(account);
+    if (this.core.store.nodeWild(node))
+      this.subjectsLeft -= (review ?? rules).allowEntries / ENTRIES_PER_SUBJECT;
     if (review !== undefined) return this.#reviewGroup(snapshot, review, queue);
     if ((queue === 0) !== (content === "plain")) return;
     const { subject, subjectLength: length } = this;
-    if (!hasRoutingPrefix(subject, 0, length) && this.rulesOf(account).allowsInterest(subject, 0, length))
+    if (!hasRoutingPrefix(subject, 0, length) && rules.allowsInterest(subject, 0, length))
       this.write(true, account, subject, 0, length, queue);
   }
 
   protected override finished({ account, content, review }: GatewaySnapshot): void {
+    if (content === "allowed") review!.hasAdvertised = true;
     if (content === "denied" && review === this.#reviews.get(account)) this.#reviews.delete(account);
     if (content === "plain") this.onSnapshotSent(account);
   }
@@ -172,24 +177,43 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     if (parts === null && this.#parts.isEmpty)
       return this.writeLine(added, account, subject, from, to, queue);
     const pattern = latin1TextOf(subject, from, to);
-    for (const part of parts ?? [subject.subarray(from, to)])
-      this.#writePart(added, account, part, pattern, queue);
+    const texts = parts?.map((part) => latin1TextOf(part, 0, part.length)) ?? [pattern];
+    if (added) this.#advertise({ account, queue, pattern }, texts);
+    else this.#withdraw({ account, queue, pattern }, texts);
   }
 
-  /** Writes RS+ or RS- for `part`, one of the patterns that are advertised in place of `pattern`. The RS- is
-   *  left out while another pattern still needs the same part. */
-  #writePart(added: boolean, account: number, part: Uint8Array, pattern: string, queue: number): void {
-    const scope = `${account} ${queue}`;
-    const text = latin1TextOf(part, 0, part.length);
-    if (added) this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue));
-    if (added || this.#parts.remove(scope, text, pattern))
-      this.writeLine(added, account, part, 0, part.length, queue);
+  /** Writes RS+ for the parts that are advertised in place of a pattern. */
+  #advertise(interest: AdvertisedPattern, parts: readonly string[]): void {
+    for (const part of parts) {
+      this.#parts.add(interest, part);
+      this.writeLine(true, interest.account, Buffer.from(part, "latin1"), 0, part.length, interest.queue);
+    }
   }
 
-  /** Whether we have interest in exactly this subject and queue group. */
-  #isSubscribed(account: number, subject: Uint8Array, queue: number): boolean {
-    const node = this.core.store.node(account, subject, 0, subject.length);
-    return node !== 0 && this.isSubscribed(node, queue);
+  /** Writes RS- for those parts of a pattern that no other subscription needs. */
+  #withdraw(interest: AdvertisedPattern, parts: readonly string[]): void {
+    const { account, queue } = interest;
+    // Another wide pattern can share all of the parts, so its own parts are computed only once.
+    const needs = new Map<string, ReadonlySet<string>>();
+    for (const part of parts) {
+      const needsPart = (pattern: string): boolean => {
+        const needed = needs.get(pattern) ?? this.#partsNeededBy({ account, queue, pattern });
+        if (needed !== null) needs.set(pattern, needed);
+        return needed?.has(part) === true;
+      };
+      if (this.#parts.remove(interest, part, needsPart))
+        this.writeLine(false, account, Buffer.from(part, "latin1"), 0, part.length, queue);
+    }
+  }
+
+  /** Returns the parts that the region must keep for a pattern, or null if it has no subscription. The parts
+   *  under earlier rules are needed until a review has advertised the new ones. */
+  #partsNeededBy({ account, queue, pattern }: AdvertisedPattern): Set<string> | null {
+    const node = this.core.store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
+    if (node === 0 || !this.isSubscribed(node, queue)) return null;
+    const review = this.#reviews.get(account);
+    const earlier = review?.hasAdvertised === false ? review.toWithdraw(pattern, queue) : [];
+    return new Set([...linesOf(this.rulesOf(account), pattern), ...earlier]);
   }
 
   /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No
@@ -222,12 +246,17 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
  *
  *  Patterns are Latin-1 strings, with one character per byte. `queue` is 0 for plain interest. */
 class InterestReview {
+  /** Whether the first walk is complete. */
+  hasAdvertised = false;
+  /** The number of allow entries in the current and the earlier rules together. */
+  readonly allowEntries: number;
   /** The earlier rules; the region may still have interest that we advertised under any of them. There are
    *  several if a reload interrupts a review. */
   readonly #earlier: readonly SubjectRules[];
-  /** Subscriptions that began under the current rules, as `queue pattern`. They were never advertised under
-   *  the earlier rules, so withdrawing them under those rules would reveal their subjects. */
-  readonly #newer = new Set<string>();
+  /** Subscriptions that began during the review, as `queue pattern`, with the number of earlier rules that
+   *  had already ended. They were never advertised under those rules, so withdrawing them under those rules
+   *  would reveal their subjects. */
+  readonly #newer: Map<string, number>;
 
   /** `hasPlain` says whether the region has received plain interest as well as queue groups. */
   constructor(
@@ -237,33 +266,37 @@ class InterestReview {
     interrupted: InterestReview | undefined,
   ) {
     this.#earlier = interrupted === undefined ? [before] : [...interrupted.#earlier, before];
+    this.#newer = interrupted === undefined ? new Map() : interrupted.#newer;
+    this.allowEntries = this.#earlier.reduce((sum, rules) => sum + rules.allowEntries, current.allowEntries);
   }
 
   /** Returns the patterns that the region must learn for this subscription. */
   toAdvertise(pattern: string, queue: number): string[] {
-    if (!this.#concerns(pattern, queue)) return [];
-    const earlier = this.#earlier.map((rules) => linesOf(rules, pattern));
-    return linesOf(this.current, pattern).filter((line) => !earlier.every((lines) => lines.includes(line)));
+    const earlier = this.#earlierRulesOf(pattern, queue).map((rules) => new Set(linesOf(rules, pattern)));
+    return linesOf(this.current, pattern).filter((line) => !earlier.every((lines) => lines.has(line)));
   }
 
   /** Returns the patterns that earlier rules advertise for this subscription, but the current rules do
    *  not. */
   toWithdraw(pattern: string, queue: number): string[] {
-    if (!this.#concerns(pattern, queue)) return [];
-    const current = linesOf(this.current, pattern);
-    const earlier = new Set(this.#earlier.flatMap((rules) => linesOf(rules, pattern)));
-    return [...earlier].filter((line) => !current.includes(line));
+    const current = new Set(linesOf(this.current, pattern));
+    const earlier = new Set(this.#earlierRulesOf(pattern, queue).flatMap((rules) => linesOf(rules, pattern)));
+    return [...earlier].filter((line) => !current.has(line));
   }
 
   /** Call it when a subscription begins or ends. For a subscription that ends, returns the patterns to
    *  withdraw at once, because the walk will no longer find that subscription. */
   changed(added: boolean, pattern: string, queue: number): string[] {
-    if (added) this.#newer.add(`${queue} ${pattern}`);
-    return added || this.#newer.delete(`${queue} ${pattern}`) ? [] : this.toWithdraw(pattern, queue);
+    const withdrawn = added ? [] : this.toWithdraw(pattern, queue);
+    if (added) this.#newer.set(`${queue} ${pattern}`, this.#earlier.length);
+    else this.#newer.delete(`${queue} ${pattern}`);
+    return withdrawn;
   }
 
-  #concerns(pattern: string, queue: number): boolean {
-    return (queue !== 0 || this.hasPlain) && !this.#newer.has(`${queue} ${pattern}`);
+  /** Returns the earlier rules under which the region may have learned of this subscription. */
+  #earlierRulesOf(pattern: string, queue: number): readonly SubjectRules[] {
+    if (queue === 0 && !this.hasPlain) return [];
+    return this.#earlier.slice(this.#newer.get(`${queue} ${pattern}`) ?? 0);
   }
 }
 

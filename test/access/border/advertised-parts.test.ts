@@ -3,6 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
 import { intersection } from "../../../src/protocol/subject/match.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { readable, TestServer } from "../../support/test-server.ts";
 
 setDefaultTimeout(60_000);
@@ -87,4 +88,37 @@ test("a pattern whose parts would be too long gets its messages, as the entries 
   expect(learn(known, region.received())).toEqual(entries.map((entry) => `${entry} `).sort());
   client.send("UNSUB 1");
   expect(learn(known, region.received())).toEqual([]);
+});
+
+test("a part stays until its last pattern ends, however many arrangements of wildcards lead to it", () => {
+  const tokens = [..."abcdefg"];
+  const patterns = Array.from({ length: 2 ** tokens.length }, (_, stars) =>
+    tokens.map((token, at) => ((stars >> at) & 1 ? "*" : token)).join("."),
+  );
+  for (const last of [0, 1, patterns.length - 1]) {
+    const server = serverOf(0, [tokens.join(".")]);
+    const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];
+    client.send(...patterns.map((pattern, sid) => `SUB ${pattern} ${sid}`));
+    client.send(...patterns.flatMap((_, sid) => (sid === last ? [] : `UNSUB ${sid}`)));
+    expect(learn(known, region.received())).toEqual(["a.b.c.d.e.f.g "]);
+    client.send(`UNSUB ${last}`);
+    expect(learn(known, region.received())).toEqual([]);
+  }
+});
+
+test.each([
+  ["queue groups", (at: number) => `SUB > q${at} ${at}`],
+  ["patterns", (at: number) => `SUB *.${at} ${at}`],
+])("the parts of many %s take no memory once they are sent", (_, subscription) => {
+  const server = serverOf(
+    0,
+    Array.from({ length: 10 }, (_, at) => `public${at}.>`),
+  );
+  server.client().send(...Array.from({ length: 5_000 }, (_, at) => subscription(at)));
+  const grownBytes = retainedBytes(() => {
+    expect(server.inbound("B").receivedRaw().length).toBeGreaterThan(1_000_000);
+  });
+  // The margin is for what the JIT allocates. A record for each of the 50,000 parts would take 10 MB.
+  expect(grownBytes).toBeLessThan(4_000_000);
+  expect(server.core.inbounds.size).toBe(1);
 });

@@ -162,6 +162,22 @@ test("interest in a subject that stays allowed has no gap, in either direction",
   fc.assert(property, { numRuns: 40 });
 });
 
+test("a part of a wide pattern has no gap if an equal subscription ends before the new rules are sent", () => {
+  const server = serverWith({ allow: ["public.>"] });
+  const [client, region] = [server.client(), server.inbound("B")];
+  client.send("SUB *.news 1", "SUB public.news 2");
+  region.received();
+  region.readableBytes = 0;
+  region.session.egress.text(FILLER);
+  reload(server, {});
+  client.send("UNSUB 2");
+  region.resumeReading();
+  expect(region.received().filter((line) => line.includes("news"))).toEqual([
+    "RS+ $G *.news",
+    "RS- $G public.news",
+  ]);
+});
+
 test("a region that does not read learns nothing of subscriptions that began under a new rule", () => {
   const server = serverWith({});
   const [client, region] = [server.client(), server.inbound("B")];
@@ -173,6 +189,19 @@ test("a region that does not read learns nothing of subscriptions that began und
   client.send("SUB secret.new 2", "SUB secret.short 3", "UNSUB 3");
   region.resumeReading();
   expect(region.received().filter((line) => line.startsWith("RS"))).toEqual(["RS- $G secret.old"]);
+});
+
+test("it learns nothing of those subscriptions after a second reload either", () => {
+  const server = serverWith({ allow: ["old.>"] });
+  const [client, region] = [server.client(), server.inbound("B")];
+  region.received();
+  region.readableBytes = 0;
+  region.session.egress.text(FILLER);
+  reload(server, { allow: ["new.a"] });
+  client.send("SUB *.secret 1", "SUB old.secret 2");
+  reload(server, { allow: ["new.b"] });
+  region.resumeReading();
+  expect(region.received().filter((line) => line.includes("secret"))).toEqual([]);
 });
 
 test("new rules send an optimistic region a snapshot, which cancels earlier RS- and A- lines", () => {
