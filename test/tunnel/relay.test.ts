@@ -129,6 +129,24 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(counts).toMatchObject([{ deniedQueueMessages: 1 }]);
   });
 
+  test("a reload withdraws the queue groups of one subject in slices, while they change", () => {
+    const { world, tunnel, dialer, acceptor } = filtered({ deny: ["old.>"] });
+    const lines = (count: number, line: (at: number) => string) =>
+      Array.from({ length: count }, (_, at) => line(at)).join("");
+    acceptor.send(lines(10_000, (at) => `RS+ APP new.a q${at} 1\r\n`));
+    world.pass(100);
+    const [connection] = tunnel.tunnel.connections;
+    const { egress } = connection!.accepted;
+    const before = egress.position;
+    tunnel.reload({ entry: { deny: ["new.>"] } });
+    expect(egress.position - before).toBeWithin(1, 5_000 * "RS- APP new.a q1000\r\n".length);
+    acceptor.send(lines(5_000, (at) => `RS- APP new.a q${2 * at}\r\nRS+ APP other r${at} 1\r\n`));
+    world.pass(100);
+    const withdrawn = dialer.got("RS-");
+    expect([withdrawn.length, new Set(withdrawn).size]).toEqual([10_000, 10_000]);
+    expect(withdrawn.filter((line) => !line.startsWith("APP new.a "))).toEqual([]);
+  });
+
   test("a reload sends the interest that is allowed now, and withdraws the queue groups that are not", () => {
     const { world, tunnel, dialer, acceptor } = filtered({ deny: ["old.>"] });
     acceptor.send(

@@ -188,7 +188,7 @@ export class RemoteRows {
   }
 
   /** Converts the rows of an account from the rules `before` to the rules `after`. It yields after each
-   *  subject. A line's new rows are added before its old rows are removed, so that the cluster sees no gap in
+   *  line. A line's new rows are added before its old rows are removed, so that the cluster sees no gap in
    *  the interest. */
   *review(state: OutboundAccount, before: SubjectRules, after: SubjectRules): Generator<void, void> {
     const records = this.#records.get(state.account) ?? [];
@@ -222,7 +222,8 @@ export class RemoteRows {
     const { store } = this.core;
     using cursor = store.cursor(state.account);
     for (; state.plainRows + state.queueRows > 0 && !cursor.isDone; yield) {
-      for (const line of this.#linesAt(state, cursor.next())) {
+      for (const [at, line] of this.#linesAt(state, cursor.next()).entries()) {
+        if (at > 0) yield;
         const parts = this.#partsOf(rules, line);
         if (parts === null || (parts === WITHHELD) !== isWithheld) continue;
         if (isWithheld) state.deniedInterest++;
@@ -236,10 +237,11 @@ export class RemoteRows {
   #linesAt(state: OutboundAccount, node: number): Interest[] {
     const { store } = this.core;
     const lines: Interest[] = [];
+    const pattern = this.#patternOf(node);
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
       const row = this.rowIn(group);
       if (row !== 0 && (store.rowTag(row) & ONLY_PART) === 0)
-        lines.push(this.#lineOf(state, this.#patternOf(node), store.groupQueue(group)));
+        lines.push(this.#lineOf(state, pattern, store.groupQueue(group)));
     }
     return lines;
   }

@@ -385,10 +385,10 @@ export class AdvertisedInterest implements InterestOwner {
       if (next === undefined || !this.#isUnreachable || this.#isClosed) break;
       const { account, subject } = next;
       store.match(account.account, subject, 0, subject.length, groups);
-      for (const row of [...groups.ids.subarray(0, groups.length)].flatMap((group) => this.#rowsIn(group))) {
+      yield* this.#visitRows(account, groups.ids.subarray(0, groups.length), (row) => {
         store.setRowWeight(row, store.rowWeight(row) | SUSPENDED);
         this.#correct(account, row);
-      }
+      });
       yield;
     }
     this.#isSuspending = false;
@@ -408,27 +408,52 @@ export class AdvertisedInterest implements InterestOwner {
       this.#dueMask = 0;
       for (const account of this.#accounts.values()) {
         using cursor = this.cache.store.cursor(account.account);
+        const correct = (row: number): void => this.#correct(account, row);
         for (; !cursor.isDone; yield)
-          for (const row of this.#rowsAt(cursor.nextOf(mask, SKIPPED_MAX))) this.#correct(account, row);
+          yield* this.#visitRows(account, this.#groupsAt(cursor.nextOf(mask, SKIPPED_MAX)), correct);
       }
     }
     this.#isReviewing = false;
   }
 
-  #rowsAt(node: number): number[] {
+  #groupsAt(node: number): number[] {
     const { store } = this.cache;
-    const rows: number[] = [];
+    const groups: number[] = [];
     for (let group = node && store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group))
-      rows.push(...this.#rowsIn(group));
-    return rows;
+      groups.push(group);
+    return groups;
   }
 
-  #rowsIn(group: number): number[] {
+  /** Calls `visit` with this connection's row in each of the groups, and yields between them, because one
+   *  subject can have any number of queue groups. Rows may be removed meanwhile, so each is looked up by its
+   *  subject and queue group when its turn comes. */
+  *#visitRows(
+    { account }: TunnelAccount,
+    groups: Iterable<number>,
+    visit: (row: number) => void,
+  ): Generator<void, void> {
     const { store } = this.cache;
+    const { owner } = this.#line;
     const rows: number[] = [];
-    for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
-      if (store.rowOwner(row) === this.#line.owner) rows.push(row);
-    return rows;
+    for (const group of groups) {
+      const row = store.rowIn(group, store.groupClass(group), owner);
+      if (row !== 0) rows.push(row);
+    }
+    if (rows.length <= 1) return rows.forEach(visit);
+    const subjects = Map.groupBy(rows, (row) => store.groupNode(store.rowGroup(row)))
+      .values()
+      .map((own) => ({
+        buf: this.#subjectOf(own[0]!),
+        queues: own.map((row) => store.groupQueue(store.rowGroup(row))),
+      }));
+    for (const { buf, queues } of subjects.toArray()) {
+      for (const queue of queues) {
+        const holder = queue === 0 ? PLAIN : GROUP;
+        const row = store.find({ account, buf, from: 0, to: buf.length, queue, holder, owner });
+        if (row !== 0) visit(row);
+        yield;
+      }
+    }
   }
 
   /** Brings the dialer's view of one row up to date, and removes the row if it is stale. */

@@ -90,7 +90,7 @@ export class TunnelInterestCache {
   }
 
   /** Runs a task in slices: the first one at once, and the rest in later ticks. The task must yield after
-   *  each subject. */
+   *  each subject or queue group. */
   run(task: Iterator<void>): void {
     this.#tasks.add(task);
     this.#runSlice(task);

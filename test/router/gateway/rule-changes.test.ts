@@ -320,6 +320,15 @@ describe("when the rules change while messages wait for a stalled region", () =>
   });
 });
 
+test("new rules are applied to the queue groups of one subject in slices", () => {
+  const server = serverWith({});
+  const region = wanting(server, ...Array.from({ length: 5_000 }, (_, i) => `a q${i} 1`));
+  reload(server, { deny: ["a"] });
+  expect(region.session.interestCount).toBeGreaterThan(0);
+  region.send("PING");
+  expect(region.session.interestCount).toBe(0);
+});
+
 test("new rules are applied to stored interest in slices, before the region's next line is read", () => {
   const server = serverWith({});
   const region = wanting(server, ...Array.from({ length: 5_000 }, (_, i) => `a.${i}`));
