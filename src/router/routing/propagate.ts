@@ -193,10 +193,8 @@ export class Propagator implements SharedInterest {
     this.#copy(node);
     if (this.#isRoutedReply()) return;
     this.#subscribers.count(node, queue, this.#isLoopSubject);
-    for (const cluster of this.#subscribers.clustersFor(session)) {
-      const weight = this.#subscribers.sumForRoute(session, cluster);
+    for (const [cluster, weight] of this.#subscribers.weightsForRoute(session))
       if (weight > 0) advertise(cluster, weight);
-    }
   }
 
   /** Sends a change of one row's weight to the peers that get its interest. Call #copy() first. `leaving`
@@ -234,7 +232,7 @@ export class Propagator implements SharedInterest {
   #sendToRoutes(queue: number, origin: string, change: number): void {
     for (const session of this.host.routes.ready) {
       const cluster = origin === "" ? null : session.originFor(origin);
-      const weight = this.#subscribers.sumForRoute(session, cluster);
+      const weight = this.#subscribers.weightsForRoute(session).get(cluster) ?? 0;
       if (queue !== 0 || beginsOrEnds(weight, change))
         session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, weight);
     }

@@ -140,32 +140,20 @@ export class SubscriberCount {
     return sum;
   }
 
-  /** Returns the weight for the route's interest line about `cluster`. A route gets one line for each cluster
-   *  of leaf nodes, and one line without a cluster (null) for all other subscribers. */
-  sumForRoute(route: RouteSession, cluster: string | null): number {
+  /** Returns the weights of the route's interest lines. A route gets one line for each cluster of leaf nodes,
+   *  and one line without a cluster (null) for all other subscribers. */
+  weightsForRoute(route: RouteSession): ReadonlyMap<string | null, number> {
     const holders = RECEIVERS.route.interest;
-    let sum = cluster === null ? this.sum(holders & ~WITH_ORIGIN) : 0;
+    const weights = new Map<string | null, number>();
+    const add = (cluster: string | null, weight: number): void =>
+      void weights.set(cluster, (weights.get(cluster) ?? 0) + weight);
     for (const holder of LEAFS) {
       if (!hasHolder(holders & this.#present, holder)) continue;
-      for (const [origin, weight] of this.#originsOf(holder))
-        if (route.originFor(origin) === cluster) sum += weight;
+      for (const [origin, weight] of this.#originsOf(holder)) add(route.originFor(origin), weight);
     }
-    if (cluster === null) sum -= this.#importingLeafs;
-    if (cluster === route.originFor(NO_CLUSTER)) sum += this.#importingLeafs;
-    return sum;
-  }
-
-  /** Returns the leaf node clusters for which the route may get an interest line. null stands for the line
-   *  without a cluster. */
-  clustersFor(route: RouteSession): ReadonlySet<string | null> {
-    const holders = RECEIVERS.route.interest;
-    const clusters = new Set<string | null>();
-    for (const holder of LEAFS) {
-      if (!hasHolder(holders & this.#present, holder)) continue;
-      for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
-    }
-    if (this.#importingLeafs > 0) clusters.add(route.originFor(NO_CLUSTER));
-    return clusters.add(null);
+    if (this.#importingLeafs > 0) add(route.originFor(NO_CLUSTER), this.#importingLeafs);
+    add(null, this.sum(holders & ~WITH_ORIGIN) - this.#importingLeafs);
+    return weights;
   }
 
   /** Reports whether this owner's row must be ignored, because it is a disconnected region's interest in a

@@ -1,8 +1,9 @@
 // A slice of an interest snapshot stays short, however a tenant arranges its subscriptions.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import { RouteSession } from "../../../src/router/route/session.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, infoOf, routeInfoOf, TestServer } from "../../support/test-server.ts";
 
@@ -59,6 +60,16 @@ test.each(Object.keys(RECEIVERS))("%s keeps no group of a subject that ends betw
   const lines = peer.received();
   expect(groupsAfter(lines.filter((line) => line.includes("orders.>"))).size).toBe(0);
   expect(groupsAfter(lines.filter((line) => line.includes("others.>")))).toEqual(new Set(["q1"]));
+});
+
+test("the work for a route grows only linearly with the leaf node clusters that want one subject", () => {
+  const server = new TestServer({ route: {}, maxConnections: 1_000 });
+  for (const name of times(100, (at) => `edge${at}`)) server.spoke(name).send("LS+ orders");
+  using originFor = spyOn(RouteSession.prototype, "originFor");
+  const route = RECEIVERS["a route"]!(server);
+  route.resumeReading();
+  expect(route.received().filter((line) => line.endsWith(" orders")).length).toBe(100);
+  expect(originFor.mock.calls.length).toBeLessThan(1_000);
 });
 
 /** A server whose regions are under this allow list. */
