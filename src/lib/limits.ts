@@ -170,7 +170,7 @@ export const CONTROL_SLACK_BYTES = 256 * KIB;
 
 /** Maximum total number of matching patterns and queue groups that a routing cache stores for its subjects.
  *  The first few of each subject do not count. Each takes up to 250 bytes, and without this limit every
- *  cached subject could hold thousands. */
+ *  cached subject could hold thousands. Their subscriptions count too, in proportion to their memory. */
 export const CACHED_GROUPS_MAX = 262_144;
 
 /** Limits the work of narrowing a wildcard subscription to an allow list, which blocks the event loop.

@@ -3,6 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { complete, readable, start, TestServer } from "../../support/test-server.ts";
 import { traffic } from "../../support/traffic.ts";
 
@@ -337,4 +338,31 @@ test("when a client with many queue subscriptions closes, each account's leaf no
   };
   expect(afterClose(first)).toEqual([["LS+ st.y q 2"], ["LS+ im.st.y q 2"]]);
   expect(afterClose(second)).toEqual([["LS- st.y q"], ["LS- im.st.y q"]]);
+});
+
+describe("the cached receivers of an imported subject", () => {
+  /** Returns by how much the heap grows when each subject is published to this many subscriptions. */
+  function grownBytes(subscriptions: number, subjects: readonly string[]): number {
+    const server = world();
+    const [publisher, subscriber] = [server.client(A), server.client(B)];
+    subscriber.send(...Array.from({ length: subscriptions }, (_, sid) => `SUB im.st.> ${sid}`));
+    // Messages for a full output are dropped, so they take no memory themselves.
+    subscriber.session.egress.full = true;
+    subscriber.readableBytes = 0;
+    const bytes = retainedBytes(() => {
+      for (const subject of subjects) publisher.send(`PUB ${subject} 0\r\n`);
+    });
+    expect(server.dropped).toBe(subscriptions * subjects.length);
+    return bytes;
+  }
+
+  test("hold one copy of the subject, however many subscriptions there are", () => {
+    expect(grownBytes(5_000, [`st.${"x".repeat(4_000)}`])).toBeLessThan(4_000_000);
+  });
+
+  test("count their subscriptions towards the limit of the cache", () => {
+    const subjects = Array.from({ length: 400 }, (_, at) => `st.${at}`);
+    // All 2,000,000 receivers would take over 64 MB. The limit leaves room for a quarter of them.
+    expect(grownBytes(5_000, subjects)).toBeLessThan(40_000_000);
+  }, 60_000);
 });

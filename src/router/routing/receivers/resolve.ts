@@ -12,6 +12,7 @@ import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../pr
 import type { Subscriber, Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
 import type { RouteSession } from "../../route/session.ts";
+import type { StreamImport } from "../imports/imports.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { IMPORTERS } from "../imports/shadows.ts";
 import type { RoutingHost } from "./host.ts";
@@ -22,6 +23,7 @@ import { SharedSets } from "./shared-sets.ts";
 import {
   check,
   type GatewayTarget,
+  type ImportedLeaf,
   ImportTargets,
   type LeafTarget,
   type QueueTarget,
@@ -34,12 +36,20 @@ const ALL_HOLDERS: Holders = -1;
 /** A target set for up to this many matching patterns and queue groups counts as small. Only the excess
  *  counts towards the cache's limit, CACHED_GROUPS_MAX. */
 const USUAL_WEIGHT = 8;
+/** The weight of a subscription in a set's list, and of one that needs objects of its own there: a recorded
+ *  permission check, or an entry for an importing account. A weight of 1 stands for 250 bytes. */
+const LISTED_WEIGHT = 1 / 32;
+const OBJECT_WEIGHT = 1 / 2;
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
 interface Work extends SubjectMatch {
   readonly leafs: Map<number, LeafTarget | null>;
   readonly routes: Map<RouteSession, RouteTarget>;
+  /** The subject in each importing account. All subscriptions behind one import share it. */
+  readonly renamed: Map<StreamImport, Uint8Array>;
+  /** The leaf nodes of importing accounts by their id, once for each subject under which they get it. */
+  readonly importedLeafs: Map<number, ImportedLeaf[]>;
   /** The holders (kinds of subscribers) that may get the message. */
   readonly receivers: Holders;
   /** This session, and all others of the same origin, are excluded from queue groups. */
@@ -50,12 +60,17 @@ export class Resolver {
   readonly #matched = new MatchList();
   readonly #shared: SharedSets;
   /** The tables of a Work. They are reused, because clearing them is faster than allocating new ones. */
-  readonly #tables: Pick<Work, "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups"> = {
+  readonly #tables: Pick<
+    Work,
+    "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups" | "renamed" | "importedLeafs"
+  > = {
     groups: new Map(),
     leafs: new Map(),
     routes: new Map(),
     plainRegions: new Set(),
     regionGroups: new Map(),
+    renamed: new Map(),
+    importedLeafs: new Map(),
   };
   /** True if a stream import renamed the subject being resolved. Other subjects then cannot share its target
    *  set, because the set's recorded permission checks apply to the renamed subject, and would be repeated on
@@ -153,8 +168,8 @@ export class Resolver {
     omitted: Holders = 0,
   ): TargetSet {
     const set = new TargetSet();
-    const { groups, leafs, routes, plainRegions, regionGroups } = this.#tables;
-    for (const table of [groups, leafs, routes, plainRegions, regionGroups])
+    const { groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs } = this.#tables;
+    for (const table of [groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs])
       if (table.size > 0) table.clear();
     this.host.clashes.restrict(set, account, source, buf, from, to);
     const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
@@ -167,6 +182,8 @@ export class Resolver {
       routes,
       plainRegions,
       regionGroups,
+      renamed,
+      importedLeafs,
       receivers: messages & ~omitted & ~(set.isRegionLocal ? apart : 0),
       buf,
       from,
@@ -183,8 +200,7 @@ export class Resolver {
       else addRegions(this.host, work);
     }
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
-    const nameBytes = set.gateways.reduce((sum, { queues }) => sum + (queues?.length ?? 0), 0);
-    set.weight = Math.max(0, this.#matched.length + Math.floor(nameBytes / MATCH_UNIT_BYTES) - USUAL_WEIGHT);
+    set.weight = Math.max(0, this.#matched.length + Math.floor(weightOfTargets(set)) - USUAL_WEIGHT);
     return set;
   }
 
@@ -302,7 +318,9 @@ export class Resolver {
   #addImported(work: Work, tag: number, queue: number, weight: number): void {
     const shadow = this.host.traffic.shadows.get(tag);
     if (shadow === undefined) return;
-    const subject = shadow.import.localOf(work.buf, work.from, work.to);
+    const subject = upsert(work.renamed, shadow.import, () =>
+      shadow.import.localOf(work.buf, work.from, work.to),
+    );
     this.#isRenamed = true;
     const there = { ...work, buf: subject, from: 0, to: subject.length };
     if (shadow.holder !== InterestKind.Client)
@@ -316,14 +334,14 @@ export class Resolver {
 
   #addImportedLeaf(there: Work, work: Work, id: number, queue: number, weight: number): void {
     const { leafs } = importsOf(work.set);
-    let imported = leafs.find(
-      ({ target, subject }) => target.session.id === id && isSame(subject, there.buf),
-    );
+    const own = upsert(work.importedLeafs, id, (): ImportedLeaf[] => []);
+    let imported = own.find(({ subject }) => isSame(subject, there.buf));
     if (imported === undefined) {
       const target = this.#leafTarget(there, id, true);
       if (target === null) return;
       imported = { target, subject: there.buf };
       leafs.push(imported);
+      own.push(imported);
     }
     if (queue === 0) imported.target.plain = true;
     else this.#addLeafToGroup(work, there, imported.target, queue, weight);
@@ -345,6 +363,19 @@ export class Resolver {
       leafs: [],
     }));
   }
+}
+
+/** Returns the weight that a set has in addition to its patterns and queue groups. One pattern can have any
+ *  number of subscriptions, and each of them takes memory in every set. */
+function weightOfTargets({ plain, queues, gateways, imports, checks }: TargetSet): number {
+  let listed = plain.length;
+  let objects = checks.length + (imports === null ? 0 : imports.clients.length + imports.leafs.length);
+  for (const queue of queues) {
+    listed += queue.members.length;
+    objects += queue.leafs.length + (imports?.groups.get(queue)?.length ?? 0);
+  }
+  const nameBytes = gateways.reduce((sum, target) => sum + (target.queues?.length ?? 0), 0);
+  return listed * LISTED_WEIGHT + objects * OBJECT_WEIGHT + nameBytes / MATCH_UNIT_BYTES;
 }
 
 function importsOf(set: TargetSet): ImportTargets {

@@ -234,7 +234,7 @@ export class TargetSet {
   /** Whether other subjects may use the same set; see shared-sets.ts. */
   isShared = false;
   /** A measure of the set's size, which counts towards the cache's limit CACHED_GROUPS_MAX. It is 0 unless
-   *  the subject matches unusually many patterns or queue groups. */
+   *  the subject matches unusually many patterns, queue groups or subscriptions. */
   weight = 0;
   readonly checks: SubjectCheck[] = [];
 }
