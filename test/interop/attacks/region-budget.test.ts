@@ -118,6 +118,19 @@ describeWith("the budget of a region", ["2.15"], () => {
     expect(links.filter((link) => link.closed)).toEqual([]);
   });
 
+  test("holds against PINGs whose PONGs the region does not read", async () => {
+    const { sidecar, outbound } = await start({ allow: ["public.>"] });
+    outbound.pause();
+    const before = peakMebibytes(sidecar);
+    // The PONGs have 30 MB, which is just below the limit for one connection.
+    outbound.send(Buffer.alloc(30_000_000, "PING\r\n"));
+    outbound.send(wholeInterest("us", "$G", ["public.last"]));
+    const isRead = async () =>
+      JSON.stringify(await monitor(sidecar, "gatewayz?accs=1&subs=1")).includes("public.last");
+    await until("the PINGs are read", isRead, WAIT_MILLIS);
+    expect(peakMebibytes(sidecar) - before).toBeLessThan(GROWTH_MEBIBYTES_MAX / 2);
+  });
+
   test("holds against a flood of the largest messages, while the region reads none of ours", async () => {
     const { sidecar, port, outbound } = await start({ allow: ["in", "out"] });
     const client = await world.client("hub");
