@@ -1,8 +1,19 @@
 // Gives the core its account JWTs in operator mode, from a directory or from a URL. The directory has the
-// layout of nats-server's full resolver: files are named `<public key>.jwt`, or `<public key>.jwt.deleted`
-// for deleted accounts. Source: client-and-auth.md §4.1, nats-server 2.15.
+// layout of nats-server's full resolver: `<public key>.jwt` holds an account's JWT, and
+// `<public key>.jwt.deleted` its tombstone. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
-import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX } from "../access/jwt/limits.ts";
 import { isPublicKey } from "../access/jwt/nkey.ts";
 import type { OperatorConfiguration } from "../config/blocks/operator.ts";
@@ -13,7 +24,8 @@ import type { AccountDisk, AccountFile } from "../router/operator/resolver.ts";
 import type { Environment } from "../server/options.ts";
 import { resolverTls } from "./secrets/tls-contexts.ts";
 
-const ENDING = ".jwt";
+const JWT_ENDING = ".jwt";
+const TOMBSTONE_ENDING = ".jwt.deleted";
 const DIRECTORY_MODE = 0o750;
 const FILE_MODE = 0o640;
 /** Maximum number of unusable files that are reported. */
@@ -22,10 +34,7 @@ const PROBLEMS_MAX = 100;
 export class AccountFiles implements AccountDisk {
   /** Creates the directory if it does not exist. Throws an Error that names the directory if it is
    *  unusable. */
-  constructor(
-    private readonly dir: string,
-    private readonly renamesDeleted: boolean,
-  ) {
+  constructor(private readonly dir: string) {
     try {
       mkdirSync(dir, { recursive: true, mode: DIRECTORY_MODE });
       readdirSync(dir);
@@ -35,12 +44,16 @@ export class AccountFiles implements AccountDisk {
   }
 
   load(): AccountFile[] {
+    const names = this.#names().sort();
+    return [...this.#load(names, JWT_ENDING), ...this.#load(names, TOMBSTONE_ENDING)];
+  }
+
+  #load(names: readonly string[], ending: string): AccountFile[] {
     const files: AccountFile[] = [];
     let problems = 0;
-    for (const name of this.#names().sort()) {
-      if (!name.endsWith(ENDING) || files.length > STORED_ACCOUNTS_MAX + PROBLEMS_MAX) continue;
-      const file = `${this.dir}/${name}`;
-      const read = this.#read(file, name.slice(0, -ENDING.length));
+    for (const name of names) {
+      if (!name.endsWith(ending) || files.length > STORED_ACCOUNTS_MAX + PROBLEMS_MAX) continue;
+      const read = this.#read(name.slice(0, -ending.length), ending);
       if (!("problem" in read) || problems++ < PROBLEMS_MAX) files.push(read);
     }
     return files;
@@ -58,39 +71,62 @@ export class AccountFiles implements AccountDisk {
 
   /** The directory may contain links to devices or very large files, so type and size are checked before
    *  reading. */
-  #read(file: string, key: string): AccountFile {
+  #read(key: string, ending: string): AccountFile {
+    const file = this.#fileOf(key, ending);
     if (!isPublicKey(key, "account"))
       return { file, problem: "the file name is not the public key of an account" };
     try {
       const stat = lstatSync(file);
       if (!stat.isFile()) return { file, problem: "not a regular file" };
       if (stat.size > JWT_CHARACTERS_MAX) return { file, problem: "the file is too large for a JWT" };
-      return { file, key, jwt: readFileSync(file, "latin1").trim() };
+      const text = readFileSync(file, "latin1").trim();
+      return ending === JWT_ENDING ? { file, key, jwt: text } : { file, key, tombstone: text };
     } catch (error) {
       return { file, problem: (error as Error).message };
     }
   }
 
-  /** Writes a new file and renames it, so that a crash never leaves a partial JWT. */
+  /** Does not wait for the disk, because the other resolvers return a JWT that a power failure has lost. */
   save(account: string, jwt: string): void {
-    const file = this.#fileOf(account);
-    const written = `${file}.new`;
-    writeFileSync(written, jwt, { mode: FILE_MODE });
+    const file = this.#fileOf(account, JWT_ENDING);
+    renameSync(writeBeside(file, jwt), file);
+  }
+
+  saveTombstone(account: string, proof: string): void {
+    const file = this.#fileOf(account, TOMBSTONE_ENDING);
+    const written = writeBeside(file, proof);
+    waitForDisk(written);
     renameSync(written, file);
   }
 
   remove(account: string): void {
-    const file = this.#fileOf(account);
-    if (!this.renamesDeleted) return rmSync(file, { force: true });
-    try {
-      renameSync(file, `${file}.deleted`);
-    } catch (error) {
-      if ((error as { code?: string }).code !== "ENOENT") throw error;
-    }
+    rmSync(this.#fileOf(account, JWT_ENDING), { force: true });
   }
 
-  #fileOf(account: string): string {
-    return `${this.dir}/${account}${ENDING}`;
+  flush(): void {
+    waitForDisk(this.dir);
+  }
+
+  #fileOf(account: string, ending: string): string {
+    return `${this.dir}/${account}${ending}`;
+  }
+}
+
+/** Writes a new file and returns its path. The caller renames it to `file`, so that a crash never leaves a
+ *  partial JWT there. */
+function writeBeside(file: string, text: string): string {
+  const written = `${file}.new`;
+  writeFileSync(written, text, { mode: FILE_MODE });
+  return written;
+}
+
+/** Returns when a file's content or a directory's entries are on the disk. */
+function waitForDisk(path: string): void {
+  const descriptor = openSync(path, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }
 
@@ -107,7 +143,7 @@ export function accountSource(
   const { resolverUrl: url, resolverTls: tls, directory } = operator;
   if (directory !== null) {
     log.info(`Managing JWTs of accounts in directory ${directory.dir}`);
-    return { accountDisk: new AccountFiles(directory.dir, !directory.hardDelete) };
+    return { accountDisk: new AccountFiles(directory.dir) };
   }
   if (url === null) return {};
   // The TLS files are read for each request, because certificates may be renewed. They are also read once

@@ -2,7 +2,6 @@
 
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import {
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -27,31 +26,29 @@ const key = (): string => createAccount().getPublicKey();
 test("saved accounts are loaded again, each from a file as in nats-server", () => {
   const own = join(dir, "a", "b");
   const [one, two] = [key(), key()];
-  const files = new AccountFiles(own, true);
+  const files = new AccountFiles(own);
   files.save(one, "first");
   files.save(two, "second");
   files.save(one, "third");
   expect(readdirSync(own).sort()).toEqual([`${one}.jwt`, `${two}.jwt`].sort());
   expect(readFileSync(join(own, `${one}.jwt`), "utf8")).toBe("third");
-  const loaded = new AccountFiles(own, true).load();
-  expect(loaded.map((file) => ("jwt" in file ? `${file.key} ${file.jwt}` : file.problem)).sort()).toEqual(
+  const loaded = new AccountFiles(own).load();
+  expect(loaded.map((file) => ("jwt" in file ? `${file.key} ${file.jwt}` : file.file)).sort()).toEqual(
     [`${one} third`, `${two} second`].sort(),
   );
 });
 
-test("the file of a deleted account is renamed or removed", () => {
+test("a tombstone is a file beside the account's JWT, as in nats-server, and is loaded again", () => {
   const one = key();
-  for (const renames of [true, false]) {
-    const files = new AccountFiles(dir, renames);
-    files.save(one, "x");
-    files.remove(one);
-    files.remove(one);
-    expect(existsSync(join(dir, `${one}.jwt`))).toBe(false);
-    expect(existsSync(join(dir, `${one}.jwt.deleted`))).toBe(true);
-    expect(files.load()).toEqual([]);
-    if (renames) continue;
-    expect(readdirSync(dir)).toEqual([`${one}.jwt.deleted`]);
-  }
+  const files = new AccountFiles(dir);
+  files.save(one, "account");
+  files.saveTombstone(one, "first");
+  files.saveTombstone(one, "second");
+  expect(readdirSync(dir).sort()).toEqual([`${one}.jwt`, `${one}.jwt.deleted`]);
+  files.remove(one);
+  files.remove(one);
+  files.flush();
+  expect(files.load()).toEqual([{ file: join(dir, `${one}.jwt.deleted`), key: one, tombstone: "second" }]);
 });
 
 test("files that are not account JWTs are reported and left unchanged", () => {
@@ -64,7 +61,7 @@ test("files that are not account JWTs are reported and left unchanged", () => {
   mkdirSync(join(dir, `${directory}.jwt`));
   symlinkSync("/dev/zero", join(dir, `${link}.jwt`));
   writeFileSync(join(dir, `${large}.jwt`), "x".repeat(2 * 1024 * 1024));
-  const loaded = new AccountFiles(dir, true).load();
+  const loaded = new AccountFiles(dir).load();
   const problems = loaded.flatMap((file) => ("problem" in file ? [file.problem] : []));
   expect(loaded.flatMap((file) => ("jwt" in file ? [[file.key, file.jwt]] : []))).toEqual([[good, "good"]]);
   expect(problems.sort()).toEqual([
@@ -80,5 +77,5 @@ test("files that are not account JWTs are reported and left unchanged", () => {
 test("the error for an invalid directory names it", () => {
   const file = join(dir, "file");
   writeFileSync(file, "");
-  expect(() => new AccountFiles(file, true)).toThrow(`cannot use resolver.dir ${file}`);
+  expect(() => new AccountFiles(file)).toThrow(`cannot use resolver.dir ${file}`);
 });

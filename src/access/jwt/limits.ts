@@ -27,6 +27,7 @@ export const FAULTS_SHOWN_MAX = 32;
 export const QUOTED_CHARACTERS_MAX = 64;
 
 /** The maximum number of accounts in a resolver, and the maximum total size of their JWTs. New accounts
- *  beyond either limit are rejected. */
+ *  beyond either limit are rejected. The same limits apply separately to the tombstones of deleted
+ *  accounts. */
 export const STORED_ACCOUNTS_MAX = 100_000;
 export const STORED_BYTES_MAX = 512 * 1024 * 1024;

@@ -1,14 +1,13 @@
 // Answers the requests that a NATS resolver receives over the system account, such as updates and lookups of
-// account JWTs. Source: client-and-auth.md §4.1, nats-server 2.15.
+// account JWTs. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
-import { fieldsOf } from "./claim-reader.ts";
 import { accountFaults } from "./claim-rules.ts";
-import { readClaims, readGeneric, timeRefusal } from "./claims.ts";
-import { isSigned, unsigned } from "./jwt.ts";
+import { readClaims } from "./claims.ts";
+import { readDeletion, readDeletionOf } from "./deletion.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
 import { isPublicKey } from "./nkey.ts";
-import { isRefusal, type JwtRefusal, refuse } from "./refusal.ts";
-import type { ResolverStore } from "./resolver-store.ts";
+import { isRefusal, type JwtRefusal, quoted, refuse, truncated } from "./refusal.ts";
+import { type Deleted, REISSUED, type ResolverStore } from "./resolver-store.ts";
 import type { Trust } from "./trust.ts";
 
 /** Subjects that a resolver subscribes to in the system account. */
@@ -23,6 +22,10 @@ export const RESOLVER_SUBJECTS = [
 
 /** A request that only one resolver is expected to answer. */
 export const RESOLVER_PACK = "$SYS.REQ.CLAIMS.PACK";
+
+/** Precedes the account's key in a line of a pack that holds a tombstone. Older nats-servers skip such a
+ *  line, because its key is invalid. */
+const TOMBSTONE_MARK = "-";
 
 export type ResolverRequest =
   | { readonly ask: "update" /** null: the account that the JWT names. */; readonly account: string | null }
@@ -56,21 +59,26 @@ export interface ResolverHost {
   /** Whether the resolver is a cache, which updates only the accounts that it already has and does not answer
    *  lookups. */
   readonly isCache?: boolean;
-  /** Whether accounts may be deleted on request. */
+  /** Whether accounts may be deleted, on request or by another resolver's tombstone. */
   readonly allowDelete: boolean;
+  /** Whether a deletion leaves no tombstone. */
+  readonly hardDelete: boolean;
   /** The server information in responses, as in system events. */
   server(): Readonly<Record<string, unknown>>;
 }
 
-export interface ResolverResponse {
-  /** The messages to send to the reply subject, in order. "" is an empty message. */
-  readonly replies: readonly string[];
+export interface ResolverChanges {
   /** Accounts whose claims were added or changed in the store. */
   readonly changed: readonly string[];
   /** Accounts that were removed from the store. */
   readonly deleted: readonly string[];
-  /** The reason to log if the request was rejected, or else null. */
+  /** The reason to log if something was rejected, or else null. */
   readonly refusal: JwtRefusal | null;
+}
+
+export interface ResolverResponse extends ResolverChanges {
+  /** The messages to send to the reply subject, in order. "" is an empty message. */
+  readonly replies: readonly string[];
 }
 
 const NOTHING_CHANGED = { changed: [], deleted: [], refusal: null } as const;
@@ -103,11 +111,19 @@ function list(host: ResolverHost, nowSeconds: number): string {
   return JSON.stringify({ data: host.store.accounts(nowSeconds), server: host.server() });
 }
 
-/** Returns one message per account, then an empty message. If the requester's digest `theirs` equals ours,
- *  returns only the empty message. */
+/** Returns one message for each JWT and each tombstone, then an empty message. If the requester's digest
+ *  `theirs` equals ours, returns only the empty message. */
 function pack(theirs: Uint8Array, store: ResolverStore, nowSeconds: number): string[] {
   if (Buffer.compare(theirs, store.digest) === 0) return [""];
-  return [...store.accounts(nowSeconds).map((account) => `${account}|${store.jwt(account)}`), ""];
+  const current = new Set(store.accounts(nowSeconds));
+  const lines: string[] = [];
+  for (const account of [...current.union(store.tombstones)].sort()) {
+    // The JWT goes first. Otherwise the tombstone would disconnect the users of an account that exists again.
+    if (current.has(account)) lines.push(`${account}|${store.jwt(account)}`);
+    const proof = store.tombstones.get(account)?.proof ?? null;
+    if (proof !== null) lines.push(`${TOMBSTONE_MARK}${account}|${proof}`);
+  }
+  return [...lines, ""];
 }
 
 /** nats-server's messages, for resolvers of type full and of type cache. */
@@ -147,68 +163,70 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
   }
   const stored = store.put(jwt, claims);
   if (stored === "full") return deny(refuse("too-large", "jwt store is full"));
-  if (stored === "older") return deny(refuse("expired", "a newer jwt is in use"));
+  if (stored === "older") {
+    return deny(refuse("expired", "jwt is older than the stored jwt, it must be re-issued"));
+  }
+  if (stored === "deleted") return deny(refuse("revoked", "jwt was deleted, it must be re-issued"));
   if (stored === "unkept") return deny(refuse("too-large", "unable to store the jwt"));
   const changed = stored === "same" ? [] : [account];
   return { replies: [success(host, account, updated)], changed, deleted: [], refusal: null };
 }
 
-/** Adds the accounts that another resolver sent in response to a pack request. Each line has the form
- *  `account|jwt`. Invalid and older JWTs are skipped. Returns the accounts whose claims changed. */
-export function merge(payload: string, { trust, store }: Pick<ResolverHost, "trust" | "store">): string[] {
+/** Applies what another resolver sent in response to a pack request. Each line has the form `account|jwt`, or
+ *  `-account|deletion` for a tombstone. Invalid, older and deleted JWTs are skipped. The refusal is that of
+ *  the first tombstone that is invalid or cannot be kept. */
+export function merge(payload: string, host: ResolverHost, nowSeconds: number): ResolverChanges {
+  const { trust, store } = host;
   const changed: string[] = [];
+  const deleted: string[] = [];
+  let refusal: JwtRefusal | null = null;
   for (const line of payload.split("\n")) {
-    const [account = "", jwt = ""] = line.split("|", 2);
-    if (account === "" || store.jwt(account) === jwt) continue;
-    const claims = trust.signedAccount(jwt);
-    if (isRefusal(claims) || claims.subject !== account) continue;
-    const stored = store.put(jwt, claims);
-    if (stored === "added" || stored === "changed") changed.push(account);
+    const [key = "", jwt = ""] = line.split("|", 2);
+    if (key.startsWith(TOMBSTONE_MARK)) {
+      const account = key.slice(TOMBSTONE_MARK.length);
+      const { isRemoved, problem } = mergeTombstone(account, jwt, host, nowSeconds);
+      if (isRemoved) deleted.push(account);
+      if (problem === null || problem === REISSUED) continue;
+      refusal ??= refuse("untrusted", `deletion of account ${quoted(account)}: ${problem}`);
+    } else if (key !== "" && store.jwt(key) !== jwt) {
+      const claims = trust.signedAccount(jwt);
+      if (isRefusal(claims) || claims.subject !== key) continue;
+      const stored = store.put(jwt, claims);
+      if (stored === "added" || stored === "changed") changed.push(key);
+    }
   }
-  return changed;
+  return { changed, deleted, refusal };
+}
+
+function mergeTombstone(account: string, proof: string, host: ResolverHost, nowSeconds: number): Deleted {
+  const { trust, store, allowDelete, hardDelete } = host;
+  // Every pack repeats all tombstones, so those that we have are not verified again.
+  const isKnown = store.tombstones.get(account)?.proof === proof;
+  if (!allowDelete || isKnown) return { isRemoved: false, problem: null };
+  const deletion = readDeletionOf(account, proof, trust, nowSeconds);
+  if (isRefusal(deletion)) return { isRemoved: false, problem: deletion.text };
+  return store.applyDeletion(account, deletion, !hardDelete);
 }
 
 function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverResponse {
-  const { store } = host;
-  const asked = deletion(text, host, nowSeconds);
-  if (isRefusal(asked)) {
-    const by = `delete accounts request by ${asked.by} failed`;
-    return failed(host, "", by, refuse(asked.code, asked.text));
-  }
-  const deleted = asked.accounts.filter((account) => store.delete(account));
-  const message = `deleted ${asked.accounts.length} accounts`;
-  return { replies: [success(host, "", message)], changed: [], deleted, refusal: null };
-}
-
-/** Returns the accounts that an operator asks to delete. If the request is refused, returns the reason and
- *  the requester instead. */
-function deletion(
-  text: string,
-  { trust, allowDelete }: ResolverHost,
-  nowSeconds: number,
-): { readonly accounts: readonly string[] } | (JwtRefusal & { readonly by: string }) {
-  const read = readGeneric(text);
-  if (isRefusal(read)) return { ...read, by: "" };
-  const { jwt, head } = read;
-  if (!isSigned(jwt)) return { ...unsigned(jwt), by: "" };
-  const deny = (reason: string, code: JwtRefusal["code"] = "untrusted"): JwtRefusal & { by: string } => ({
-    ...refuse(code, reason),
-    by: head.subject,
-  });
-  if (!allowDelete) return deny("delete must be enabled in server config");
-  if (head.subject !== head.issuer) return deny("not self signed");
-  if (!trust.signsAccounts(head.issuer)) return deny("not trusted");
-  const untimely = timeRefusal(head, nowSeconds);
-  if (untimely !== null) return { ...untimely, by: head.subject };
-  const accounts = fieldsOf(jwt.fields.get("nats"))?.get("accounts");
-  if (!Array.isArray(accounts)) return deny("malformed request", "malformed");
+  const deletion = readDeletion(text, host.trust, nowSeconds);
+  const deny = (refusal: JwtRefusal): ResolverResponse =>
+    failed(host, "", `delete accounts request by ${truncated(deletion.by)} failed`, refusal);
+  if (isRefusal(deletion)) return deny(deletion);
+  const { accounts, expires } = deletion;
+  if (expires > 0 && expires <= nowSeconds) return deny(refuse("expired", "delete claim is expired"));
+  if (!host.allowDelete) return deny(refuse("untrusted", "delete must be enabled in server config"));
+  const deleted: string[] = [];
+  const problems: string[] = [];
   for (const account of accounts) {
-    if (typeof account !== "string" || !isPublicKey(account, "account")) {
-      return deny("malformed request", "malformed");
-    }
-    if (account === trust.systemAccount) return deny("not allowed to delete system account");
+    const { isRemoved, problem } = host.store.applyDeletion(account, deletion, !host.hardDelete);
+    if (isRemoved) deleted.push(account);
+    if (problem !== null) problems.push(problem);
   }
-  return { accounts };
+  const message = `deleted ${accounts.length - problems.length} accounts`;
+  if (problems.length === 0) return { ...NOTHING_CHANGED, replies: [success(host, "", message)], deleted };
+  const refusal = refuse("expired", problems.join("\n"));
+  return { ...failed(host, "", `${message}, failed for ${problems.length}`, refusal), deleted };
 }
 
 function success(host: ResolverHost, account: string, message: string): string {

@@ -1,19 +1,42 @@
-// Stores verified account JWTs for the MEMORY resolver and the full NATS resolver. Source: client-and-auth.md
-// §4.1.
+// Stores a resolver's verified account JWTs, and the tombstones of deleted accounts. Source:
+// client-and-auth.md §4.1 and §4.4.
 
 import { createHash } from "node:crypto";
 import type { AccountClaims } from "./claims.ts";
+import type { Deletion } from "./deletion.ts";
 import { STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "./limits.ts";
 
-/** The result of storing a JWT. Only "added" and "changed" affect the account's users. "unkept" means that
- *  the JwtStorage could not persist the JWT. */
-export type Stored = "added" | "changed" | "same" | "older" | "full" | "unkept";
+/** The result of storing a JWT. Only "added" and "changed" affect the account's users. "deleted" means that
+ *  the account's tombstone covers the JWT, and "unkept" that the JwtStorage could not persist it. */
+export type Stored = "added" | "changed" | "same" | "older" | "deleted" | "full" | "unkept";
 
-/** Persists JWTs. */
+/** The record of a deleted account. It covers the JWTs that were issued at or before `issuedAt`, in seconds
+ *  since 1970, and it remains when a later JWT creates the account again. */
+export interface Tombstone {
+  readonly issuedAt: number;
+  /** The operator's request, or null if the file holds nothing that another resolver would accept. */
+  readonly proof: string | null;
+}
+
+/** The result of deleting an account. */
+export interface Deleted {
+  /** Whether the store had a JWT of the account, and has removed it. */
+  readonly isRemoved: boolean;
+  /** Why the deletion was ignored or may not last, or null. */
+  readonly problem: string | null;
+}
+
+/** The problem of a deletion that is older than the account's JWT. The text is that of nats-server. */
+export const REISSUED = "jwt was re-issued after the delete";
+
+/** Persists JWTs and tombstones. Each method throws an Error on failure. */
 export interface JwtStorage {
-  /** Throws an Error on failure. */
   save(account: string, jwt: string): void;
+  saveTombstone(account: string, proof: string): void;
+  /** Removes the account's JWT, if there is one. */
   remove(account: string): void;
+  /** Returns when the tombstones and removals so far would survive a power failure. */
+  flush(): void;
 }
 
 export interface StoreBounds {
@@ -37,6 +60,8 @@ export class ResolverStore {
   readonly #entries = new Map<string, Entry>();
   readonly #digest = new Uint8Array(DIGEST_BYTES);
   #bytes = 0;
+  #tombstones = new Map<string, Tombstone>();
+  #tombstoneBytes = 0;
 
   constructor(
     private readonly bounds: StoreBounds = BOUNDS,
@@ -74,10 +99,14 @@ export class ResolverStore {
   /** Stores a verified JWT and its claims. Returns "older" if the stored JWT was issued later, because
    *  accepting an old JWT could restore permissions that have been removed. */
   put(jwt: string, claims: AccountClaims): Stored {
+    const { subject, issuedAt } = claims;
+    const tombstone = this.#tombstones.get(subject);
+    const isDeleted = tombstone !== undefined && issuedAt <= tombstone.issuedAt;
+    if (isDeleted && !this.#isIssuedAfter(subject, issuedAt)) return "deleted";
     return this.#put(jwt, claims, this.storage);
   }
 
-  /** Like put(), for a JWT that is already persisted. */
+  /** Like put(), for a JWT that is already persisted. It ignores tombstones. */
   restore(jwt: string, claims: AccountClaims): Stored {
     return this.#put(jwt, claims, null);
   }
@@ -86,7 +115,7 @@ export class ResolverStore {
     const { subject, issuedAt } = claims;
     const old = this.#entries.get(subject);
     if (old?.jwt === jwt) return "same";
-    if (old !== undefined && old.claims.issuedAt > issuedAt) return "older";
+    if (this.#isIssuedAfter(subject, issuedAt)) return "older";
     const bytes = this.#bytes - (old?.jwt.length ?? 0) + jwt.length;
     const isNew = old === undefined;
     if (bytes > this.bounds.bytesMax) return "full";
@@ -104,17 +133,90 @@ export class ResolverStore {
     return isNew ? "added" : "changed";
   }
 
+  #isIssuedAfter(account: string, seconds: number): boolean {
+    const entry = this.#entries.get(account);
+    return entry !== undefined && entry.claims.issuedAt > seconds;
+  }
+
   #evict(): boolean {
     const [oldest] = this.#entries.keys();
     return this.bounds.evicts === true && oldest !== undefined && this.delete(oldest);
   }
 
-  /** Returns false if the account was not stored. */
+  /** Removes an account's JWT without leaving a tombstone. Returns false if the account was not stored. */
   delete(account: string): boolean {
-    const old = this.#entries.get(account);
-    if (old === undefined) return false;
+    if (!this.#entries.has(account)) return false;
     this.storage?.remove(account);
-    this.#forget(old);
+    return this.#drop(account);
+  }
+
+  /** Deletes an account unless its JWT was issued after the deletion. If the storage fails or is full, the
+   *  account is removed nevertheless, so that its users lose their access, and the result has a problem. */
+  applyDeletion(account: string, deletion: Deletion, keepsTombstone: boolean): Deleted {
+    if (this.#isIssuedAfter(account, deletion.issuedAt)) return { isRemoved: false, problem: REISSUED };
+    // The tombstone is persisted first, so that a crash cannot leave the account without either file.
+    let problem = keepsTombstone ? this.#addTombstone(account, deletion) : null;
+    const isRemoved = this.#drop(account);
+    try {
+      this.storage?.remove(account);
+      if (isRemoved && (!keepsTombstone || problem !== null)) this.storage?.flush();
+    } catch (error) {
+      problem ??= `unable to remove the jwt: ${(error as Error).message}`;
+    }
+    return { isRemoved, problem };
+  }
+
+  /** Keeps the latest deletion. Returns why it cannot be kept, or null. */
+  #addTombstone(account: string, { jwt: proof, issuedAt }: Deletion): string | null {
+    const old = this.#tombstones.get(account);
+    // nats-server also replaces a proof with another one of the same second. A peer could use that to make us
+    // wait for the disk again and again.
+    if (old !== undefined && (old.issuedAt > issuedAt || (old.issuedAt === issuedAt && old.proof !== null))) {
+      return null;
+    }
+    const bytes = this.#tombstoneBytes - (old?.proof?.length ?? 0) + proof.length;
+    if (bytes > this.bounds.bytesMax || (old === undefined && this.#tombstones.size >= STORED_ACCOUNTS_MAX)) {
+      return "too many deletions are stored; remove old .jwt.deleted files and reload";
+    }
+    try {
+      this.storage?.saveTombstone(account, proof);
+      this.storage?.flush();
+    } catch (error) {
+      return `unable to store the deletion: ${(error as Error).message}`;
+    }
+    this.#tombstones.set(account, { issuedAt, proof });
+    this.#tombstoneBytes = bytes;
+    return null;
+  }
+
+  /** The tombstones by account. */
+  get tombstones(): ReadonlyMap<string, Tombstone> {
+    return this.#tombstones;
+  }
+
+  /** Replaces all tombstones with those that are persisted. A JWT that a proof covers was left behind by a
+   *  crash, so it is removed. Returns the accounts whose JWTs were removed. */
+  restoreTombstones(tombstones: ReadonlyMap<string, Tombstone>): string[] {
+    this.#tombstones = new Map(tombstones);
+    this.#tombstoneBytes = 0;
+    const removed: string[] = [];
+    for (const [account, { issuedAt, proof }] of tombstones) {
+      // A tombstone without proof may come from an older nats-server, which accepted the same JWT again.
+      if (proof === null) continue;
+      this.#tombstoneBytes += proof.length;
+      if (this.#isIssuedAfter(account, issuedAt) || !this.#drop(account)) continue;
+      removed.push(account);
+      try {
+        this.storage?.remove(account);
+      } catch {
+        // The file does no harm, because its tombstone covers it at each start.
+      }
+    }
+    return removed;
+  }
+
+  #drop(account: string): boolean {
+    this.#forget(this.#entries.get(account));
     return this.#entries.delete(account);
   }
 

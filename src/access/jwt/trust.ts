@@ -90,9 +90,9 @@ export class Trust {
     }
   }
 
-  /** Reports whether this public key may sign accounts. */
-  signsAccounts(key: string): boolean {
-    return this.#keys.has(key);
+  /** Reports whether this public key may sign accounts, and belongs to an operator that is valid now. */
+  signsAccounts(key: string, nowSeconds: number): boolean {
+    return this.#keys.has(key) && this.#isOperatorValid(key, nowSeconds);
   }
 
   /** Validates an account JWT from a resolver. It must be signed by an operator, well formed and currently
@@ -205,17 +205,20 @@ export class Trust {
   /** Returns a refusal unless an operator that signs this account is valid now. Connected users are not
    *  affected. Source: nats-server 2.15.4, isTrustedIssuer. */
   #operatorTime({ subject, issuer }: AccountClaims, nowSeconds: number): JwtRefusal | null {
-    const isValid = this.operators.some(
-      ({ subject: key, signingKeys, expires, notBefore }) =>
-        (key === issuer || signingKeys.includes(issuer)) &&
-        notBefore <= nowSeconds &&
-        (expires <= 0 || nowSeconds < expires),
-    );
-    if (isValid) return null;
+    if (this.#isOperatorValid(issuer, nowSeconds)) return null;
     const remedy = "renew its JWT and restart the server";
     return refuse(
       "untrusted",
       `the operator of account ${subject} has expired or is not valid yet; ${remedy}`,
+    );
+  }
+
+  #isOperatorValid(issuer: string, nowSeconds: number): boolean {
+    return this.operators.some(
+      ({ subject, signingKeys, expires, notBefore }) =>
+        (subject === issuer || signingKeys.includes(issuer)) &&
+        notBefore <= nowSeconds &&
+        (expires <= 0 || nowSeconds < expires),
     );
   }
 

@@ -74,12 +74,12 @@ const DIRECTORY = block({
   ),
   allow_delete: key(
     flag(),
-    "Allows the operator to delete accounts by a request (default: false). Only for type full.",
+    "Applies the operator's deletions of accounts, also missed ones (default: false). Only for type full.",
     { restart: true },
   ),
   hard_delete: key(
     flag(),
-    "Removes a deleted account's file instead of renaming it to .jwt.deleted (default: false).",
+    "Keeps no .jwt.deleted file for a deleted account, so its JWT can return (default: false).",
     { restart: true },
   ),
   interval: key(
@@ -123,8 +123,6 @@ export interface CallerTlsConfiguration {
 export interface DirectoryConfiguration extends ResolverOptions {
   /** A relative path starts at the process's initial working directory. */
   readonly dir: string;
-  /** Remove the files of deleted accounts instead of renaming them. */
-  readonly hardDelete: boolean;
 }
 
 /** The defaults for `interval`, `timeout` and a cache's `limit`. Source: nats-server 2.15, opts.go. */

@@ -68,6 +68,8 @@ export interface ResolverOptions {
   readonly type: "full" | "cache";
   /** Whether a request signed by an operator may delete accounts. */
   readonly allowDelete: boolean;
+  /** Whether a deletion leaves no tombstone, so that the deleted JWT can be stored again. */
+  readonly hardDelete: boolean;
   /** The maximum number of accounts, or null to keep as many as fit. */
   readonly limit: number | null;
   /** Time between two synchronizations with other resolvers. */

@@ -79,7 +79,7 @@ export class Operator {
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
     const claimsOf = (key: string) => this.resolver.store.claims(key);
     this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
-    this.#preloaded = new Set(this.#storeAll(this.resolver.read(), preload));
+    this.#preloaded = new Set(this.#storeAll(this.resolver.restore(this.resolver.read()), preload));
     serveResolverRequests(core.system, this.resolver, log);
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
   }
@@ -101,14 +101,14 @@ export class Operator {
   /** Stores the accounts that were read from the directory. It does not throw: unusable files are only
    *  logged. Returns the public keys of accounts whose claims are new. */
   restore(files: readonly AccountFile[]): string[] {
-    return this.#storeAll(files, []);
+    return this.#storeAll(this.resolver.restore(files), []);
   }
 
-  /** Stores all accounts before it resolves their imports, because they may import from each other. Returns
-   *  the accounts' public keys. */
-  #storeAll(files: readonly AccountFile[], preload: readonly string[]): string[] {
-    const taken: { key: string; stored: Stored }[] = this.resolver
-      .restore(files)
+  /** Stores all accounts before it resolves their imports, because they may import from each other.
+   *  `restored` are the accounts that the resolver has just read from its directory. Returns the public keys
+   *  of all accounts. */
+  #storeAll(restored: readonly string[], preload: readonly string[]): string[] {
+    const taken: { key: string; stored: Stored }[] = restored
       .filter((key) => this.#register(this.resolver.store.claims(key)!))
       .map((key) => ({ key, stored: "changed" }));
     for (const jwt of preload) {
@@ -118,6 +118,8 @@ export class Operator {
         const stored = this.#store(jwt, claims);
         if (stored === "unkept")
           this.core.world.log.error(`Account ${claims.subject}: unable to store its JWT`);
+        if (stored === "deleted")
+          this.core.world.log.warn(`Account ${claims.subject} was deleted; remove it from resolver_preload`);
         taken.push({ key: claims.subject, stored });
       }
     }
@@ -184,11 +186,12 @@ export class Operator {
 
   /** Called when the store has new claims for these accounts, or has deleted them. */
   #resolved(changed: readonly string[], deleted: readonly string[]): void {
+    // Deletions come first, because one pack may delete an account and create it again.
+    for (const key of deleted) this.#deleted(key);
     for (const key of changed) {
       const claims = this.resolver.store.claims(key);
       if (claims !== null && this.#register(claims)) this.#changed(key, "changed");
     }
-    for (const key of deleted) this.#deleted(key);
   }
 
   /** Closes all connections of a deleted account. Source: nats-server 2.15, removeCb. */
@@ -200,7 +203,7 @@ export class Operator {
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
     core.logins.members.closeAll(key, "Authentication Expired", "Account Authentication Expired");
-    this.#imports.changed(key);
+    this.#imports.deleted(key);
     this.#closeResponses(key);
   }
 
@@ -306,6 +309,7 @@ export class Operator {
     const stored = this.#store(jwt, claims);
     if (stored === "full") return "maximum number of accounts exceeded";
     if (stored === "older") return "a newer JWT of this account is in use";
+    if (stored === "deleted") return "it was deleted after this JWT was issued";
     if (stored === "unkept") return "unable to store the JWT";
     this.#changed(claims.subject, stored);
     return null;
@@ -402,7 +406,16 @@ class AccountImports {
     private readonly requestAccount: (key: string) => void,
   ) {}
 
-  /** Call it when an account has a new JWT or has been deleted. */
+  /** Removes the imports of a deleted account, through which a hub that still has the account could reach
+   *  other accounts. It also removes the other accounts' imports from it. */
+  deleted(key: string): void {
+    this.#expiries.delete(key);
+    this.core.traffic.set({ account: key, streams: [], services: [], mappings: [] });
+    this.core.stale(this.core.accounts.idOf(key));
+    this.changed(key);
+  }
+
+  /** Call it when an account has a new JWT. */
   changed(key: string): void {
     this.#update(key);
     for (const importer of this.#importers.get(key) ?? []) if (importer !== key) this.#update(importer);

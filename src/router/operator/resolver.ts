@@ -1,17 +1,20 @@
 // Stores account JWTs in memory, and optionally in a directory that is synchronized with other servers.
-// Source: client-and-auth.md §4.1, nats-server 2.15.
+// Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
+import { readGeneric } from "../../access/jwt/claims.ts";
+import { readDeletionOf } from "../../access/jwt/deletion.ts";
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "../../access/jwt/limits.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
 import {
   answerRequest,
   merge,
   RESOLVER_PACK,
+  type ResolverChanges,
   type ResolverHost,
   type ResolverResponse,
   resolverRequest,
 } from "../../access/jwt/resolver-messages.ts";
-import { type JwtStorage, ResolverStore } from "../../access/jwt/resolver-store.ts";
+import { type JwtStorage, ResolverStore, type Tombstone } from "../../access/jwt/resolver-store.ts";
 import type { Trust } from "../../access/jwt/trust.ts";
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { FETCH_MILLIS_MAX } from "../../lib/limits.ts";
@@ -21,6 +24,7 @@ import type { ResolverOptions } from "../auth/options.ts";
 /** The content of an account's file, or the reason why the file is ignored. */
 export type AccountFile =
   | { readonly file: string; readonly key: string; readonly jwt: string }
+  | { readonly file: string; readonly key: string; readonly tombstone: string }
   | { readonly file: string; readonly problem: string };
 
 /** The resolvers of other servers. */
@@ -32,7 +36,7 @@ export interface ResolverPeers {
 }
 
 export interface AccountDisk extends JwtStorage {
-  /** Reads all accounts of the directory. */
+  /** Reads all JWTs and tombstones of the directory. */
   load(): readonly AccountFile[];
 }
 
@@ -44,6 +48,7 @@ export class AccountResolver {
   peers: ResolverPeers | null = null;
   /** Called with the public keys of accounts whose claims are new, and of deleted accounts. */
   onChange: (changed: readonly string[], deleted: readonly string[]) => void = () => {};
+  readonly #host: ResolverHost;
   /** When each account was added to the cache. */
   readonly #cachedAt = new Map<string, Millis>();
   #packAt: Millis;
@@ -52,13 +57,17 @@ export class AccountResolver {
     private readonly trust: Trust,
     private readonly options: ResolverOptions | null,
     private readonly disk: AccountDisk | null,
-    private readonly server: ResolverHost["server"],
+    server: ResolverHost["server"],
     private readonly log: Log,
     private readonly clock: Clock,
   ) {
     const accountsMax = Math.min(options?.limit ?? STORED_ACCOUNTS_MAX, STORED_ACCOUNTS_MAX);
     const bounds = { accountsMax, bytesMax: STORED_BYTES_MAX, evicts: options?.type === "cache" };
     this.store = new ResolverStore(bounds, disk);
+    const isCache = options?.type === "cache";
+    const allowDelete = isCache || (options?.allowDelete ?? false);
+    const hardDelete = options?.hardDelete ?? false;
+    this.#host = { trust, store: this.store, server, isCache, allowDelete, hardDelete };
     this.#packAt = options?.type === "full" ? clock.now() + options.intervalMillis : NEVER;
   }
 
@@ -67,15 +76,32 @@ export class AccountResolver {
     return this.disk?.load() ?? [];
   }
 
-  /** Stores the content of the directory. Returns the public keys of accounts with new claims. Unusable files
-   *  are logged and left in place. */
+  /** Stores the content of the whole directory. Returns the public keys of accounts with new claims, and
+   *  reports deleted accounts to `onChange`. Unusable files are logged and left in place. */
   restore(files: readonly AccountFile[]): string[] {
     const changed: string[] = [];
+    const tombstones = new Map<string, Tombstone>();
     for (const entry of files) {
-      const problem = "problem" in entry ? entry.problem : this.#restore(entry.key, entry.jwt, changed);
+      let problem: string | null;
+      if ("problem" in entry) problem = entry.problem;
+      else if ("jwt" in entry) problem = this.#restore(entry.key, entry.jwt, changed);
+      else problem = this.#readTombstone(entry.key, entry.tombstone, tombstones);
       if (problem !== null) this.log.error(`Account file ${entry.file} ignored: ${problem}`);
     }
-    return changed;
+    this.#report({ changed: [], deleted: this.store.restoreTombstones(tombstones) });
+    return changed.filter((key) => this.store.jwt(key) !== null);
+  }
+
+  /** A tombstone in our own directory counts even if it cannot be verified, for example because its signing
+   *  key was withdrawn, or because an older nats-server only renamed the account's JWT. */
+  #readTombstone(key: string, text: string, tombstones: Map<string, Tombstone>): string | null {
+    const read = readGeneric(text);
+    if (isRefusal(read)) return read.text;
+    const isProof =
+      this.store.tombstones.get(key)?.proof === text ||
+      !isRefusal(readDeletionOf(key, text, this.trust, this.#nowSeconds()));
+    tombstones.set(key, { issuedAt: read.head.issuedAt, proof: isProof ? text : null });
+    return null;
   }
 
   #restore(key: string, jwt: string, changed: string[]): string | null {
@@ -97,19 +123,14 @@ export class AccountResolver {
   answerRequest(subject: string, payload: Uint8Array): ResolverResponse | null {
     const request = resolverRequest(subject);
     if (request === null) return null;
-    const isCache = this.options?.type === "cache";
-    if (isCache && (request.ask === "pack" || request.ask === "lookup")) return null;
-    const { trust, store, server } = this;
-    const allowDelete = isCache || (this.options?.allowDelete ?? false);
-    const host = { trust, store, server, isCache, allowDelete };
-    const answered = answerRequest(
-      request,
-      payload,
-      host,
-      Math.floor(dateOf(this.clock) / MILLIS_PER_SECOND),
-    );
-    this.#report(answered.changed, answered.deleted);
+    if (this.#host.isCache && (request.ask === "pack" || request.ask === "lookup")) return null;
+    const answered = answerRequest(request, payload, this.#host, this.#nowSeconds());
+    this.#report(answered);
     return answered;
+  }
+
+  #nowSeconds(): number {
+    return Math.floor(dateOf(this.clock) / MILLIS_PER_SECOND);
   }
 
   /** Whether this resolver has no directory. */
@@ -152,19 +173,27 @@ export class AccountResolver {
     this.#expire(now);
     if (this.peers === null || this.options === null || now < this.#packAt) return;
     this.#packAt = now + this.options.intervalMillis;
-    this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => this.#merge(textOf(payload)));
+    let hasWarned = false;
+    this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => {
+      const { refusal } = this.#merge(textOf(payload));
+      if (refusal === null || hasWarned) return;
+      hasWarned = true;
+      this.log.warn(`Synchronization with another resolver failed for the ${refusal.text}`);
+    });
   }
 
-  /** Asks the other resolvers for the updates that this one may have missed. Deletions are not reported this
-   *  way. */
+  /** Asks the other resolvers for the updates that this one may have missed. Only a full resolver learns of
+   *  deletions this way. */
   catchUp(now: Millis): void {
     if (this.isFull) this.#packAt = now;
     else for (const key of this.store.keys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
   }
 
-  /** Stores the `key|jwt` lines of another resolver. An empty message only marks the end of its response. */
-  #merge(lines: string): void {
-    if (lines !== "") this.#report(merge(lines, { trust: this.trust, store: this.store }), []);
+  /** Applies the lines of another resolver's pack. */
+  #merge(lines: string): ResolverChanges {
+    const changes = merge(lines, this.#host, this.#nowSeconds());
+    this.#report(changes);
+    return changes;
   }
 
   /** Call it when an account was stored. If accounts expire from the cache, this restarts the account's
@@ -184,7 +213,7 @@ export class AccountResolver {
     }
   }
 
-  #report(changed: readonly string[], deleted: readonly string[]): void {
+  #report({ changed, deleted }: Pick<ResolverChanges, "changed" | "deleted">): void {
     for (const key of changed) this.cached(key);
     for (const key of deleted) this.#cachedAt.delete(key);
     if (changed.length + deleted.length > 0) this.onChange(changed, deleted);

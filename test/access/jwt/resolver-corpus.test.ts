@@ -31,13 +31,13 @@ function hostOf(run: Run, server: Readonly<Record<string, unknown>>): ResolverHo
   const trust = trustOf(run);
   const store = new ResolverStore();
   for (const jwt of Object.values(run.preload)) store.put(jwt, granted(trust.signedAccount(jwt)));
-  return { trust, store, allowDelete: run.allowDelete, server: () => server };
+  return { trust, store, allowDelete: run.allowDelete, hardDelete: false, server: () => server };
 }
 
 const parsed = (reply: string): { server?: Record<string, unknown>; data?: unknown; error?: unknown } =>
   JSON.parse(reply) as Record<string, Record<string, unknown>>;
 
-for (const run of corpus<Run>("resolver.json")) {
+for (const run of [...corpus<Run>("resolver.json"), ...corpus<Run>("deletions.json")]) {
   describe(`a nats-server${run.strict ? " with a strict operator" : ""} answers`, () => {
     const { server } = parsed(run.steps[0]!.replies[0]!);
     const host = hostOf(run, { name: server!["name"] });

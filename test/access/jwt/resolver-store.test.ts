@@ -9,6 +9,7 @@ import {
   merge,
   RESOLVER_PACK,
   RESOLVER_SUBJECTS,
+  type ResolverHost,
   resolverRequest,
 } from "../../../src/access/jwt/resolver-messages.ts";
 import { ResolverStore } from "../../../src/access/jwt/resolver-store.ts";
@@ -17,6 +18,13 @@ import { account, accountJwt, NOW, publicKey, trust } from "./identity.ts";
 
 const home = await account();
 const key = publicKey(home.keys);
+const hostOf = (store: ResolverStore): ResolverHost => ({
+  trust,
+  store,
+  allowDelete: true,
+  hardDelete: false,
+  server: () => ({}),
+});
 const at = (issuedAt: number): AccountClaims => ({ ...home.claims, issuedAt });
 
 describe("a resolver store", () => {
@@ -42,6 +50,16 @@ describe("a resolver store", () => {
     expect(store.put("123456789", named("A"))).toBe("changed");
     expect([store.delete("A"), store.delete("A")]).toEqual([true, false]);
     expect(store.put("123456789", named("C"))).toBe("added");
+  });
+
+  test("keeps tombstones up to its limit of bytes, and still removes accounts beyond it", () => {
+    const store = new ResolverStore({ accountsMax: 2, bytesMax: 10 });
+    const deletion = { jwt: "123456", by: "O", issuedAt: 10, expires: 0, accounts: ["A", key] };
+    store.put("one", at(10));
+    expect(store.applyDeletion("A", deletion, true)).toEqual({ isRemoved: false, problem: null });
+    const problem = expect.stringContaining("too many deletions");
+    expect(store.applyDeletion(key, deletion, true)).toEqual({ isRemoved: true, problem });
+    expect([...store.tombstones.keys()]).toEqual(["A"]);
   });
 
   test("lists accounts in order, without expired ones", () => {
@@ -96,7 +114,7 @@ describe("resolver requests", () => {
 
   test("that are far too large are rejected before they are parsed", () => {
     const payload = new Uint8Array(20_000_000).fill(0x41);
-    const host = { trust, store: new ResolverStore(), allowDelete: true, server: () => ({}) };
+    const host = hostOf(new ResolverStore());
     const before = processorMillis();
     for (const ask of ["update", "delete"] as const) {
       const { refusal, replies } = answerRequest({ ask, account: null }, payload, host, NOW);
@@ -113,12 +131,10 @@ describe("two resolvers", () => {
     const [first, second] = [await account(), await account()];
     one.put(first.jwt, first.claims);
     two.put(second.jwt, second.claims);
-    const packs = (from: ResolverStore, digest: Uint8Array): readonly string[] => {
-      const host = { trust, store: from, allowDelete: false, server: () => ({}) };
-      return answerRequest({ ask: "pack" }, digest, host, NOW).replies;
-    };
+    const packs = (from: ResolverStore, digest: Uint8Array): readonly string[] =>
+      answerRequest({ ask: "pack" }, digest, hostOf(from), NOW).replies;
     const take = (to: ResolverStore, from: ResolverStore) =>
-      packs(from, to.digest).flatMap((pack) => merge(pack, { trust, store: to }));
+      packs(from, to.digest).flatMap((pack) => merge(pack, hostOf(to), NOW).changed);
     expect(take(one, two)).toEqual([publicKey(second.keys)]);
     expect(take(two, one)).toEqual([publicKey(first.keys)]);
     expect(one.digest).toEqual(two.digest);
@@ -136,7 +152,7 @@ describe("two resolvers", () => {
       ...["", "x", "a|b|c", `${key}|`, `${publicKey(createAccount())}|${good.jwt}`, `${key}|${foreign}`],
       `${publicKey(good.keys)}|${good.jwt}`,
     ];
-    expect(merge(lines.join("\n"), { trust, store })).toEqual([publicKey(good.keys)]);
+    expect(merge(lines.join("\n"), hostOf(store), NOW).changed).toEqual([publicKey(good.keys)]);
     expect(store.jwt(key)).toBe(home.jwt);
   });
 });

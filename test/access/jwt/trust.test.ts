@@ -180,7 +180,7 @@ describe("trusted keys", () => {
     expect(await Promise.all([other, signer, strict, operator].map(by))).toEqual([
       ...["granted", "granted", "untrusted", "untrusted"],
     ]);
-    expect([other, strict, signer].map((key) => both.signsAccounts(publicKey(key)))).toEqual([
+    expect([other, strict, signer].map((key) => both.signsAccounts(publicKey(key), NOW))).toEqual([
       true,
       false,
       true,

@@ -16,7 +16,6 @@ import { testUnless } from "../../lab/skip.ts";
 import { findNatsCli, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -95,7 +94,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
     expect(await refusal(comes(later))).toMatch(VIOLATION);
   });
 
-  test("only clients of a deleted account are disconnected, and its file is renamed", async () => {
+  test("only clients of a deleted account are disconnected, and its JWT is refused from then on", async () => {
     await start({ allow_delete: true });
     const [red, blue] = [await operator.account("RED"), await operator.account("BLUE")];
     for (const { jwt } of [red, blue]) await push(jwt);
@@ -109,10 +108,17 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
     expect(readdirSync(jwts).sort()).toEqual(
       [`${red.id}.jwt.deleted`, `${blue.id}.jwt`, `${operator.system.id}.jwt`].sort(),
     );
-    // nats-server treats the same JWT as unchanged, so the account stays deleted.
-    if (kind !== "isthmus") return;
-    await push(red.jwt);
-    await until("it is back", async () => (await refusal(comes(red))) === "");
+    const description = "jwt update resulted in error - jwt was deleted, it must be re-issued";
+    expect(await push(red.jwt)).toMatchObject({ error: { account: red.id, code: 500, description } });
+    const member = world!.member("HUB");
+    await member.kill();
+    await member.edit((config) => ({
+      ...config,
+      resolver_preload: { ...(config["resolver_preload"] as JsonObject), [red.id]: red.jwt },
+    }));
+    await member.start();
+    expect(await refusal(comes(red))).toMatch(VIOLATION);
+    expect(await push(red.jwt)).toMatchObject({ error: { description } });
   });
 
   // nats-server doesn't reload listener settings.

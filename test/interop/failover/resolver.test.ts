@@ -25,14 +25,18 @@ describeWith("a standby beside a cluster with a full resolver", ["2.15"], () => 
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
   test.each([
-    ["stop", "full"],
-    ["kill", "cache"],
-  ] as const)("after a %s, its %s resolver refuses a user that was revoked before", async (how, type) => {
+    ["stop", "full", "that was revoked"],
+    ["kill", "cache", "that was revoked"],
+    ["kill", "full", "whose account was deleted"],
+  ] as const)("after a %s, its %s resolver refuses a user %s before", async (how, type, change) => {
     const operator = await Operator.create(dir);
     const red = await operator.account("RED");
     const { resolver_preload } = operator.config();
     const topOf = (more: JsonObject = {}) =>
-      ({ ...operator.keptIn(mkdtempSync(join(dir, "accounts-")), more), resolver_preload }) as JsonObject;
+      ({
+        ...operator.keptIn(mkdtempSync(join(dir, "accounts-")), { allow_delete: type === "full", ...more }),
+        resolver_preload,
+      }) as JsonObject;
     const remote = { credentials: await operator.credentialsFile(operator.system, "sidecar") };
     world = await World.start({
       clusters: [
@@ -63,7 +67,9 @@ describeWith("a standby beside a cluster with a full resolver", ["2.15"], () => 
     // A JWT of the same second would not count as newer.
     await Bun.sleep(1_000);
     const revoked = await operator.renew(red, { revocations: { "*": Math.ceil(Date.now() / 1_000) } });
-    await (await admin("EAST")).request("$SYS.REQ.CLAIMS.UPDATE", revoked.jwt, { timeout: 5_000 });
+    const [subject, payload] =
+      change === "that was revoked" ? ["UPDATE", revoked.jwt] : ["DELETE", operator.deletion(red.id)];
+    await (await admin("EAST")).request(`$SYS.REQ.CLAIMS.${subject}`, payload, { timeout: 5_000 });
     await until("the active server refuses the user", isRefused(active));
     await world.member(active)[how]();
     await until("its successor refuses the user", isRefused(PAIR.find((name) => name !== active)!));

@@ -8,6 +8,7 @@ import type { Session } from "../../../src/connection/session/session.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
 import { FETCHES_MAX } from "../../../src/lib/limits.ts";
+import type { ResolverOptions } from "../../../src/router/auth/options.ts";
 import { granted } from "../../access/jwt/corpus.ts";
 import {
   account,
@@ -23,6 +24,7 @@ import {
 } from "../../access/jwt/identity.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, readable, TestServer, type TestServerOptions } from "../../support/test-server.ts";
+import { deletion, FULL } from "./deletions.ts";
 
 type Account = Awaited<ReturnType<typeof account>>;
 
@@ -42,11 +44,15 @@ function update(server: TestServer, jwt: string): string | null {
 /** A server that trusts the operator and knows these accounts, with the current date. */
 function serverOf(
   accounts: readonly { jwt: string }[],
-  options: TestServerOptions & { pinned?: string[]; systemAccount?: string } = {},
+  options: TestServerOptions & {
+    pinned?: string[];
+    systemAccount?: string;
+    directory?: ResolverOptions;
+  } = {},
 ): TestServer {
   const { systemAccount = SYSTEM } = options;
   const trust = { operators: [OPERATOR], systemAccount, pinnedAccounts: options.pinned ?? null };
-  const operator = { trust, preload: accounts.map(({ jwt }) => jwt) };
+  const operator = { trust, preload: accounts.map(({ jwt }) => jwt), directory: options.directory ?? null };
   const names = ["$G", ...(options.accounts?.names ?? [])];
   const server = new TestServer({
     ...options,
@@ -258,7 +264,7 @@ describe("an updated account JWT", () => {
     const peer = comes(server, bob);
     const revoked = await renewed(red, { revocations: { "*": NOW + 60 } });
     expect(update(server, await renewed(red, {}, 65))).toBeNull();
-    expect(update(server, revoked)).toMatch(/newer/);
+    expect(update(server, revoked)).toMatch(/older than the stored/);
     expect(update(server, await renewed(red, {}, 70, createOperator()))).toMatch(/not signed/);
     expect(peer.ended).toBeNull();
   });
@@ -606,6 +612,61 @@ describe("imports, exports and mappings in account JWTs", () => {
     server.core.operator!.fetched(publicKey(shop.keys), shop.jwt, "");
     comes(server, seller).send("PUB o 1", "1");
     expect(two.received()).toEqual(["MSG o 1 1", "1"]);
+  });
+});
+
+describe("a deleted account", () => {
+  const remove = (server: TestServer, { keys }: Member): void =>
+    void server.core.operator!.resolver.answerRequest(
+      "$SYS.REQ.CLAIMS.DELETE",
+      bytesOf(deletion([publicKey(keys)])),
+    );
+
+  test("is not created again by a fetched or preloaded JWT from before the deletion", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { directory: FULL, fetchesAccounts: true });
+    remove(server, red);
+    server.core.operator!.reconfigure([red.jwt]);
+    const peer = comes(server, bob);
+    server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
+    expect(peer.received()).toEqual([VIOLATION]);
+  });
+
+  test("no longer imports services for a hub that still has it", async () => {
+    const [shop, seller] = await accountAndUser({
+      exports: [{ name: "r", subject: "price", type: "service" }],
+    });
+    const buyer = await account({
+      imports: [{ name: "i", account: publicKey(shop.keys), subject: "price", type: "service" }],
+    });
+    const leaf = { remotes: [{ account: publicKey(buyer.keys) }] };
+    const server = serverOf([buyer, shop], { directory: FULL, leaf });
+    const [service, hub] = [comes(server, seller), server.hub("HUB")];
+    service.send("SUB price 1");
+    service.received();
+    const ask = (): string[] => {
+      hub.send("LMSG price 1", "?");
+      return service.received();
+    };
+    expect(ask()).toEqual(["MSG price 1 1", "?"]);
+    remove(server, buyer);
+    expect(ask()).toEqual([]);
+  });
+
+  test("exists again if one message of a pack deletes it and has a later JWT", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { directory: FULL });
+    const { resolver } = server.core.operator!;
+    const key = publicKey(red.keys);
+    const pack = `-${key}|${deletion([key])}\n${key}|${await renewed(red, {})}`;
+    const peer = comes(server, bob);
+    peer.received();
+    resolver.peers = { reaches: () => true, request: (_, __, onReply) => onReply(bytesOf(pack)) };
+    resolver.catchUp(server.now);
+    resolver.tick(server.now);
+    server.settle();
+    expect(peer.received()).toEqual(["-ERR 'Account Authentication Expired'"]);
+    expect(server.core.users.own.has(server.core.accounts.idOf(key))).toBe(true);
   });
 });
 

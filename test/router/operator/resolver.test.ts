@@ -2,18 +2,15 @@
 // time, with directories in memory.
 
 import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
-import { createAccount } from "@nats-io/nkeys";
+import { createAccount, createOperator } from "@nats-io/nkeys";
+import { readDeletion } from "../../../src/access/jwt/deletion.ts";
 import { resolverRequest } from "../../../src/access/jwt/resolver-messages.ts";
 import { operatorOf, Trust } from "../../../src/access/jwt/trust.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { Log } from "../../../src/lib/log.ts";
 import type { ResolverOptions } from "../../../src/router/auth/options.ts";
 import type { ResolverPeers } from "../../../src/router/operator/resolver.ts";
-import {
-  type AccountDisk,
-  type AccountFile,
-  AccountResolver,
-} from "../../../src/router/operator/resolver.ts";
+import { AccountResolver } from "../../../src/router/operator/resolver.ts";
 import { granted } from "../../access/jwt/corpus.ts";
 import {
   account,
@@ -23,33 +20,18 @@ import {
   operatorJwt,
   publicKey,
   signed,
+  trust,
 } from "../../access/jwt/identity.ts";
+import { deletion, FULL, MemoryDisk } from "./deletions.ts";
 
-const FULL: ResolverOptions = {
-  type: "full",
-  allowDelete: true,
-  limit: null,
-  intervalMillis: 60_000,
-  ttlMillis: null,
-  timeoutMillis: 1_900,
+const CACHE: ResolverOptions = {
+  ...FULL,
+  type: "cache",
+  allowDelete: false,
+  hardDelete: true,
+  limit: 2,
+  ttlMillis: 10_000,
 };
-const CACHE: ResolverOptions = { ...FULL, type: "cache", allowDelete: false, limit: 2, ttlMillis: 10_000 };
-
-class MemoryDisk implements AccountDisk {
-  readonly files = new Map<string, string>();
-  isBroken = false;
-
-  save(key: string, jwt: string): void {
-    if (this.isBroken) throw new Error("no space left");
-    this.files.set(key, jwt);
-  }
-  remove(key: string): void {
-    this.files.delete(key);
-  }
-  load(): AccountFile[] {
-    return [...this.files].map(([key, jwt]) => ({ file: `${key}.jwt`, key, jwt }));
-  }
-}
 
 class Side {
   readonly disk: MemoryDisk;
@@ -61,19 +43,20 @@ class Side {
 
   constructor(options: ResolverOptions | null = FULL, disk = new MemoryDisk()) {
     this.disk = disk;
-    const trust = new Trust({ operators: [granted(operatorOf(operatorJwt))], systemAccount: SYSTEM });
+    const own = new Trust({ operators: [granted(operatorOf(operatorJwt))], systemAccount: SYSTEM });
     const log = new Log(
       { write: (_, __, line) => void this.told.push(line) },
       { now: () => this.now },
       "info",
     );
-    this.resolver = new AccountResolver(trust, options, options && disk, () => ({ name: "S" }), log, {
+    this.resolver = new AccountResolver(own, options, options && disk, () => ({ name: "S" }), log, {
       now: () => this.now,
     });
     this.resolver.onChange = (changed, deleted) => {
       this.changed.push(...changed);
       this.deleted.push(...deleted);
     };
+    this.resolver.restore(this.resolver.read());
   }
 
   /** The only response, as JSON. */
@@ -84,6 +67,27 @@ class Side {
   push(jwt: string): unknown {
     const { data, error } = this.asks("$SYS.REQ.CLAIMS.UPDATE", jwt);
     return data?.["message"] ?? error?.["description"];
+  }
+
+  delete(request: string): unknown {
+    const { data, error } = this.asks("$SYS.REQ.CLAIMS.DELETE", request);
+    return data?.["message"] ?? error?.["description"];
+  }
+
+  /** The response to a pack request with another digest. */
+  get pack(): readonly string[] {
+    return this.resolver.answerRequest("$SYS.REQ.CLAIMS.PACK", bytesOf("x"))!.replies;
+  }
+
+  /** Synchronizes with a peer that sends these messages. */
+  receives(...messages: string[]): void {
+    this.resolver.peers = {
+      reaches: () => true,
+      request: (_, __, onReply) => {
+        for (const message of messages) onReply(bytesOf(message));
+      },
+    };
+    this.wait(60_000);
   }
 
   /** Forwards requests of this side to the others, and returns their responses. */
@@ -181,6 +185,148 @@ describe("resolver synchronization", () => {
     };
     one.wait(60_000);
     expect([one.changed, two.changed]).toEqual([[publicKey(red.keys)], []]);
+  });
+});
+
+describe("a deleted account", async () => {
+  const red = await account();
+  const key = publicKey(red.keys);
+  const issuedAt = (iat: number): string => signed(operator, { ...claimsOf(red.jwt), iat });
+  const [jwt, request, later] = [issuedAt(NOW - 10), deletion([key]), issuedAt(NOW + 1)];
+  const DELETED = "jwt update resulted in error - jwt was deleted, it must be re-issued";
+  const withAccount = (options = FULL): Side => {
+    const side = new Side(options);
+    side.resolver.store.put(jwt, granted(trust.signedAccount(jwt)));
+    side.disk.writes.length = 0;
+    return side;
+  };
+
+  test("is deleted by a resolver that missed the request, and does not return from there", () => {
+    const [one, two] = [withAccount(), withAccount()];
+    one.delete(request);
+    one.joins(two).wait(60_000);
+    two.joins(one).wait(60_000);
+    for (const side of [one, two]) {
+      expect([side.deleted, side.pack]).toEqual([[key], [`-${key}|${request}`, ""]]);
+      expect([side.disk.files.size, side.disk.tombstones.get(key)]).toEqual([0, request]);
+      expect(side.push(jwt)).toBe(DELETED);
+    }
+  });
+
+  test("is created again by a later JWT, which the tombstone does not affect", () => {
+    const [one, two] = [withAccount(), withAccount()];
+    one.delete(request);
+    expect(one.push(later)).toBe("jwt updated");
+    two.joins(one).wait(60_000);
+    expect([two.deleted, two.told, two.pack]).toEqual([[], [], [`${key}|${later}`, ""]]);
+    expect(new Side(FULL, one.disk).resolver.store.jwt(key)).toBe(later);
+  });
+
+  test("stays deleted after a restart, even if allow_delete is then off", () => {
+    const side = withAccount();
+    side.delete(request);
+    const restarted = new Side({ ...FULL, allowDelete: false }, side.disk);
+    expect([restarted.push(jwt), restarted.pack]).toEqual([DELETED, [`-${key}|${request}`, ""]]);
+  });
+
+  test("loses its JWT only after the tombstone is on the disk, and a restart completes the deletion", () => {
+    const side = withAccount();
+    side.delete(request);
+    expect(side.disk.writes).toEqual(["saveTombstone", "flush", "remove"]);
+    side.disk.files.set(key, jwt);
+    const restarted = new Side(FULL, side.disk);
+    expect([restarted.resolver.store.size, side.disk.files.size]).toEqual([0, 0]);
+  });
+
+  test("loses its users even if the disk fails, and the operator is told to repeat the request", () => {
+    const side = withAccount();
+    side.disk.isBroken = true;
+    expect(side.delete(request)).toBe(
+      "deleted 0 accounts, failed for 1 - unable to store the deletion: no space left",
+    );
+    expect([side.deleted, side.resolver.store.size]).toEqual([[key], 0]);
+    side.disk.isBroken = false;
+    expect(side.delete(request)).toBe("deleted 1 accounts");
+    expect([side.disk.files.size, side.disk.tombstones.size]).toEqual([0, 1]);
+  });
+
+  test("can be pushed again after its tombstone file is removed and the resolver is reloaded", () => {
+    const side = withAccount();
+    side.delete(request);
+    side.disk.tombstones.clear();
+    side.resolver.restore(side.resolver.read());
+    expect(side.push(jwt)).toBe("jwt updated");
+  });
+
+  test("whose JWT an older nats-server renamed is refused, but that file is not sent to others", () => {
+    const disk = new MemoryDisk();
+    disk.tombstones.set(key, jwt);
+    const side = new Side(FULL, disk);
+    expect([side.push(jwt), side.pack]).toEqual([DELETED, [""]]);
+    // Such a server accepts the same JWT again, and then has both files.
+    disk.files.set(key, jwt);
+    expect(new Side(FULL, disk).pack).toEqual([`${key}|${jwt}`, ""]);
+    const proof = deletion([key], { iat: NOW - 10 });
+    side.delete(proof);
+    expect(side.pack).toEqual([`-${key}|${proof}`, ""]);
+  });
+
+  test("is kept by a resolver without allow_delete", () => {
+    const side = withAccount({ ...FULL, allowDelete: false });
+    side.receives(`-${key}|${request}`);
+    expect([side.deleted, side.disk.writes]).toEqual([[], []]);
+  });
+
+  test("leaves no tombstone with hard_delete or in a cache", () => {
+    const [hard, cache] = [withAccount({ ...FULL, hardDelete: true }), withAccount(CACHE)];
+    hard.receives(`-${key}|${request}`);
+    cache.delete(request);
+    for (const side of [hard, cache]) {
+      expect([side.deleted, side.disk.writes]).toEqual([[key], ["remove", "flush"]]);
+    }
+    expect(hard.push(jwt)).toBe("jwt updated");
+  });
+
+  test("is deleted by a tombstone whose request has expired", () => {
+    const side = withAccount();
+    side.receives(`-${key}|${deletion([key], { exp: NOW - 1 })}`);
+    expect(side.deleted).toEqual([key]);
+  });
+
+  test("is not written to the disk again when a peer repeats its deletions", () => {
+    const side = withAccount();
+    side.delete(request);
+    side.disk.writes.length = 0;
+    const others = [deletion([key], { jti: "other" }), deletion([key], { iat: NOW - 1 })];
+    side.receives(...[request, ...others].map((proof) => `-${key}|${proof}`));
+    expect(side.disk.writes.filter((write) => write !== "remove")).toEqual([]);
+  });
+
+  const stranger = createOperator();
+  const other = publicKey(createAccount());
+  test.each([
+    ["a stranger's signature", key, deletion([key], {}, stranger), "not trusted"],
+    ["a forged signature", key, deletion([key], { iss: publicKey(operator) }, stranger), "signature"],
+    ["no signature", key, request.replace(/[^.]*$/, ""), "signature"],
+    ["the account's own JWT", key, jwt, "malformed request"],
+    ["the deletion of another account", key, deletion([other]), "does not include"],
+    ["a deletion that is not valid yet", key, deletion([key], { nbf: NOW + 3_600 }), "not yet valid"],
+    ["the system account", SYSTEM, deletion([SYSTEM]), "system account"],
+    ["the system account among others", key, deletion([key, SYSTEM]), "system account"],
+    ["a path for a key", "../x", deletion(["../x"]), "malformed request"],
+    ["nothing", "", "", "expected 3 chunks"],
+  ])("is not the result of a tombstone with %s", (_, of, proof, reason) => {
+    const side = withAccount();
+    side.receives(`-${of}|${proof}`, `-${of}|${proof}`);
+    expect([side.deleted, side.disk.writes, side.pack]).toEqual([[], [], [`${key}|${jwt}`, ""]]);
+    expect(side.told).toEqual([expect.stringContaining(reason)]);
+  });
+
+  test("is not the result of a request by an operator that has expired", () => {
+    const operators = [{ ...granted(operatorOf(operatorJwt)), expires: NOW }];
+    const expired = new Trust({ operators, systemAccount: SYSTEM });
+    expect(readDeletion(request, expired, NOW - 1)).toMatchObject({ accounts: [key] });
+    expect(readDeletion(request, expired, NOW)).toMatchObject({ text: "not trusted" });
   });
 });
 

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { encodeAccount, encodeGeneric, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { connect, createInbox, jwtAuthenticator, type NatsConnection } from "@nats-io/transport-node";
+import { signed as signedJwt } from "../../../access/jwt/identity.ts";
 import { freePort } from "../../../lab/ports.ts";
 import { ServerProcess } from "../../../lab/process.ts";
 import { findNatsServer } from "../../../lab/tools/nats-server.ts";
@@ -125,6 +126,44 @@ const secondJwt = await account(second, {}, { signer: operatorSigner });
 const stream = (subject: string): object => ({ name: subject, subject, type: "stream" });
 const service = (subject: string): object => ({ name: subject, subject, type: "service" });
 
+const DELETE = "$SYS.REQ.CLAIMS.DELETE";
+const PACK = "$SYS.REQ.CLAIMS.PACK";
+const past = Math.floor(Date.now() / 1_000) - 100;
+/** The library always writes the current time, so these JWTs are signed again with other times. */
+const changed = (jwt: string, claims: object): string =>
+  signedJwt(operator, { ...JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString()), ...claims });
+const revived = createAccount();
+const [D, revivedJwt] = [revived.getPublicKey(), await account(revived)];
+const [ofD, ofBoth] = [await deletion([D]), await deletion([D, C])];
+const pushAt = (says: string, iat: number) => ({
+  says,
+  subject: UPDATE,
+  payload: changed(revivedJwt, { iat }),
+});
+const deleteWith = (says: string, claims: object, jwt = ofD) => ({
+  says,
+  subject: DELETE,
+  payload: changed(jwt, claims),
+});
+const deletions = await run(false, true, [
+  pushAt("an account is pushed before its deletion", past),
+  deleteWith("a deletion is older than one of its accounts", { iat: past - 1 }, ofBoth),
+  deleteWith("a deletion has expired", { exp: past }),
+  deleteWith("a deletion is not valid yet", { nbf: past + 1_000_000 }),
+  deleteWith("a deletion is an operator's JWT", { nats: { accounts: [D], type: "operator", version: 2 } }),
+  { says: "a deletion has a broken signature", subject: DELETE, payload: `${ofD.slice(0, -8)}AAAAAAAA` },
+  deleteWith("a deletion has the same second as the account", { iat: past }),
+  pushAt("the deleted JWT is pushed again", past),
+  deleteWith("a later deletion follows", { iat: past + 10 }),
+  deleteWith("an earlier deletion follows", { iat: past + 5 }),
+  pushAt("a JWT from before the latest deletion is pushed", past + 7),
+  { says: "a pack is asked for after deletions", subject: PACK, payload: "x" },
+  { says: "accounts are listed after deletions", subject: "$SYS.REQ.CLAIMS.LIST", payload: "" },
+  pushAt("a JWT from after the deletion is pushed", past + 11),
+  pushAt("the deleted JWT is pushed after the new one", past),
+  deleteWith("the deletion is repeated after the new JWT", { iat: past + 10 }),
+  { says: "a pack is asked for after an account was created again", subject: PACK, payload: "x" },
+]);
 const main = await run(false, true, [
   { says: "an empty store lists the preloaded account", subject: "$SYS.REQ.CLAIMS.LIST", payload: "" },
   { says: "an account is pushed", subject: UPDATE, payload: newer },
@@ -236,7 +275,12 @@ const main = await run(false, true, [
     payload: await account(createAccount(), {}, { signer: stranger }),
     stricter: "not signed by a trusted operator",
   },
-  { says: "an older account is pushed", subject: UPDATE, payload: older, stricter: "a newer jwt is in use" },
+  {
+    says: "an older account is pushed",
+    subject: UPDATE,
+    payload: older,
+    stricter: "jwt is older than the stored jwt",
+  },
 ]);
 const strict = await run(true, false, [
   { says: "an account of the operator's own key is pushed", subject: UPDATE, payload: newer },
@@ -249,3 +293,4 @@ const strict = await run(true, false, [
   },
 ]);
 await Bun.write(join(import.meta.dir, "../resolver.json"), `${JSON.stringify([main, strict], null, 2)}\n`);
+await Bun.write(join(import.meta.dir, "../deletions.json"), `${JSON.stringify([deletions], null, 2)}\n`);
