@@ -191,7 +191,7 @@ export function merge(payload: string, host: ResolverHost, nowSeconds: number): 
     } else if (key !== "" && store.jwt(key) !== jwt) {
       const claims = trust.signedAccount(jwt);
       if (isRefusal(claims) || claims.subject !== key) continue;
-      const stored = store.put(jwt, claims);
+      const stored = store.merge(jwt, claims);
       if (stored === "added" || stored === "changed") changed.push(key);
     }
   }

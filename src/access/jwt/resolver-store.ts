@@ -106,6 +106,13 @@ export class ResolverStore {
     return this.#put(jwt, claims, this.storage);
   }
 
+  /** Like put(), for a JWT from another resolver. Of two JWTs that were issued in the same second, it keeps
+   *  the one that sorts last, as nats-server does, so that all resolvers agree. */
+  merge(jwt: string, claims: AccountClaims): Stored {
+    const old = this.#entries.get(claims.subject);
+    return old?.claims.issuedAt === claims.issuedAt && old.jwt > jwt ? "older" : this.put(jwt, claims);
+  }
+
   /** Like put(), for a JWT that is already persisted. It ignores tombstones. */
   restore(jwt: string, claims: AccountClaims): Stored {
     return this.#put(jwt, claims, null);

@@ -14,7 +14,7 @@ import {
 } from "../../../src/access/jwt/resolver-messages.ts";
 import { ResolverStore } from "../../../src/access/jwt/resolver-store.ts";
 import { processorMillis } from "../../support/processor-time.ts";
-import { account, accountJwt, NOW, publicKey, trust } from "./identity.ts";
+import { account, accountJwt, NOW, operator, publicKey, signed, trust } from "./identity.ts";
 
 const home = await account();
 const key = publicKey(home.keys);
@@ -139,6 +139,17 @@ describe("two resolvers", () => {
     expect(take(two, one)).toEqual([publicKey(first.keys)]);
     expect(one.digest).toEqual(two.digest);
     expect(packs(one, two.digest)).toEqual([""]);
+  });
+
+  test("agree on the JWT that sorts last if two were issued in the same second", () => {
+    const claims = JSON.parse(Buffer.from(home.jwt.split(".")[1]!, "base64url").toString());
+    const jwts = ["a", "b"].map((jti) => signed(operator, { ...claims, jti })).sort();
+    for (const [ours, theirs] of [jwts, jwts.toReversed()]) {
+      const store = new ResolverStore();
+      store.put(ours!, home.claims);
+      merge(`${key}|${theirs}`, hostOf(store), NOW);
+      expect(store.jwt(key)).toBe(jwts[1]!);
+    }
   });
 
   test("accept no account that is older, untrusted or listed under another key", async () => {
