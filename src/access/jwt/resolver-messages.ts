@@ -114,7 +114,7 @@ function list(host: ResolverHost, nowSeconds: number): string {
 /** Returns one message for each JWT and each tombstone, then an empty message. If the requester's digest
  *  `theirs` equals ours, returns only the empty message. */
 function pack(theirs: Uint8Array, store: ResolverStore, nowSeconds: number): string[] {
-  if (Buffer.compare(theirs, store.digest) === 0) return [""];
+  if (Buffer.compare(theirs, store.digest(nowSeconds)) === 0) return [""];
   const current = new Set(store.accounts(nowSeconds));
   const lines: string[] = [];
   for (const account of [...current.union(store.tombstones)].sort()) {

@@ -58,7 +58,6 @@ const BOUNDS = { accountsMax: STORED_ACCOUNTS_MAX, bytesMax: STORED_BYTES_MAX };
 
 export class ResolverStore {
   readonly #entries = new Map<string, Entry>();
-  readonly #digest = new Uint8Array(DIGEST_BYTES);
   #bytes = 0;
   #tombstones = new Map<string, Tombstone>();
   #tombstoneBytes = 0;
@@ -72,9 +71,14 @@ export class ResolverStore {
     return this.#entries.size;
   }
 
-  /** The XOR of the SHA-256 hashes of all JWTs, which does not depend on their order. */
-  get digest(): Uint8Array {
-    return this.#digest.slice();
+  /** Returns the XOR of the SHA-256 hashes of the JWTs that have not expired. A pack omits the others and
+   *  nats-server removes them, so digests that included them would never become equal. */
+  digest(nowSeconds: number): Uint8Array {
+    const all = new Uint8Array(DIGEST_BYTES);
+    for (const { claims, digest } of this.#entries.values()) {
+      if (isCurrent(claims, nowSeconds)) for (let i = 0; i < DIGEST_BYTES; i++) all[i]! ^= digest[i]!;
+    }
+    return all;
   }
 
   jwt(account: string): string | null {
@@ -132,11 +136,9 @@ export class ResolverStore {
     } catch {
       return "unkept";
     }
-    this.#forget(old);
     const digest = createHash("sha256").update(jwt).digest();
     this.#entries.set(subject, { jwt, claims, digest });
-    this.#mix(digest);
-    this.#bytes += jwt.length;
+    this.#bytes += jwt.length - (old?.jwt.length ?? 0);
     return isNew ? "added" : "changed";
   }
 
@@ -223,26 +225,19 @@ export class ResolverStore {
   }
 
   #drop(account: string): boolean {
-    this.#forget(this.#entries.get(account));
+    this.#bytes -= this.jwt(account)?.length ?? 0;
     return this.#entries.delete(account);
   }
 
   /** Returns the sorted public keys of accounts that have not expired. */
   accounts(nowSeconds: number): string[] {
-    const isCurrent = ({ expires }: AccountClaims): boolean => expires <= 0 || expires >= nowSeconds;
     return [...this.#entries]
-      .filter(([, { claims }]) => isCurrent(claims))
+      .filter(([, { claims }]) => isCurrent(claims, nowSeconds))
       .map(([account]) => account)
       .sort();
   }
+}
 
-  #forget(entry: Entry | undefined): void {
-    if (entry === undefined) return;
-    this.#mix(entry.digest);
-    this.#bytes -= entry.jwt.length;
-  }
-
-  #mix(digest: Uint8Array): void {
-    for (let i = 0; i < DIGEST_BYTES; i++) this.#digest[i]! ^= digest[i]!;
-  }
+function isCurrent({ expires }: AccountClaims, nowSeconds: number): boolean {
+  return expires <= 0 || expires >= nowSeconds;
 }

@@ -174,7 +174,7 @@ export class AccountResolver {
     if (this.peers === null || this.options === null || now < this.#packAt) return;
     this.#packAt = now + this.options.intervalMillis;
     let hasWarned = false;
-    this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => {
+    this.peers.request(RESOLVER_PACK, this.store.digest(this.#nowSeconds()), (payload) => {
       const { refusal } = this.#merge(textOf(payload));
       if (refusal === null || hasWarned) return;
       hasWarned = true;

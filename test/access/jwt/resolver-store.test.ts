@@ -75,19 +75,20 @@ describe("a resolver store", () => {
     expect(store.accounts(NOW)).toEqual(["A", "C"]);
   });
 
-  test("has a digest of exactly its content", () => {
+  test("has a digest of exactly its JWTs that have not expired", () => {
     const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
     const store = new ResolverStore();
     const other = { ...home.claims, subject: "A" };
     store.put("gone", at(1));
     store.put("one", at(2));
     store.put("two", other);
+    store.put("expired", { ...home.claims, subject: "B", expires: NOW - 1 });
     const both = digest("one").map((byte, i) => byte ^ digest("two")[i]!);
-    expect(Buffer.from(store.digest).equals(both)).toBe(true);
+    expect(Buffer.from(store.digest(NOW)).equals(both)).toBe(true);
     store.delete("A");
-    expect(Buffer.from(store.digest).equals(digest("one"))).toBe(true);
+    expect(Buffer.from(store.digest(NOW)).equals(digest("one"))).toBe(true);
     store.delete(key);
-    expect(store.digest).toEqual(new Uint8Array(32));
+    expect(store.digest(NOW)).toEqual(new Uint8Array(32));
   });
 });
 
@@ -134,11 +135,11 @@ describe("two resolvers", () => {
     const packs = (from: ResolverStore, digest: Uint8Array): readonly string[] =>
       answerRequest({ ask: "pack" }, digest, hostOf(from), NOW).replies;
     const take = (to: ResolverStore, from: ResolverStore) =>
-      packs(from, to.digest).flatMap((pack) => merge(pack, hostOf(to), NOW).changed);
+      packs(from, to.digest(NOW)).flatMap((pack) => merge(pack, hostOf(to), NOW).changed);
     expect(take(one, two)).toEqual([publicKey(second.keys)]);
     expect(take(two, one)).toEqual([publicKey(first.keys)]);
-    expect(one.digest).toEqual(two.digest);
-    expect(packs(one, two.digest)).toEqual([""]);
+    expect(one.digest(NOW)).toEqual(two.digest(NOW));
+    expect(packs(one, two.digest(NOW))).toEqual([""]);
   });
 
   test("agree on the JWT that sorts last if two were issued in the same second", () => {

@@ -163,7 +163,7 @@ describe("resolver synchronization", () => {
     one.wait(1);
     expect([one.resolver.store.size, two.resolver.store.size]).toEqual([2, 1]);
     two.wait(60_000);
-    expect(one.resolver.store.digest).toEqual(two.resolver.store.digest);
+    expect(one.resolver.store.digest(NOW)).toEqual(two.resolver.store.digest(NOW));
     expect([one.disk.files.size, two.disk.files.size]).toEqual([2, 2]);
     expect([one.changed.at(-1), two.changed.at(-1)]).toEqual([publicKey(blue.keys), publicKey(red.keys)]);
     const before = one.changed.length;
