@@ -2,7 +2,8 @@
 // no such rules. Denied messages are counted under the rule's name, and denied interest is never sent.
 //
 // `allow` is a security boundary. It passes only the listed subjects, and responses with a valid tag (see
-// reply-tag.ts). `deny` only filters out the listed subjects.
+// reply-tag.ts). `deny` only filters out the listed subjects. An account's rules do not cover the copies of
+// its messages in accounts that import them.
 
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";

@@ -1,7 +1,8 @@
 // Lists the subjects that must not cross an account's leaf node connection, because the cluster imports them
 // into that account. A nats-server applies a stream import where the subscriber is, and a service import
 // where the publisher is. To the nats-server, a sidecar is both subscriber and publisher, so without this
-// rule both clusters would apply each import. See docs/develop/decisions/0029-imports-of-the-cluster.md.
+// rule both clusters would apply each import. The rule only prevents duplicates, and is not a security
+// boundary. See docs/develop/decisions/0029-imports-of-the-cluster.md.
 
 import { SubjectList } from "../../access/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
