@@ -2,12 +2,12 @@
 // server opens only one connection to this cluster, at any of our servers, so our servers share their lists
 // of inbound gateways.
 
-import { rulesOf } from "../../access/border/rules.ts";
+import { configuredRules, type RemoteRuleOptions, rulesOf } from "../../access/border/rules.ts";
 import type { GatewayOptions } from "../../connection/gateway/options.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { wholeRegionOf } from "../../lib/pair-name.ts";
-import { namesServer, regionOf } from "../../lib/region-name.ts";
+import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../gateway/inbound.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
 import type { GatewayRemotes } from "../gateway/remotes.ts";
@@ -75,6 +75,17 @@ export class ReachedRegions {
     const { options } = this.gateways;
     const name = bytesOf(account);
     return this.#known.some((gateway) => !rulesOf(options, gateway, this.core).closes(name, 0, name.length));
+  }
+
+  /** Returns each set of rules that applies to a configured or connected region, with one such region. */
+  withRules(): Map<RemoteRuleOptions, string> {
+    const { rules, identity } = this.gateways.options;
+    const regions = new Map<RemoteRuleOptions, string>();
+    for (const gateway of this.#known) {
+      const own = isOwnRegion(identity.gateway, gateway) ? null : configuredRules(rules, gateway);
+      if (own !== null && !regions.has(own)) regions.set(own, regionOf(gateway));
+    }
+    return regions;
   }
 
   /** Call it at each tick. When a server of another region becomes active, the reason may be that the

@@ -1,12 +1,16 @@
 // A sidecar with an `inspect` remote, in virtual time. The test plays a cluster that is slow, refuses, or
 // responds with nonsense. test/interop/sidecar/imports.test.ts has real ones.
 
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
+import { rulesOf } from "../../../src/config/blocks/gateway-rules.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../../src/monitoring/endpoints/explainz.ts";
 import { inUrl } from "../../../src/monitoring/query/options.ts";
 import { runAtOnce } from "../../../src/monitoring/query/slices.ts";
 import type { MonitorSource } from "../../../src/monitoring/query/source.ts";
 import { problemsOf, problemsOfAccount } from "../../../src/monitoring/status/problems/problems.ts";
+import type { GatewayInbound } from "../../../src/router/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
+import type { LeafCredentials, LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
 import type { LeafSession } from "../../../src/router/leaf/session.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import type { Peer } from "../../support/peer.ts";
@@ -21,25 +25,35 @@ function responseOf(...imports: readonly object[]): string {
   return JSON.stringify({ data: { account_detail: { account_name: "APP", imports } } });
 }
 
+interface More {
+  readonly rules?: object;
+  readonly waiting?: readonly Partial<LeafRemoteOptions>[];
+}
+
 class Cluster {
-  readonly server = new TestServer({
-    gateway: { remotes: [{ name: "B", urls: [url("b")] }] },
-    leaf: {
-      remotes: [
-        { index: 0, account: "", inspect: true, urls: [HUB] },
-        { index: 1, account: "$G", urls: [HUB] },
-      ],
-    },
-  });
-  readonly fromRegion = this.server.inbound("B");
-  readonly toRegion = this.server.outbound("B");
+  readonly server: TestServer;
+  readonly fromRegion: Peer<GatewayInbound>;
+  readonly toRegion: Peer<GatewayOutbound>;
   readonly inspector: Peer<LeafSession> | null = null;
   readonly hub: Peer<LeafSession>;
 
   /** `permissions`: those of the inspecting user; null if its dial fails. `hub`: the nats-server
-   *  of the account's connection. */
-  constructor(permissions: object | null = {}, hub = "east") {
-    const { server } = this;
+   *  of the account's connection. `rules` apply to all regions, and the `waiting` remotes never log in. */
+  constructor(permissions: object | null = {}, hub = "east", { rules, waiting = [] }: More = {}) {
+    const others = rulesOf(rules ?? {}, "*");
+    const server = new TestServer({
+      gateway: { remotes: [{ name: "B", urls: [url("b")] }], rules: { others, remotes: new Map() } },
+      leaf: {
+        remotes: [
+          { index: 0, account: "", inspect: true, urls: [HUB] },
+          { index: 1, account: "$G", urls: [HUB] },
+          ...waiting,
+        ],
+      },
+    });
+    this.server = server;
+    this.fromRegion = server.inbound("B");
+    this.toRegion = server.outbound("B");
     this.toRegion.send(start("B", "$G"), "RS+ $G ev.x", "RS+ $G >", complete("B", "$G"));
     if (permissions === null) server.core.leafDialFailed(server.leafDials.shift()!, REFUSED_DIAL, server.now);
     else this.inspector = server.hub("east", {}, { remote_account: "SYS", ...permissions });
@@ -258,6 +272,39 @@ test.each([
   expect(cluster.problems).toEqual([]);
   cluster.respond(responseOf(...imports));
   expect(cluster.problems).toEqual([expect.stringContaining(kind)]);
+});
+
+describe("an import that bypasses the exporter's rules", () => {
+  const rules = { accounts: { $G: {}, ACC: { allow: ["catalog.>"] } } };
+  const importOf = (account: string, subject: string) => ({
+    ...STREAM,
+    account,
+    subject,
+    local_subject: "in",
+  });
+  const reasonsOf = ({ problems }: Cluster) => problems.filter((each) => each.startsWith("import bypasses"));
+
+  test.each([
+    ["its own name", "ACC", {}],
+    ["remote_account", "SHOP", { remoteAccount: "SHOP" }],
+    ["its credentials", "AKEY", { credentials: { clusterAccount: "AKEY" } as LeafCredentials }],
+  ])("is reported even if the exporter has never logged in, and is known by %s", (_, name, remote) => {
+    const cluster = new Cluster({}, "east", { rules, waiting: [{ account: "ACC", ...remote }] });
+    cluster.respond(responseOf(importOf(name, "catalog.new"), importOf(name, "cards.issued")));
+    expect(reasonsOf(cluster)).toEqual([
+      'import bypasses rules: B can reach "cards.issued" of account ACC through the stream import "in" in $G, ' +
+        "although the rules for ACC block all or part of it",
+    ]);
+    cluster.respond(responseOf(importOf(name, "catalog.new"), importOf("SYS", "events")));
+    expect(reasonsOf(cluster)).toEqual([]);
+  });
+
+  test("is reported once for each account, in a text of limited length", () => {
+    const cluster = new Cluster({}, "east", { rules });
+    const long = "x".repeat(10_000);
+    cluster.respond(responseOf(importOf(long, long), { ...importOf("ACC", long), local_subject: long }));
+    expect(reasonsOf(cluster).map(({ length }) => length < 1_000)).toEqual([true]);
+  });
 });
 
 test.each([

@@ -3,6 +3,7 @@
 
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
+import { printableName } from "../../../lib/printable.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import { COLUMNS } from "../../../router/inter-server/receivers.ts";
 import type { HubSession } from "../../../router/leaf/hub-session.ts";
@@ -13,7 +14,14 @@ import type { Core } from "../../../server/router-core.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
 
-export const CLUSTER_CHECKS = [importsNotRead, importsUnknown, accountSettings, equalNames, equalDomains];
+export const CLUSTER_CHECKS = [
+  importsNotRead,
+  importsUnknown,
+  exposedImports,
+  accountSettings,
+  equalNames,
+  equalDomains,
+];
 
 function* importsNotRead({ leafs, gateways, inspector }: Core): Iterable<Found> {
   if (leafs === null || gateways === null || leafs.options.clusterHasNoImports) return;
@@ -40,6 +48,22 @@ function* importsUnknown(core: Core): Iterable<Found> {
       ...cause,
       reason: `its imports cannot be read: ${cause.reason}`,
     };
+  }
+}
+
+function* exposedImports({ inspector }: Core): Iterable<Found> {
+  for (const { name: account, exposure } of inspector.accounts) {
+    if (exposure === "unchecked") {
+      const reason = "it has too many imports to compare them with the rules, so some may be exposed";
+      yield { kind: "import bypasses rules", account, reason };
+    } else if (exposure !== null) {
+      const { entry, region, exposed } = exposure;
+      const [about, subject, source] = [entry.exporter, entry.subject, exposed].map(printableName);
+      const reason =
+        `${printableName(region)} can reach "${source}" of account ${about} through the ${entry.type} ` +
+        `import "${subject}" in ${account}, although the rules for ${about} block all or part of it`;
+      yield { kind: "import bypasses rules", account, about: about!, reason };
+    }
   }
 }
 

@@ -116,6 +116,9 @@ export const REMEDIES = {
   "imports unknown":
     "give the inspect remote a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
+  "import bypasses rules":
+    "give the importing account an allow list without the imported subject; " +
+    "if the subject may cross, allow it for the exporting account too",
   "import too wide":
     "import a stream or bucket by name, or a deliver or inbox prefix that nothing else uses, such as from-shop.>",
   "system import local":

@@ -21,12 +21,17 @@ const OPEN_REQUESTS = ',"responses":{';
 const END_OF_DETAILS = bytesOf("}}}");
 const REQUEST_ABOUT_ACCOUNT = /^\$SYS\.REQ\.[A-Z]+\.(.+)\.[A-Z]+$/;
 
+export interface InspectedImport extends ClusterImport {
+  /** The subject in the exporting account. */
+  readonly source: string;
+}
+
 export interface AccountDetails {
   /** The name in the account's JWT; "" without one. */
   readonly jwtName: string;
   /** The account's valid imports, sorted by subject. Imports from the system account are left out, because
    *  each server has its own. */
-  readonly imports: readonly ClusterImport[];
+  readonly imports: readonly InspectedImport[];
   /** The local subject of an import from the system account that overlaps `$SYS.>`; null if there is none.
    *  The imports that nats-server gives to every account do not count. */
   readonly systemImport: string | null;
@@ -80,12 +85,15 @@ export function readAccountDetails(
   };
 }
 
-function importOf(fields: Fields): ClusterImport[] {
+function importOf(fields: Fields): InspectedImport[] {
   const type = text(fields, "type");
   const subject = text(fields, "local_subject") || text(fields, "subject");
   if (flag(fields, "invalid") || (type !== "stream" && type !== "service")) return [];
   const pattern = patternOf(subject);
-  return isSubject(pattern) ? [{ type, exporter: text(fields, "account"), subject: pattern }] : [];
+  if (!isSubject(pattern)) return [];
+  const source = patternOf(text(fields, "subject"));
+  const exporter = text(fields, "account");
+  return [{ type, exporter, subject: pattern, source: isSubject(source) ? source : pattern }];
 }
 
 /** Every account imports a few requests about itself, such as `$SYS.REQ.ACCOUNT.<account>.CONNZ`. nats-server

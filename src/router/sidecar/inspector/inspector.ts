@@ -3,11 +3,14 @@
 // nats-server sends no event when it reloads. When a request fails, the last result stays in effect.
 
 import { isDeepStrictEqual } from "node:util";
+import type { RemoteRuleOptions } from "../../../access/border/rules.ts";
+import type { SharedFilters } from "../../../access/permissions/permission.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import type { HubSession, LeafRemote } from "../../leaf/hub-session.ts";
 import { ImportRule, importsToBlock } from "../../leaf/import-rule.ts";
 import type { LeafRemotes } from "../../leaf/remotes.ts";
 import type { AccountDetails } from "./account-details.ts";
+import { type Exposure, findExposure } from "./exposed-imports.ts";
 import { InspectSession } from "./inspect-session.ts";
 
 /** Requests are sent in rounds at this interval, so that they share one write. */
@@ -36,6 +39,8 @@ export interface InspectedAccount {
   session: HubSession | null;
   /** The last result; null before the first one. */
   details: AccountDetails | null;
+  /** What the imports exposed under the rules at the time of the last result. */
+  exposure: Exposure;
   /** Why the last request failed; null if it did not. */
   error: string | null;
   pollsAt: Millis;
@@ -48,7 +53,13 @@ interface InspectorContext {
   readonly options: {
     readonly pairs?: { readonly dividedAccounts: ReadonlyMap<string, { readonly account: string }> };
   };
-  readonly gateways: { readonly regions: { reachesAny(account: string): boolean } } | null;
+  readonly filters: SharedFilters;
+  readonly gateways: {
+    readonly regions: {
+      reachesAny(account: string): boolean;
+      withRules(): ReadonlyMap<RemoteRuleOptions, string>;
+    };
+  } | null;
   readonly leafs: { readonly remotes: LeafRemotes; limitPayload(session: HubSession): void } | null;
 }
 
@@ -78,7 +89,7 @@ export class Inspector {
       all.filter(({ options }) => !options.disabled).map(({ options }) => options.account),
     );
     for (const [key, account] of this.#accounts) {
-      if (this.#remote === null) account.details = account.error = null;
+      if (this.#remote === null) account.details = account.exposure = account.error = null;
       if (!names.has(account.name)) this.#accounts.delete(key);
     }
     this.review();
@@ -114,8 +125,9 @@ export class Inspector {
    *  crossing to other regions. */
   blockingImports(name: string, subject: Uint8Array) {
     const { session = null } = this.#accounts.values().find((account) => account.name === name) ?? {};
-    return (session?.rule.matching(subject) ?? []).map(({ exporter, ...rest }) => ({
-      ...rest,
+    return (session?.rule.matching(subject) ?? []).map(({ type, subject, exporter }) => ({
+      type,
+      subject,
       account: this.#localNameOf(exporter, session!.cluster) ?? exporter,
     }));
   }
@@ -126,7 +138,8 @@ export class Inspector {
     const name = session.options.account;
     const clusterName = session.remoteAccount || name;
     const known = this.#accounts.get(keyOf(session));
-    const state = { details: known?.details ?? null, error: null, pollsAt: now, isPending: false };
+    const { details = null, exposure = null } = known ?? {};
+    const state = { details, exposure, error: null, pollsAt: now, isPending: false };
     const waitsSince = known?.waitsSince ?? (isInspected ? now : Number.NEGATIVE_INFINITY);
     const account = { name, clusterName, session, waitsSince, ...state };
     this.#accounts.set(keyOf(session), account);
@@ -229,6 +242,7 @@ export class Inspector {
       if (typeof result === "string") return;
       const hasNewLimit = result.payloadMax !== account.details?.payloadMax;
       account.details = result;
+      account.exposure = this.#exposureOf(account.name, result, session.cluster);
       this.#apply(account);
       if (hasNewLimit) this.core.leafs?.limitPayload(session);
     };
@@ -241,6 +255,22 @@ export class Inspector {
       this.#crosses(exporter, session.cluster),
     );
     if (!isDeepStrictEqual(imports, session.rule.imports)) session.follow(new ImportRule(imports));
+  }
+
+  /** An exporter need not have logged in: its name then follows from its remote's configuration. */
+  #exposureOf(name: string, { imports }: AccountDetails, cluster: string): Exposure {
+    if (imports.length === 0 || this.core.gateways === null) return null;
+    const configured = new Map(
+      this.#remotes.map(({ options: { account, remoteAccount, credentials } }) => [
+        remoteAccount ?? (credentials?.clusterAccount || account),
+        account,
+      ]),
+    );
+    const named = imports.map(({ exporter, ...rest }) => ({
+      ...rest,
+      exporter: this.#localNameOf(exporter, cluster) ?? configured.get(exporter) ?? exporter,
+    }));
+    return findExposure(name, named, this.core.gateways.regions.withRules(), this.core.filters);
   }
 
   /** Returns the local name of an account that has had a connection to the cluster, or that belongs to one of
