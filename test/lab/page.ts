@@ -181,6 +181,12 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     this.#started = this.#started.filter(({ at }) => at !== machine);
   }
 
+  /** Makes the servers of a machine read their files again. It does not wait for them. */
+  reload(machine: string): void {
+    this.#prepare(machine);
+    for (const { at, process } of this.#started) if (at === machine) process.signal("SIGHUP");
+  }
+
   async close(): Promise<void> {
     for (const { process } of this.#started.reverse()) await process.stop();
     rmSync(this.dir, { recursive: true, force: true });
