@@ -18,6 +18,7 @@ import type { Subscription } from "../../client/subscriptions.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { RouteSession } from "../../route/session.ts";
 import { LeafRequestInfo } from "../imports/leaf-request-info.ts";
+import { RegionRequestInfo } from "../imports/region-request-info.ts";
 import type { Clashes } from "../receivers/clashes.ts";
 import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
 import { isListed, longListOf } from "../receivers/queue-list.ts";
@@ -53,6 +54,7 @@ const NOTHING = new Uint8Array(0);
 
 export class Deliverer {
   readonly #requestInfo = new LeafRequestInfo();
+  readonly #regionRequestInfo = new RegionRequestInfo();
   #listed = new Uint8Array(NAMES_BYTES);
 
   constructor(
@@ -265,14 +267,16 @@ export class Deliverer {
       const prefix =
         prefixes === null ? NOTHING : target.session.peer.newReplyPrefix ? prefixes.current : prefixes.old;
       const queues = target.queues ?? NOTHING;
+      const sent = this.#regionRequestInfo.sent(frame, forServers, target);
+      const view = sent === frame ? forServers : viewOf(newView(), sent, sent.subjectFrom);
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
-        this.writer.toGateway(frame, forServers, target, prefix, queues, queues.length);
+        this.writer.toGateway(sent, view, target, prefix, queues, queues.length);
         continue;
       }
       long ??= longListOf(frame);
       const listedBytes = this.#list(frame, queues, long);
       if (listedBytes > 0 || target.plain)
-        this.writer.toGateway(frame, forServers, target, prefix, this.#listed, listedBytes);
+        this.writer.toGateway(sent, view, target, prefix, this.#listed, listedBytes);
     }
     return count;
   }

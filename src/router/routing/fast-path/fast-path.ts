@@ -232,7 +232,8 @@ export class FastPath {
     this.#now = now;
     this.#metering.begin(this.host.meter, from, account);
     const renamesAccounts = (this.host.leafs?.hubAccounts.size ?? 0) > 0;
-    const binds = renamesAccounts || (from.kind === Kind.Leaf && !from.isSidecarLink);
+    const hidesRegions = this.#table.underAllowList.has(account);
+    const binds = renamesAccounts || hidesRegions || (from.kind === Kind.Leaf && !from.isSidecarLink);
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax, binds);
     this.#metering.end();
     this.#outputs.release(from.source, now);

@@ -78,7 +78,7 @@ function hasReplyAndHeaders({ replyFrom, replyTo, headerBytes }: Frame): boolean
 
 /** Returns the header's fields with their names in lower case, or null if there is no header with a JSON
  *  object. */
-function fieldsOf(frame: Frame): Fields | null {
+export function fieldsOf(frame: Frame): Fields | null {
   const text = requestInfo(headerBlockOf(frame));
   if (text === "null") return [];
   if (text === undefined || !text.startsWith("{")) return null;
@@ -90,6 +90,6 @@ function fieldsOf(frame: Frame): Fields | null {
 }
 
 /** No valid field is nested, and writing a deeply nested value could overflow the stack. */
-function isFlat(value: unknown): boolean {
+export function isFlat(value: unknown): boolean {
   return Array.isArray(value) ? value.every((item) => typeof item === "string") : typeof value !== "object";
 }
