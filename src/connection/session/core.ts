@@ -92,7 +92,8 @@ export interface Interest extends InterestRow {
 /** The interest of all peers. Changes are also sent to the peers that must know them. */
 export interface SharedInterest {
   /** Adds a row to the interest store and returns it; see InterestStore.add. Returns 0 if the row is refused,
-   *  because the account's interest would become too costly to match. */
+   *  because its pattern exceeds PATTERN_BYTES_MAX or the account's interest would become too costly to
+   *  match. */
   add(interest: Interest): number;
   /** Like add(), but also returns 0 if the owner already has a row with this pattern, queue and holder. */
   addOnce(interest: Interest): number;

@@ -7,6 +7,7 @@ import { MatchBudget, Payer } from "../../access/budgets/match-budget.ts";
 import type { Interest, SharedInterest } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
+import { PATTERN_BYTES_MAX } from "../../lib/limits.ts";
 import { hasRoutingPrefix, isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { type Holders, hasHolder, interestForLeaf, RECEIVERS } from "../inter-server/receivers.ts";
 import type { LeafSession } from "../leaf/session.ts";
@@ -37,11 +38,11 @@ export class Propagator implements SharedInterest {
   }
 
   add(interest: Interest): number {
-    return this.#admit(this.host.store.add(interest), interest);
+    return isTooLong(interest) ? 0 : this.#admit(this.host.store.add(interest), interest);
   }
 
   addOnce(interest: Interest): number {
-    const row = this.host.store.addOnce(interest);
+    const row = isTooLong(interest) ? 0 : this.host.store.addOnce(interest);
     return row === 0 ? 0 : this.#admit(row, interest);
   }
 
@@ -266,6 +267,12 @@ export class Propagator implements SharedInterest {
     store.copySubject(node, this.#pattern, 0);
     this.#isLoopSubject = isLoopSubject(this.#pattern, 0, this.#length);
   }
+}
+
+/** Sessions check the patterns that peers send, but an import can translate a valid pattern into a longer
+ *  one. */
+function isTooLong({ from, to }: Interest): boolean {
+  return to - from > PATTERN_BYTES_MAX;
 }
 
 /** Whether a change that led to this weight added the first subscriber or removed the last one. */

@@ -298,6 +298,26 @@ test("an exporter cannot make a region echo an importer's messages by naming the
   expect([subscriber.received(), region.received()]).toEqual([["MSG orders 1 1", "a"], []]);
 });
 
+describe("an edge server's long subscription to an import", () => {
+  test("keeps its bytes in the exporting account, although they are not UTF-8", () => {
+    const server = world();
+    const token = "\xff".repeat(44_000);
+    const [exporter, edge] = [server.spoke("s1", A), server.spoke("s2", B)];
+    edge.sendRaw(Buffer.from(`LS+ im.st.${token}\r\n`, "latin1"));
+    for (const other of ["\xfe".repeat(44_000), token])
+      exporter.sendRaw(Buffer.from(`LMSG st.${other} 1\r\na\r\n`, "latin1"));
+    expect(edge.received().filter((line) => line.startsWith("LMSG "))).toHaveLength(1);
+  });
+
+  test("is not copied to the exporting account if the import makes it too long", () => {
+    const streams = [{ account: "ACC", subject: "st.*.*.*", to: "im.$1.$1.$1" }];
+    const server = new TestServer({ traffic: [traffic("ACC2", { streams })] });
+    const edge = server.spoke("s2", B);
+    edge.send(`LS+ im.${"x".repeat(60_000)}.*.*`, "LS+ im.x.*.*");
+    expect([server.core.traffic.shadows.count, edge.ended]).toEqual([1, null]);
+  });
+});
+
 describe("after a reload", () => {
   test("existing subscriptions receive new imports, and no longer receive removed ones", () => {
     const server = new TestServer();

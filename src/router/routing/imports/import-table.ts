@@ -94,7 +94,7 @@ export class ImportTable {
   }
 
   #removeRows({ rows, tags }: Account): void {
-    for (const row of rows) this.interest.remove(row);
+    for (const row of rows) if (row !== 0) this.interest.remove(row);
     for (const tag of tags) {
       this.#services[tag] = undefined;
       this.#free.push(tag);

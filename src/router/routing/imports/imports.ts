@@ -1,10 +1,10 @@
 // The compiled forms of stream imports, service imports and subject mappings, which translate subjects.
 
-import { bytesOf, rangeEquals } from "../../../lib/bytes.ts";
+import { bytesOf, latin1TextOf, rangeEquals } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { below, type Random } from "../../../lib/random.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../../protocol/subject/mapping.ts";
-import { collides, covers, matches } from "../../../protocol/subject/match.ts";
+import { collides, covers, intersection, matches } from "../../../protocol/subject/match.ts";
 import { hasWildcard } from "../../../protocol/subject/subject.ts";
 import type {
   DestinationOptions,
@@ -51,7 +51,8 @@ export class StreamImport {
     const { local } = this;
     if (covers(buf, from, to, local, 0, local.length)) return this.subject;
     if (!collides(buf, from, to, local, 0, local.length)) return null;
-    const common = intersection(buf.subarray(from, to), local);
+    const overlap = intersection(latin1TextOf(buf, from, to), latin1TextOf(local, 0, local.length))!;
+    const common = Buffer.from(overlap, "latin1");
     if (this.#back !== null) return this.#back.map(common, 0, common.length);
     return this.#isUnchanged ? common : this.subject;
   }
@@ -165,17 +166,4 @@ function whole(source: string, chosen: readonly DestinationOptions[]): readonly 
 function strict(source: string, destination: string): SubjectTransform | null {
   const made = SubjectTransform.compile(source, destination, true);
   return made instanceof SubjectTransform ? made : null;
-}
-
-/** Returns the pattern for the subjects that both patterns match. The two patterns must overlap. */
-function intersection(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const left = new TextDecoder().decode(a).split(".");
-  const right = new TextDecoder().decode(b).split(".");
-  const out: string[] = [];
-  for (let at = 0; at < Math.max(left.length, right.length); at++) {
-    if (left[at] === ">") return bytesOf([...out, ...right.slice(at)].join("."));
-    if (right[at] === ">") return bytesOf([...out, ...left.slice(at)].join("."));
-    out.push(left[at] === "*" ? (right[at] ?? "") : (left[at] ?? ""));
-  }
-  return bytesOf(out.join("."));
 }
