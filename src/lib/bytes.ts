@@ -1,4 +1,7 @@
 // Functions on byte arrays: text conversion, comparison and copying.
+//
+// Subjects, queue groups, sids and account names are bytes, which need not be UTF-8. This is the only file
+// that converts them to text and back, and no conversion here changes them.
 
 import { KEPT_TEXT_MAX } from "./limits.ts";
 
@@ -11,18 +14,75 @@ const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 const latin1Of = (Buffer.prototype as unknown as { latin1Slice: (from: number, to: number) => string })
   .latin1Slice;
 
-/** Returns the UTF-8 bytes of a string. */
+/** textOf() represents a byte that is not UTF-8 as the lone surrogate ESCAPED + byte. */
+const ESCAPED = 0xdc00;
+const NON_ASCII = 0x80;
+
+/** Returns the UTF-8 bytes of a string. It is the inverse of textOf(). */
 export function bytesOf(text: string): Uint8Array {
-  return encoder.encode(text);
+  const bytes = encoder.encode(text);
+  if (text.isWellFormed()) return bytes;
+  // The encoder has written U+FFFD for each lone surrogate. Put the escaped bytes in their place.
+  let end = 0;
+  for (let i = 0, at = 0; i < text.length; i++) {
+    const code = text.codePointAt(i)!;
+    const next = at + utf8Length(code);
+    if (code >= ESCAPED + NON_ASCII && code <= ESCAPED + 0xff) bytes[end++] = code - ESCAPED;
+    else end = copyBytes(bytes, at, next, bytes, end);
+    if (code > 0xffff) i++;
+    at = next;
+  }
+  return bytes.slice(0, end);
 }
 
-/** Decodes a byte range as UTF-8. Invalid bytes become U+FFFD. Not for the data path. */
+/** Decodes a byte range as UTF-8, without loss: different bytes give different texts, and bytesOf() restores
+ *  them. Each invalid byte becomes a lone surrogate, as with Python's `surrogateescape` (PEP 383). Not for
+ *  the data path. */
 export function textOf(buf: Uint8Array, from = 0, to = buf.length): string {
-  for (let i = from; i < to; i++) if (buf[i]! >= 0x80) return decoder.decode(buf.subarray(from, to));
-  return latin1Of.call(buf, from, to);
+  let at = from;
+  while (at < to && buf[at]! < NON_ASCII) at++;
+  if (at >= to) return latin1Of.call(buf, from, to);
+  const bytes = buf.subarray(from, to);
+  const text = decoder.decode(bytes);
+  return text.includes("\ufffd") ? escapedTextOf(bytes) : text;
 }
 
-/** Decodes one character per byte, so that different bytes always give different texts. */
+function escapedTextOf(bytes: Uint8Array): string {
+  const units = new Uint16Array(bytes.length);
+  let count = 0;
+  for (let at = 0; at < bytes.length; ) {
+    const code = codePointAt(bytes, at);
+    if (code > 0xffff) {
+      units[count++] = 0xd800 + ((code - 0x10000) >> 10);
+      units[count++] = 0xdc00 + (code & 0x3ff);
+    } else units[count++] = code < 0 ? ESCAPED + bytes[at]! : code;
+    at += code < 0 ? 1 : utf8Length(code);
+  }
+  return Buffer.from(units.buffer, 0, 2 * count).toString("utf16le");
+}
+
+/** Returns the code point whose UTF-8 begins at `at`, or -1 if no valid sequence does. Source: RFC 3629. */
+function codePointAt(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!;
+  if (first < NON_ASCII) return first;
+  const length = Math.clz32(~first << 24);
+  if (length < 2 || length > 4 || at + length > bytes.length) return -1;
+  let code = first & (0x7f >> length);
+  for (let i = at + 1; i < at + length; i++) {
+    if ((bytes[i]! & 0xc0) !== 0x80) return -1;
+    code = (code << 6) | (bytes[i]! & 0x3f);
+  }
+  const isSurrogate = code >= 0xd800 && code <= 0xdfff;
+  return isSurrogate || code > 0x10ffff || utf8Length(code) !== length ? -1 : code;
+}
+
+function utf8Length(code: number): number {
+  return code < NON_ASCII ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+}
+
+/** Decodes one character per byte, for a key that is made often, or where positions must count bytes. The
+ *  result must never reach bytesOf() or be compared with a configured name. Its inverse is
+ *  `Buffer.from(text, "latin1")`. */
 export function latin1TextOf(buf: Uint8Array, from: number, to: number): string {
   return latin1Of.call(buf, from, to);
 }

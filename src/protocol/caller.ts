@@ -4,6 +4,7 @@
 
 import { CR, LF } from "../lib/ascii.ts";
 import { bytesOf, startsWith, textOf } from "../lib/bytes.ts";
+import { parseJson } from "../lib/json.ts";
 
 const NAME = bytesOf("Nats-Request-Info");
 /** For each byte, how far the search for NAME may advance if that byte is where the name would end. Source:
@@ -55,7 +56,7 @@ export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   const field = textOf(buf, fieldAt, Math.min(lineEnd, fieldAt + NAME_BYTES_MAX));
   const [, quoted = "null"] = FIELD_VALUE.exec(field) ?? [];
   try {
-    return { name: JSON.parse(quoted), isFollowed: to - lineEnd > "\r\n\r\n".length };
+    return { name: parseJson(quoted) as string | null, isFollowed: to - lineEnd > "\r\n\r\n".length };
   } catch {
     return AMBIGUOUS;
   }

@@ -3,6 +3,7 @@
 // client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
+import { parseJson } from "../lib/json.ts";
 import { IDENTITIES_FIELD } from "./account-identity.ts";
 import { REPORTS_FIELD } from "./report.ts";
 import { resumableVersion } from "./resumable-field.ts";
@@ -17,7 +18,7 @@ export function readObject(buf: Uint8Array, from: number, to: number): Fields | 
   if (tooDeep(buf, from, to)) return null;
   let value: unknown;
   try {
-    value = JSON.parse(textOf(buf, from, to));
+    value = parseJson(textOf(buf, from, to));
   } catch {
     return null;
   }

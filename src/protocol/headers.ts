@@ -3,7 +3,7 @@
 // function except headerLines() allocates per line.
 
 import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
-import { bytesOf, copyBytes } from "../lib/bytes.ts";
+import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
 
 const VERSION_LINE = bytesOf("NATS/1.0\r\n");
 const COLON = 0x3a;
@@ -23,11 +23,12 @@ export function headerBlockOf({ buf, payloadFrom, headerBytes }: HeaderRange): U
   return buf.subarray(payloadFrom, payloadFrom + Math.max(0, headerBytes));
 }
 
-/** Returns the lines of buf[from, to) as Latin-1, starting with the version line and omitting blank lines.
+/** Returns the lines of buf[from, to), starting with the version line and omitting blank lines.
  *  The caller must limit the size. */
 export function headerLines(buf: Uint8Array, from: number, to: number): string[] {
-  const text = Buffer.from(buf.buffer, buf.byteOffset + from, to - from).toString("latin1");
-  return text.split("\r\n").filter((line) => line !== "");
+  return textOf(buf, from, to)
+    .split("\r\n")
+    .filter((line) => line !== "");
 }
 
 /**
@@ -39,7 +40,7 @@ export function headerValue(headers: Uint8Array, name: string): string | undefin
   const at = block.indexOf(lead);
   if (at < 0) return undefined;
   const from = at + lead.length;
-  return block.toString("utf8", from, headerLineEnd(block, from, block.length)).trim();
+  return textOf(block, from, headerLineEnd(block, from, block.length)).trim();
 }
 
 /** @hot Returns the position of the first CRLF in buf[from, to), or `to` if there is none. */

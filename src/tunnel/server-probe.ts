@@ -12,6 +12,7 @@
 
 import { latin1TextOf, textOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { parseJson } from "../lib/json.ts";
 import { printableName } from "../lib/printable.ts";
 import { number, text } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
@@ -206,7 +207,7 @@ const ROUTES_MAX = 1_024;
 export function routePeersIn(statsz: string): string[] {
   let routes: unknown;
   try {
-    routes = JSON.parse(statsz).statsz.routes;
+    routes = Object(parseJson(statsz)).statsz.routes;
   } catch {
     return [];
   }

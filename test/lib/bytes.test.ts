@@ -30,8 +30,28 @@ test("ranges are equal if all of their bytes are, whatever is around them", () =
   );
 });
 
-test("text is converted to UTF-8 and back, and invalid bytes are replaced", () => {
+test("text is converted to UTF-8 and back", () => {
   fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => textOf(bytesOf(text)) === text));
-  expect(textOf(new Uint8Array([0x61, 0xff, 0x62]), 0, 3)).toBe("a\ufffdb");
   expect(textOf(bytesOf("hello"), 1, 3)).toBe("el");
+});
+
+test("any bytes are converted to text and back without a change", () => {
+  // The bytes at which the validity of a UTF-8 sequence changes, and those of U+FFFD and a byte order mark.
+  const edges = [...Buffer.from("617f808f909fa0bbbdbfc0c1c2dfe0edeff0f4f5f8ff", "hex")];
+  const any = fc.oneof(fc.array(fc.constantFrom(...edges)), fc.array(fc.nat(255)));
+  const isKept = (bytes: number[]): void =>
+    expect([...bytesOf(textOf(Uint8Array.of(0xc3, ...bytes, 0xa9), 1, bytes.length + 1))]).toEqual(bytes);
+  fc.assert(fc.property(any, isKept), { numRuns: 5_000 });
+});
+
+// The expected values are those of Python's bytes.decode("utf-8", "surrogateescape").
+test.each([
+  ["61ff62", "a\udcffb"],
+  ["c3a9fff09f9280", "é\udcff💀"],
+  ["efbfbdc3", "\ufffd\udcc3"],
+  ["c0ae", "\udcc0\udcae"],
+  ["edb280", "\udced\udcb2\udc80"],
+  ["f4908080", "\udcf4\udc90\udc80\udc80"],
+])("only the invalid bytes of %s are escaped", (hex, text) => {
+  expect(textOf(Buffer.from(hex, "hex"))).toBe(text);
 });

@@ -48,7 +48,8 @@ describe("vectors of nats-server", () => {
   test("every subject is mapped as in nats-server", () => {
     for (const { source, destination, strict, mapped = {} } of VECTORS) {
       for (const [subject, wanted] of Object.entries(mapped)) {
-        const got = map(compiled(source, destination, strict), subject);
+        // The vectors were written as JSON, in which each half of a split character is U+FFFD.
+        const got = map(compiled(source, destination, strict), subject).toWellFormed();
         expect({ source, destination, subject, got }).toEqual({ source, destination, subject, got: wanted });
       }
     }

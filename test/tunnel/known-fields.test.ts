@@ -29,9 +29,13 @@ test.each([
   '{"gateway":"west","gateway_cmd":258}',
   '{"gateway":"west","gateway_cmd":2,"gateway_cmd_payload":[65,80,80]}',
   '{"gateway":"west","gateway_cmd":2,"gateway_cmd_payload":"QV\\nBQ"}',
-  '{"gateway":"west","server_name":"\\ud800"}',
 ])("a known field of a wrong type closes the connection: %s", (json) => {
   expect(passed(json)).toEqual({ infos: [], isClosed: true });
+});
+
+test("a lone surrogate is read and passed on as U+FFFD, which is what nats-server would read", () => {
+  const infos = ['{"gateway":"west","server_name":"\ufffd"}'];
+  expect(passed('{"gateway":"west","server_name":"\\ud800"}')).toEqual({ infos, isClosed: false });
 });
 
 test("an unknown command is left out and logged", () => {

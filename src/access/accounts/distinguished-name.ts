@@ -1,6 +1,8 @@
 // Compares the distinguished names in certificates, regardless of attribute order and escaping.
 // Source: RFC 4514; nats-server does the same for verify_and_map (internal/ldap/dn.go, server/auth.go).
 
+import { textOf } from "../../lib/bytes.ts";
+
 /** A relative distinguished name, which has one or more attributes, such as `OU=Ops+CN=bob`. */
 type RelativeName = readonly Attribute[];
 
@@ -122,6 +124,6 @@ class Part {
   }
 
   get text(): string {
-    return Buffer.from(this.#bytes.slice(0, this.#kept)).toString();
+    return textOf(Uint8Array.from(this.#bytes), 0, this.#kept);
   }
 }

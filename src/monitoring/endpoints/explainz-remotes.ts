@@ -339,7 +339,7 @@ export class Cost {
   }
 
   #line(words: readonly string[], replyBytes: number, { size }: ExplainedMessage): number {
-    const named = words.reduce((sum, word) => sum + Buffer.byteLength(word) + 1, 0);
+    const named = words.reduce((sum, word) => sum + bytesOf(word).length + 1, 0);
     const line = named + (replyBytes > 0 ? replyBytes + 1 : 0) + String(size).length + CRLF_BYTES;
     const bytes = line + size + CRLF_BYTES;
     this.receivers++;

@@ -2,7 +2,9 @@
 // and other servers' responses. The input is untrusted. Errors use the texts of Go's JSON decoder, because
 // tools display them. Source: nats-server 2.15, events.go, monitor.go.
 
+import { textOf } from "../../lib/bytes.ts";
 import { IsthmusError } from "../../lib/errors.ts";
+import { parseJson } from "../../lib/json.ts";
 
 /** A request has failed. The status and the text become part of the response. */
 export class RequestError extends IsthmusError {
@@ -74,9 +76,9 @@ export function readValues(payload: Uint8Array, { outer, inner, members }: BodyS
 
 function parse(payload: Uint8Array): unknown {
   if (payload.length > BODY_BYTES_MAX) throw new RequestError(400, "request body too large");
-  const text = Buffer.from(payload).toString("utf8");
+  const text = textOf(payload).toWellFormed();
   try {
-    return JSON.parse(text);
+    return parseJson(text);
   } catch {
     throw new RequestError(400, syntaxFault(text));
   }
@@ -163,7 +165,7 @@ export function fieldsOf(value: unknown): Parsed {
 export function parsedObject(payload: Uint8Array): Parsed {
   if (payload.length === 0 || payload.length > RESPONSE_BYTES_MAX) return {};
   try {
-    return fieldsOf(JSON.parse(Buffer.from(payload).toString("utf8")));
+    return fieldsOf(parseJson(textOf(payload)));
   } catch {
     return {};
   }

@@ -1,5 +1,6 @@
 // Writes and encodes a response's text in time slices, and limits its size.
 
+import { wellFormedJson } from "../../lib/json.ts";
 import { printableLines } from "../../lib/printable.ts";
 import { QueryError } from "./query.ts";
 import { Pace, type Sliced } from "./slices.ts";
@@ -42,7 +43,7 @@ export class ResponseText {
   }
 
   #encode(): void {
-    const chunk = Buffer.from(printableLines(this.#parts.join("")));
+    const chunk = Buffer.from(printableLines(wellFormedJson(this.#parts.join(""))));
     this.#chunks.push(chunk);
     this.#size += chunk.length;
     this.#parts = [];

@@ -4,7 +4,7 @@
 import { expiryOf } from "../../access/accounts/login.ts";
 import type { Permission } from "../../access/permissions/permission.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { nanosOf } from "../../lib/go-time.ts";
 import { covers, matches } from "../../protocol/subject/match.ts";
@@ -70,7 +70,7 @@ export function* countSubscribers(core: Core, payload: Uint8Array): Sliced<numbe
   if (!core.hasAccount(account) || !isValidSubject(bytes, 0, bytes.length)) return null;
   const hasClients = core.clients.all.values().some((client) => client.account === account);
   if (!hasClients && core.leafsOf(account).size === 0) return null;
-  const group = typeof queue === "string" ? Buffer.from(queue, "base64").toString("utf8") : null;
+  const group = typeof queue === "string" ? textOf(Buffer.from(queue, "base64")) : null;
   const fits = isLiteral(bytes, 0, bytes.length)
     ? (pattern: Uint8Array) => matches(pattern, 0, pattern.length, bytes, 0, bytes.length)
     : (pattern: Uint8Array) => covers(bytes, 0, bytes.length, pattern, 0, pattern.length);

@@ -5,6 +5,7 @@ import { Kind } from "../../connection/session/kind.ts";
 import { textOf, truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import { wellFormedJson } from "../../lib/json.ts";
 import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
 import { inBody, NO_OPTIONS } from "../query/options.ts";
 import { QueryError } from "../query/query.ts";
@@ -52,7 +53,9 @@ export class SystemService {
       tick: (now) => this.#tick(now),
       stopping: () => this.#announce("SHUTDOWN"),
       traced: (trace) =>
-        JSON.stringify(trace.document(this.#server.head(), (at) => timeText(core.world.clock, at))),
+        wellFormedJson(
+          JSON.stringify(trace.document(this.#server.head(), (at) => timeText(core.world.clock, at))),
+        ),
     };
   }
 

@@ -83,9 +83,8 @@ function checked(verb: JsonVerb, fields: Fields | null): Fields | null {
   return fields;
 }
 
-/** Rejects strings with an unpaired surrogate, which Go would replace with a different character. */
 function isText(value: unknown): boolean {
-  return typeof value === "string" && value.isWellFormed();
+  return typeof value === "string";
 }
 
 function typesByName(names: Partial<Record<Type, string>>): Map<string, Type> {

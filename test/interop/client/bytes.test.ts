@@ -14,7 +14,8 @@ guardProcesses();
 
 const QUIET = { verbose: false, pedantic: false, headers: true, no_responders: true, protocol: 0 };
 
-/** A name, the CONNECT options or null for no CONNECT, and the lines after CONNECT. */
+/** A name, the CONNECT options or null for no CONNECT, and the lines after CONNECT, with one character
+ *  for each byte. */
 const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, string])[] = [
   ["SUB without CONNECT", null, "SUB a 1\r\nPUB a 1\r\n1\r\n"],
   ["PUB without CONNECT", null, "PUB a 1\r\n1\r\nSUB a 1\r\nPUB a 1\r\n2\r\n"],
@@ -49,6 +50,8 @@ const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, strin
   ["verbose", { ...QUIET, verbose: true }, "SUB a 1\r\nPUB a 1\r\n1\r\nUNSUB 1\r\n"],
   ["pedantic, a subject that is none", { ...QUIET, pedantic: true }, "PUB a.* 1\r\n1\r\nPUB a..b 1\r\n1\r\n"],
   ["nobody answers", QUIET, "SUB in 1\r\nPUB nobody.home in 1\r\nq\r\n"],
+  ["nobody answers, in bytes that are not UTF-8", QUIET, "SUB in\xff \xfe\r\nPUB \xfd in\xff 1\r\nq\r\n"],
+  ["a refused subject that is not UTF-8", QUIET, "PUB _GR_.\xff\xc3\xa9 1\r\nx\r\n"],
   ["a subscription that is none", QUIET, "SUB a..b 1\r\nSUB a.b. 2\r\nSUB a.>.b 3\r\n"],
   ["lower case and many blanks", QUIET, "sub  a   1\r\npub\ta  1\r\nx\r\n"],
   ["an unknown word", QUIET, "HELLO\r\n"],
@@ -88,7 +91,7 @@ async function answerOf(
   link.answersPings = false;
   const greeting = link.text.length;
   const first = options === null ? "" : `CONNECT ${JSON.stringify(options)}\r\n`;
-  link.send(`${first}${script}PING\r\n`);
+  link.send(Buffer.from(`${first}${script}PING\r\n`, "latin1"));
   const answer = () => link.text.slice(greeting).replace(/^PING\r\n/gm, "");
   await until("it has answered", () => link.closed || /PONG\r\n$/.test(answer()));
   const closed = link.closed;

@@ -112,7 +112,7 @@ describe("the subjects of a peer", () => {
     expect(rows.map(({ pattern, example }) => [pattern, example])).toEqual([
       ["red.\\u001b[31m", undefined],
       ["bidi.\\u202e", undefined],
-      ["bad.\ufffd", undefined],
+      ["bad.\\xff", undefined],
       ["grüße.x", "grüße.x"],
       ["long.>", undefined],
       [`${"a.".repeat(12)}>`, undefined],

@@ -1,6 +1,6 @@
 // The compiled forms of stream imports, service imports and subject mappings, which translate subjects.
 
-import { bytesOf, latin1TextOf, rangeEquals } from "../../../lib/bytes.ts";
+import { bytesOf, rangeEquals, textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { below, type Random } from "../../../lib/random.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../../protocol/subject/mapping.ts";
@@ -51,8 +51,7 @@ export class StreamImport {
     const { local } = this;
     if (covers(buf, from, to, local, 0, local.length)) return this.subject;
     if (!collides(buf, from, to, local, 0, local.length)) return null;
-    const overlap = intersection(latin1TextOf(buf, from, to), latin1TextOf(local, 0, local.length))!;
-    const common = Buffer.from(overlap, "latin1");
+    const common = bytesOf(intersection(textOf(buf, from, to), textOf(local))!);
     if (this.#back !== null) return this.#back.map(common, 0, common.length);
     return this.#isUnchanged ? common : this.subject;
   }

@@ -3,6 +3,7 @@
 // one. A sidecar is a part of its cluster, so its connection to that cluster is exempt. Source: rewrites.md
 // §4.
 
+import { parseJson } from "../../../lib/json.ts";
 import { Frame } from "../../../protocol/frame.ts";
 import { headerBlockOf } from "../../../protocol/headers.ts";
 import type { LeafSession } from "../../leaf/session.ts";
@@ -83,7 +84,7 @@ export function fieldsOf(frame: Frame): Fields | null {
   if (text === "null") return [];
   if (text === undefined || !text.startsWith("{")) return null;
   try {
-    return Object.entries(JSON.parse(text)).map(([name, value]) => [name.toLowerCase(), value]);
+    return Object.entries(parseJson(text) as object).map(([name, value]) => [name.toLowerCase(), value]);
   } catch {
     return null;
   }
