@@ -27,6 +27,11 @@ export const SERVER_LINE_BYTES = 16 * 4096;
 /** Maximum length in bytes of a subject in a subscription. nats-server only limits the line. */
 export const PATTERN_BYTES_MAX = 64 * KIB;
 
+/** Maximum bytes of literals and tokens from which a mapping or an import builds one subject, not counting
+ *  the tokens that `>` matches. A token counts each time it is used, because a destination may repeat a
+ *  wildcard thousands of times. Beyond it the message is dropped. nats-server has no limit. */
+export const TRANSFORM_BYTES_MAX = 2 * PATTERN_BYTES_MAX;
+
 /** Maximum length in bytes of a control line before authentication: enough for one CONNECT or INFO. */
 export const UNKNOWN_LINE_BYTES = 16 * KIB;
 

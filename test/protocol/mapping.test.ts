@@ -29,7 +29,7 @@ function compiled(source: string, destination: string, strict = false): SubjectT
 
 const map = (transform: SubjectTransform, subject: string, random?: SeededRandom): string => {
   const bytes = bytesOf(`..${subject}..`);
-  return textOf(transform.map(bytes, 2, bytes.length - 2, random ?? null));
+  return textOf(transform.map(bytes, 2, bytes.length - 2, random ?? null) ?? new Uint8Array(0));
 };
 
 describe("vectors of nats-server", () => {

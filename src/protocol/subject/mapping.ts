@@ -1,19 +1,20 @@
 // Subject transforms, used by `mappings` and by `to` and `prefix` of imports. Each is compiled once and then
 // maps bytes to bytes. Source: nats-server 2.15, subject_transform.go; client-and-auth.md §2.
 
-import { DOT } from "../../lib/ascii.ts";
-import { bytesOf } from "../../lib/bytes.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import { TRANSFORM_BYTES_MAX } from "../../lib/limits.ts";
 import { below, type Random } from "../../lib/random.ts";
 import {
   applyFunction,
+  byteCharacters,
   isBroken,
   type MappingFunction,
   type MappingProblem,
   readToken,
 } from "./placeholder.ts";
 
-/** A part of the destination: literal bytes, or a function of the subject. */
-type Part = Uint8Array | MappingFunction;
+/** A part of the destination: a literal with one character per byte, or a function of the subject. */
+type Part = string | MappingFunction;
 
 /** Explains why a source and a destination cannot form a transform. */
 export interface BadTransform {
@@ -62,7 +63,7 @@ export class SubjectTransform {
     for (const token of to.hasTail ? to.tokens.slice(0, -1) : to.tokens) {
       const part = readToken(token);
       if (part === null) {
-        parts.push(bytesOf(token));
+        parts.push(byteCharacters(token));
         continue;
       }
       if (isBroken(part)) return { problem: `"${token}" has ${PROBLEMS[part.broken]}` };
@@ -85,24 +86,26 @@ export class SubjectTransform {
 
   /** Reports whether the result is random, so that it must not be cached. */
   get isRandom(): boolean {
-    return this.#parts.some((part) => !(part instanceof Uint8Array) && part.name === "random");
+    return this.#parts.some((part) => typeof part !== "string" && part.name === "random");
   }
 
-  /** Maps buf[from, to), a literal or pattern that the source covers, to the destination. */
-  map(buf: Uint8Array, from: number, to: number, random: Random | null = null): Uint8Array {
-    const text = characters(buf, from, to);
-    const tokens = text.split(".");
-    const out: number[] = [];
-    for (const [at, part] of this.#parts.entries()) {
-      if (at > 0) out.push(DOT);
-      if (part instanceof Uint8Array) out.push(...part);
-      else if (part.name === "random") append(out, String(draw(random, part.number)));
-      else append(out, applyFunction(part, tokens, text));
+  /** Maps buf[from, to), a literal or pattern that the source covers, to the destination. Returns null if the
+   *  result is empty, as when split() finds only delimiters, or if it takes more than TRANSFORM_BYTES_MAX. */
+  map(buf: Uint8Array, from: number, to: number, random: Random | null = null): Uint8Array | null {
+    const whole = latin1TextOf(buf, from, to);
+    const tokens = whole.split(".");
+    const out: string[] = [];
+    let usedBytes = 0;
+    for (const part of this.#parts) {
+      usedBytes += typeof part === "string" ? part.length : inputBytesOf(part, tokens, whole);
+      if (usedBytes > TRANSFORM_BYTES_MAX) return null;
+      if (typeof part === "string") out.push(part);
+      else if (part.name === "random") out.push(String(draw(random, part.number)));
+      else out.push(applyFunction(part, tokens, whole));
     }
-    if (this.#tail < 0) return Uint8Array.from(out);
-    if (this.#parts.length > 0) out.push(DOT);
-    append(out, tokens.slice(this.#tail).join("."));
-    return Uint8Array.from(out);
+    if (this.#tail >= 0) out.push(tokens.slice(this.#tail).join("."));
+    const subject = out.join(".");
+    return subject === "" ? null : new Uint8Array(Buffer.from(subject, "latin1"));
   }
 
   /** Returns the inverse of a strict transform, or null when there is none. */
@@ -115,15 +118,14 @@ export class SubjectTransform {
   }
 }
 
-/** Returns one character per byte, because positions in tokens count bytes. */
-function characters(buf: Uint8Array, from: number, to: number): string {
-  let text = "";
-  for (let i = from; i < to; i++) text += String.fromCharCode(buf[i]!);
-  return text;
-}
-
-function append(out: number[], text: string): void {
-  for (let i = 0; i < text.length; i++) out.push(text.charCodeAt(i));
+/** Returns how many bytes of the subject the function reads. */
+function inputBytesOf(
+  { name, tokens: places }: MappingFunction,
+  tokens: readonly string[],
+  whole: string,
+): number {
+  if (name === "partition" && places.length === 0) return whole.length;
+  return places.reduce((sum, at) => sum + (tokens[at]?.length ?? 0), 0);
 }
 
 function draw(random: Random | null, max: number): number {

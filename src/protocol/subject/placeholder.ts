@@ -1,7 +1,7 @@
 // Parses and applies mapping functions, which are the `$1` and `{{name(arguments)}}` tokens in a mapping's
 // destination. Source: nats-server 2.15, subject_transform.go.
 
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 
 export type FunctionName =
   | "wildcard"
@@ -98,10 +98,11 @@ function withArguments(
   return placeholder(name, [token], number);
 }
 
-/** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so a delimiter must be
- *  too. */
-function byteCharacters(text: string): string {
-  return String.fromCharCode(...bytesOf(text));
+/** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so literals and
+ *  delimiters must be too. */
+export function byteCharacters(text: string): string {
+  const bytes = bytesOf(text);
+  return latin1TextOf(bytes, 0, bytes.length);
 }
 
 function placeholder(

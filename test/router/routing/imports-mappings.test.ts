@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { TestServer } from "../../support/test-server.ts";
-import { maps, traffic } from "../../support/traffic.ts";
+import { maps, service, traffic } from "../../support/traffic.ts";
 
 const A = { user: "a", pass: "a" };
 
@@ -88,4 +88,43 @@ test("an account without mappings and imports has no tables for them", () => {
   server.client(A).send("PUB a 1\r\na");
   expect(server.core.traffic.mappingOf(server.account("ACC"), new Uint8Array([97]), 0, 1)).toBeUndefined();
   expect(server.core.traffic.streamsOf(server.account("ACC"))).toBeUndefined();
+});
+
+describe("a destination that uses a long token many times", () => {
+  const token = "x".repeat(60_000);
+  const repeated = (part: string): string => Array<string>(3).fill(part).join(".");
+
+  test.each([repeated("{{left(1,1)}}"), repeated("{{partition(2)}}"), "{{partition(2,1,1,1)}}"])(
+    "drops the message in a mapping to %s",
+    (destination) => {
+      const server = world(maps("a.*", [destination, 100]));
+      const [client, edge] = [server.client(A), server.spoke("s1", A)];
+      client.send("SUB > 1");
+      edge.send(`LMSG a.${token} 4\r\nlong`, "LMSG a.x 5\r\nshort");
+      expect([client.received().slice(1), edge.ended]).toEqual([["short"], null]);
+    },
+  );
+
+  test("keeps the message from the importers of a stream, but not from the exporting account", () => {
+    const streams = [{ account: "ACC", subject: "a.*", to: repeated("$1") }];
+    const server = new TestServer({ traffic: [traffic("ACC2", { streams })] });
+    const [exporter, importer] = [server.client(A), server.client({ user: "b", pass: "b" })];
+    for (const client of [exporter, importer]) client.send("SUB > 1");
+    server.spoke("s1", A).send(`LMSG a.${token} 4\r\nlong`, "LMSG a.x 5\r\nshort");
+    expect([exporter.received().length, importer.received()]).toEqual([4, ["MSG x.x.x 1 5", "short"]]);
+  });
+});
+
+// A line without a subject would make the region close the connection, which all accounts share.
+test("a request that the exporter maps to an empty subject is not sent to a region", () => {
+  const server = new TestServer({
+    traffic: [
+      traffic("ACC", { services: [service("ACC2", "ask.*", "ask.*")] }),
+      traffic("ACC2", { mappings: [maps("ask.*", ["{{split(1,-)}}", 100])] }),
+    ],
+  });
+  const region = server.outbound("B", { gateway_iom: false });
+  server.client(A).send("PUB ask.-- 1\r\nx", "PUB ask.a-b 1\r\nx");
+  const lines = region.received().filter((line) => /^[RH]MSG ACC2 /.test(line));
+  expect(lines.map((line) => line.split(" ")[2])).toEqual(["a.b"]);
 });

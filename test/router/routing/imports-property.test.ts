@@ -37,7 +37,7 @@ describe.each(IMPORTS)("$subject as $to", (options) => {
       fc.property(PATTERN, LITERAL, (pattern, literal) => {
         const [wanted, said] = [bytesOf(pattern), bytesOf(literal)];
         if (!isMatch(made.subject, said)) return;
-        const local = made.localOf(said, 0, said.length);
+        const local = made.localOf(said, 0, said.length)!;
         const shadow = made.importedPattern(wanted, 0, wanted.length);
         const byShadow = shadow !== null && isMatch(shadow, said);
         expect({ local: textOf(local), by: byShadow }).toEqual({

@@ -39,14 +39,15 @@ export class StreamImport {
     this.#back = this.#out?.reverse() ?? null;
   }
 
-  /** Translates a literal subject of the exporting account into its subject in the importing account. */
-  localOf(buf: Uint8Array, from: number, to: number): Uint8Array {
+  /** Translates a literal subject of the exporting account into its subject in the importing account.
+   *  Returns null if it has none; see SubjectTransform.map(). */
+  localOf(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     if (this.#out !== null) return this.#out.map(buf, from, to);
     return this.#isUnchanged ? buf.slice(from, to) : this.local;
   }
 
   /** Translates a pattern of the importing account into the pattern to subscribe to in the exporting account.
-   *  Returns null if the pattern does not overlap this import. */
+   *  Returns null if the pattern does not overlap this import, or cannot be translated. */
   importedPattern(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const { local } = this;
     if (covers(buf, from, to, local, 0, local.length)) return this.subject;
@@ -90,8 +91,9 @@ export class ServiceImport {
     this.#out = strict(pattern, withPlaceholders(to))?.reverse() ?? null;
   }
 
-  /** Translates a request's literal subject into its subject in the exporting account. */
-  subjectOf(buf: Uint8Array, from: number, to: number): Uint8Array {
+  /** Translates a request's literal subject into its subject in the exporting account. Returns null if it has
+   *  none; see SubjectTransform.map(). */
+  subjectOf(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     if (this.#out !== null) return this.#out.map(buf, from, to);
     return hasWildcard(this.#subject, 0, this.#subject.length) ? buf.slice(from, to) : this.#subject;
   }
@@ -137,10 +139,10 @@ export class Mapping {
   /** Returns all subjects that a message may be mapped to, with their percentages. If these add up to less
    *  than 100, the remaining share of messages is dropped. */
   choices(buf: Uint8Array, from: number, to: number, random: Random): { to: Uint8Array; percent: number }[] {
-    return this.#choices.map(({ transform, upTo }, at) => ({
-      to: transform.map(buf, from, to, random),
-      percent: upTo - (this.#choices[at - 1]?.upTo ?? 0),
-    }));
+    return this.#choices.flatMap(({ transform, upTo }, at) => {
+      const subject = transform.map(buf, from, to, random);
+      return subject === null ? [] : { to: subject, percent: upTo - (this.#choices[at - 1]?.upTo ?? 0) };
+    });
   }
 
   /** Chooses the new subject for a message, or returns null to drop it. If the weights add up to less than

@@ -12,7 +12,7 @@ import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../pr
 import type { Subscriber, Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
 import type { RouteSession } from "../../route/session.ts";
-import type { StreamImport } from "../imports/imports.ts";
+import type { ServiceImport, StreamImport } from "../imports/imports.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { IMPORTERS } from "../imports/shadows.ts";
 import type { RoutingHost } from "./host.ts";
@@ -47,7 +47,7 @@ interface Work extends SubjectMatch {
   readonly leafs: Map<number, LeafTarget | null>;
   readonly routes: Map<RouteSession, RouteTarget>;
   /** The subject in each importing account. All subscriptions behind one import share it. */
-  readonly renamed: Map<StreamImport, Uint8Array>;
+  readonly renamed: Map<StreamImport, Uint8Array | null>;
   /** The leaf nodes of importing accounts by their id, once for each subject under which they get it. */
   readonly importedLeafs: Map<number, ImportedLeaf[]>;
   /** The holders (kinds of subscribers) that may get the message. */
@@ -206,12 +206,12 @@ export class Resolver {
 
   /** Adds internal handlers for requests of local clients and leaf nodes. Other servers do not receive
    *  interest in these subjects. */
-  #addSystemServices({ account, set, buf, from, to }: Work): void {
+  #addSystemServices(work: Work): void {
+    const { account, set, buf, from, to } = work;
     const { system } = this.host;
     for (const handler of system.localOnly(account, buf, from, to)) importsOf(set).handlers.push(handler);
     const service = system.service(account, buf, from, to);
-    if (service === undefined) return;
-    importsOf(set).services.push({ service, subject: service.subjectOf(buf, from, to) });
+    if (service !== undefined) addService(work, service);
   }
 
   /** Adds the rows of one group to the set. */
@@ -301,8 +301,7 @@ export class Resolver {
       if (service === undefined) return;
       const isForSystem = this.host.isSystem(service.exporter);
       if (isForSystem && isAnsweredInAccount(work.buf, work.from, work.to)) return;
-      const subject = service.subjectOf(work.buf, work.from, work.to);
-      importsOf(work.set).services.push({ service, subject });
+      addService(work, service);
     }
   }
 
@@ -322,6 +321,7 @@ export class Resolver {
       shadow.import.localOf(work.buf, work.from, work.to),
     );
     this.#isRenamed = true;
+    if (subject === null) return;
     const there = { ...work, buf: subject, from: 0, to: subject.length };
     if (shadow.holder !== InterestKind.Client)
       return this.#addImportedLeaf(there, work, shadow.whose, queue, weight);
@@ -376,6 +376,11 @@ function weightOfTargets({ plain, queues, gateways, imports, checks }: TargetSet
   }
   const nameBytes = gateways.reduce((sum, target) => sum + (target.queues?.length ?? 0), 0);
   return listed * LISTED_WEIGHT + objects * OBJECT_WEIGHT + nameBytes / MATCH_UNIT_BYTES;
+}
+
+function addService({ set, buf, from, to }: Work, service: ServiceImport): void {
+  const subject = service.subjectOf(buf, from, to);
+  if (subject !== null) importsOf(set).services.push({ service, subject });
 }
 
 function importsOf(set: TargetSet): ImportTargets {
