@@ -318,6 +318,13 @@ describe("an edge server's long subscription to an import", () => {
   });
 });
 
+test("a subscription is not copied to an exporting account that has no room for more interest", () => {
+  const server = world();
+  server.core.store.hasRoom = (account) => account !== server.account("ACC");
+  server.client(B).send("SUB > 1");
+  expect(server.core.store.rows(server.account("ACC"))).toBe(0);
+});
+
 describe("after a reload", () => {
   test("existing subscriptions receive new imports, and no longer receive removed ones", () => {
     const server = new TestServer();

@@ -30,7 +30,7 @@ export class ImportTable {
     private readonly interest: SharedInterest,
     readonly cluster: string,
   ) {
-    this.shadows = new Shadows(interest);
+    this.shadows = new Shadows(interest, store);
   }
 
   /** Returns the streams that an account imports. */

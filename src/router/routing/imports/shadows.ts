@@ -3,6 +3,7 @@
 
 import type { Interest, SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
+import type { InterestStore } from "../../../interest/store.ts";
 import { hasRoutingPrefix, isLoopSubject } from "../../../protocol/subject/reserved.ts";
 import type { StreamImport } from "./imports.ts";
 
@@ -29,7 +30,10 @@ export class Shadows {
   readonly #all: (Shadow | undefined)[] = [undefined];
   readonly #free: number[] = [];
 
-  constructor(private readonly interest: SharedInterest) {}
+  constructor(
+    private readonly interest: SharedInterest,
+    private readonly store: InterestStore,
+  ) {}
 
   get(tag: number): Shadow | undefined {
     return this.#all[tag];
@@ -46,7 +50,8 @@ export class Shadows {
     if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return;
     const made: { row: number; tag: number }[] = [];
     for (const each of imports) {
-      const wanted = each.importedPattern(buf, from, to);
+      // The session has checked the room for only one row, but each of thousands of imports may add another.
+      const wanted = this.store.hasRoom(each.exporter) ? each.importedPattern(buf, from, to) : null;
       if (wanted === null) continue;
       const shadow = { import: each, holder, whose: holder === InterestKind.Client ? interest.tag : owner };
       const tag = this.#free.pop() ?? this.#all.length;
