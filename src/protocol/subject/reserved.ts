@@ -2,7 +2,7 @@
 // client-and-auth.md §1.3.
 
 import { UNDERSCORE, ZERO } from "../../lib/ascii.ts";
-import { bytesOf, latin1TextOf, startsWith } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf, rangeEquals, startsWith } from "../../lib/bytes.ts";
 import { isAtLeast } from "../../lib/version.ts";
 import { isLiteral } from "./subject.ts";
 
@@ -71,6 +71,15 @@ export function forbiddenReply(buf: Uint8Array, from: number, to: number): boole
     startsWith(buf, from, to, SERVICE_REPLY) ||
     isJetStreamSubject(buf, from, to)
   );
+}
+
+const SYSTEM_GROUP = bytesOf("_sys_");
+
+/** Reports whether clients must not join the queue group. Streams answer direct reads in the group `_sys_`,
+ *  so a client in it could answer in their place. Other servers may advertise the group, for their own
+ *  streams. Source: processSubEx in client.go of nats-server. */
+export function forbiddenGroup(name: Uint8Array): boolean {
+  return rangeEquals(name, 0, name.length, SYSTEM_GROUP);
 }
 
 /** Reports whether the subject is below `$JS.`. */

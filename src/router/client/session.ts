@@ -31,7 +31,12 @@ import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../
 import { errorLine, FAULTS } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
+import {
+  forbiddenGroup,
+  forbiddenReply,
+  forbiddenSubject,
+  isRaftSubject,
+} from "../../protocol/subject/reserved.ts";
 import { isPublishable, isSubscribable, tokenCount } from "../../protocol/subject/subject.ts";
 import { CLIENT } from "../../protocol/verbs.ts";
 import { AsyncInfo, clientInfoLine, isTlsHandshake, UNEXPECTED_TLS, unsupported } from "./info.ts";
@@ -437,6 +442,8 @@ function subscribe(session: ClientSession, now: Millis): void {
   const hasQueue = count === 3;
   const sidAt = hasQueue ? 4 : 2;
   const group = hasQueue ? buf.slice(tokens[2]!, tokens[3]!) : null;
+  if (group !== null && forbiddenGroup(group))
+    return session.denied("Subscription to", textOf(buf, from, to), inQueue(group));
   const queueValid = group === null || isSubscribable(group, 0, group.length);
   if (!isSubscribable(buf, from, to) || !queueValid) return session.egress.text("-ERR 'Invalid Subject'\r\n");
   const { maxSubjectTokens } = session.options;

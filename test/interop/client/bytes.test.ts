@@ -60,6 +60,19 @@ const SCRIPTS: readonly (readonly [string, Record<string, unknown> | null, strin
   ["no responders without headers", { ...QUIET, headers: false }, "SUB a 1\r\n"],
   ["a protocol that is none", { ...QUIET, protocol: 7 }, "SUB a 1\r\n"],
   ["a payload without its end", QUIET, "SUB a 1\r\nPUB a 1\r\nxxx\r\n"],
+  ["JetStream's queue group", { ...QUIET, verbose: true }, "SUB a _sys_ 1\r\nPUB a 1\r\nx\r\n"],
+  ["JetStream's queue group in an invalid SUB", QUIET, "SUB a 1\r\nSUB a _sys_ 1\r\nSUB a..b _sys_ 2\r\n"],
+  ...["_SYS_", "_sys_.a", "_sys"].map(
+    (group) => [`the queue group ${group}`, QUIET, `SUB a ${group} 1\r\nPUB a 1\r\nx\r\n`] as const,
+  ),
+  ...["_GR_.a", "$GR.a", "_R_.", "_R_.a", "$JS.", "$JS.a", "$NRG.", "$NRG.a", "$LDS.a"].map(
+    (name) =>
+      [
+        `the name ${name}`,
+        QUIET,
+        `SUB ${name} 1\r\nSUB a 2\r\nPUB ${name} 0\r\n\r\nPUB a ${name} 0\r\n\r\n`,
+      ] as const,
+  ),
   ["what is for gateways only", QUIET, "PUB _GR_.abcdef.abcdef.x 1\r\nx\r\n"],
 ];
 

@@ -126,3 +126,15 @@ describe("PUB and HPUB", () => {
     expect(other.received()).toEqual(["-ERR 'Maximum Payload Violation'"]);
   });
 });
+
+test("JetStream's queue group is refused to a client, but not to another server", () => {
+  const server = new TestServer();
+  const [client, edge] = [server.client(), server.spoke("edge")];
+  edge.send("LS+ get _sys_ 1");
+  client.send("SUB get _sys_ 1");
+  server.client().send("PUB get 1\r\nx");
+  expect(client.received()).toEqual([
+    `-ERR 'Permissions Violation for Subscription to "get" using queue "_sys_"'`,
+  ]);
+  expect(edge.received()).toEqual(["LMSG get | _sys_ 1", "x"]);
+});
