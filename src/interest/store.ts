@@ -134,7 +134,7 @@ export class InterestStore extends InterestRecords {
 
   /** Copies an account's name and a space to where the WebAssembly code reads them. Returns their length. */
   #copyAccountName(name: Uint8Array): number {
-    assert(name.length < TEXT_BYTES, "the name of an account is too long");
+    assert(name.length < TEXT_BYTES, "an account's name fits in the store");
     const { bytes } = this.memory;
     const end = copyBytes(name, 0, name.length, bytes, HEAD);
     bytes[end] = SP;
@@ -217,7 +217,7 @@ export class InterestStore extends InterestRecords {
 
   /** @hot Copies a subject to where the WebAssembly code reads it. Returns its length. */
   #copyPattern(buf: Uint8Array, from: number, to: number): number {
-    assert(to - from <= TEXT_BYTES, "a pattern is too long");
+    assert(to - from <= TEXT_BYTES, "a pattern fits in the store");
     return copyBytes(buf, from, to, this.memory.bytes, TEXT) - TEXT;
   }
 
@@ -343,12 +343,12 @@ export class Cursor {
 
 /** Validates the key, and packs its queue and class into one number; see GROUP_KEY. */
 function keyOf({ account, queue, holder, owner }: InterestKey): number {
-  assert(account >= 0 && account <= ACCOUNT_MAX, "an account id is out of bounds");
+  assert(account >= 0 && account <= ACCOUNT_MAX, "an account id is within bounds");
   assert(
     queue >= 0 && queue <= QUEUE_MAX && holder === (holder & CLASS_MASK),
-    "a queue or class is out of bounds",
+    "a queue id and a class are within bounds",
   );
-  assert(owner > 0, "a row needs an owner");
+  assert(owner > 0, "a row has an owner");
   return (queue << CLASS_BITS) | holder;
 }
 

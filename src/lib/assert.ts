@@ -6,8 +6,8 @@ export class BrokenInvariant extends Error {
   override readonly name = "BrokenInvariant";
 }
 
-/** Throws BrokenInvariant if the condition is false. It must never be used to check input from peers or
- *  users. */
-export function assert(condition: boolean, broken: string): asserts condition {
-  if (!condition) throw new BrokenInvariant(`assertion failed: ${broken}`);
+/** Throws BrokenInvariant if the condition is false. `rule` states what must hold, not what went wrong. It
+ *  must never be used to check input from peers or users. */
+export function assert(condition: boolean, rule: string): asserts condition {
+  if (!condition) throw new BrokenInvariant(`assertion failed: ${rule}`);
 }

@@ -22,7 +22,7 @@ export class Ring<T> {
 
   /** Adds an item at the end. Throws a failed assertion when the queue is full: check `isFull` first. */
   push(item: T): void {
-    assert(this.#length < this.capacity, "a full ring was pushed");
+    assert(this.#length < this.capacity, "only a ring with room is pushed");
     this.#items[(this.#first + this.#length) % this.capacity] = item;
     this.#length++;
   }

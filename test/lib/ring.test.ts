@@ -11,7 +11,7 @@ test("a ring keeps the latest items up to its capacity, oldest first", () => {
       steps.forEach((step, i) => {
         if (step === "shift") expect(ring.shift()).toBe(model.shift());
         else if (step === "push" && model.length === capacity)
-          expect(() => ring.push(i)).toThrow("full ring");
+          expect(() => ring.push(i)).toThrow("only a ring with room");
         else {
           ring[step](i);
           model.push(i);

@@ -77,7 +77,7 @@ export class InterestMemory {
 
   /** `keys` are the hash function's KEY_COUNT keys, which must be random odd numbers. */
   constructor(keys: BigUint64Array) {
-    assert(keys.length === KEY_COUNT, "the hash of interest has other keys");
+    assert(keys.length === KEY_COUNT, "the hash function has KEY_COUNT keys");
     InterestMemory.#module ??= new WebAssembly.Module(Uint8Array.fromBase64(INTEREST_CODE));
     this.words = new Int32Array(this.#memory.buffer as ArrayBuffer);
     this.bytes = new Uint8Array(this.#memory.buffer as ArrayBuffer);
@@ -96,7 +96,7 @@ export class InterestMemory {
   }
 
   #grew(pages: number): void {
-    assert(pages > 0, "interest outgrew its memory");
+    assert(pages > 0, "interest fits in its memory");
     this.words = new Int32Array(this.#memory.buffer as ArrayBuffer);
     this.bytes = new Uint8Array(this.#memory.buffer as ArrayBuffer);
   }

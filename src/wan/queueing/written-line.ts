@@ -41,7 +41,7 @@ export class WrittenLine {
     this.isMessage = isMessage(buf, at);
     if (!this.isMessage) {
       this.end = buf.indexOf(LF, at) + 1;
-      assert(this.end > at + 1, "a written line has no end");
+      assert(this.end > at + 1, "a written line ends with CRLF");
       return;
     }
     this.accountFrom = this.accountTo = this.subjectFrom = at + VERB_BYTES;
@@ -53,7 +53,7 @@ export class WrittenLine {
     // The rest of the line is short, so loops are faster than indexOf().
     let newline = this.subjectTo;
     while (newline < buf.length && buf[newline] !== LF) newline++;
-    assert(newline < buf.length, "a written message has no size");
+    assert(newline < buf.length, "a written message's line ends with CRLF");
     // The last number is the size of headers and payload together.
     let size = 0;
     let space = newline - 2;
