@@ -128,3 +128,14 @@ test("a request that the exporter maps to an empty subject is not sent to a regi
   const lines = region.received().filter((line) => /^[RH]MSG ACC2 /.test(line));
   expect(lines.map((line) => line.split(" ")[2])).toEqual(["a.b"]);
 });
+
+test("a mapping or service import whose subject is too long for the store gets no interest", () => {
+  const long = "x".repeat(200_000);
+  const server = new TestServer();
+  const rows = server.core.store.rows();
+  const options = { mappings: [maps(long, ["a", 100])], services: [service("ACC2", "a", long)] };
+  server.core.traffic.replace([traffic("ACC", options)]);
+  expect(server.core.store.rows()).toBe(rows);
+  server.core.traffic.replace([]);
+  expect(server.core.store.rows()).toBe(rows);
+});
