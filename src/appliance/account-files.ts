@@ -5,6 +5,7 @@
 import {
   closeSync,
   fsyncSync,
+  linkSync,
   lstatSync,
   mkdirSync,
   openSync,
@@ -32,6 +33,9 @@ const FILE_MODE = 0o640;
 const PROBLEMS_MAX = 100;
 
 export class AccountFiles implements AccountDisk {
+  /** For each proof that was saved since the last flush, a tombstone file whose content is on the disk. */
+  readonly #fileOfProof = new Map<string, string>();
+
   /** Creates the directory if it does not exist. Throws an Error that names the directory if it is
    *  unusable. */
   constructor(private readonly dir: string) {
@@ -92,11 +96,17 @@ export class AccountFiles implements AccountDisk {
     renameSync(writeBeside(file, jwt), file);
   }
 
+  /** The tombstones of one request are hard links to one file, so that they need only one wait for the disk.
+   *  So a tombstone is replaced by renaming, and never written in place as in nats-server. */
   saveTombstone(account: string, proof: string): void {
     const file = this.#fileOf(account, TOMBSTONE_ENDING);
-    const written = writeBeside(file, proof);
-    waitForDisk(written);
+    for (const [earlier, path] of this.#fileOfProof) if (path === file) this.#fileOfProof.delete(earlier);
+    const existing = this.#fileOfProof.get(proof);
+    const linked = existing === undefined ? null : linkBeside(file, existing);
+    const written = linked ?? writeBeside(file, proof);
+    if (linked === null) waitForDisk(written);
     renameSync(written, file);
+    this.#fileOfProof.set(proof, file);
   }
 
   remove(account: string): void {
@@ -104,6 +114,7 @@ export class AccountFiles implements AccountDisk {
   }
 
   flush(): void {
+    this.#fileOfProof.clear();
     waitForDisk(this.dir);
   }
 
@@ -116,8 +127,22 @@ export class AccountFiles implements AccountDisk {
  *  partial JWT there. */
 function writeBeside(file: string, text: string): string {
   const written = `${file}.new`;
+  // A crash may have left a hard link here, and writing to it would change other accounts' tombstones.
+  rmSync(written, { force: true });
   writeFileSync(written, text, { mode: FILE_MODE });
   return written;
+}
+
+/** Like writeBeside(), but gives an existing file another name. Returns null if that fails, for example
+ *  because the file system has no hard links. */
+function linkBeside(file: string, existing: string): string | null {
+  const linked = `${file}.new`;
+  try {
+    linkSync(existing, linked);
+    return linked;
+  } catch {
+    return null;
+  }
 }
 
 /** Returns when a file's content or a directory's entries are on the disk. */

@@ -2,11 +2,13 @@
 
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import {
+  linkSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -49,6 +51,19 @@ test("a tombstone is a file beside the account's JWT, as in nats-server, and is 
   files.remove(one);
   files.flush();
   expect(files.load()).toEqual([{ file: join(dir, `${one}.jwt.deleted`), key: one, tombstone: "second" }]);
+});
+
+test("the tombstones of one request share a file, but each is replaced on its own", () => {
+  const keys = [key(), key(), key(), key()] as const;
+  const paths = keys.map((each) => join(dir, `${each}.jwt.deleted`));
+  const files = new AccountFiles(dir);
+  for (const each of keys.slice(0, 3)) files.saveTombstone(each, "first");
+  expect(statSync(paths[0]!).nlink).toBe(3);
+  // A crash has left this link behind.
+  linkSync(paths[0]!, `${paths[2]}.new`);
+  files.saveTombstone(keys[2], "second");
+  files.saveTombstone(keys[3], "first");
+  expect(paths.map((path) => readFileSync(path, "utf8"))).toEqual(["first", "first", "second", "first"]);
 });
 
 test("files that are not account JWTs are reported and left unchanged", () => {

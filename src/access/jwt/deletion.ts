@@ -19,6 +19,10 @@ export interface Deletion {
   readonly accounts: readonly string[];
 }
 
+/** The maximum total length of the requests that a TombstoneReader remembers. That is enough for the keys of
+ *  STORED_ACCOUNTS_MAX accounts. */
+const REMEMBERED_CHARACTERS_MAX = 8 * 1024 * 1024;
+
 /** The kinds of JWT that have claims of their own. A deletion is a JWT of any other kind. */
 const OTHER_KINDS = [
   ...["operator", "account", "user", "activation", "cluster", "server"],
@@ -53,14 +57,29 @@ export function readDeletion(
   return { jwt: text, by, issuedAt, expires, accounts };
 }
 
-/** Like readDeletion(), for a tombstone from another resolver or from a file. It must name this account. */
-export function readDeletionOf(
-  account: string,
-  text: string,
-  trust: Trust,
-  nowSeconds: number,
-): Deletion | JwtRefusal {
-  const deletion = readDeletion(text, trust, nowSeconds);
-  if (isRefusal(deletion) || deletion.accounts.includes(account)) return deletion;
-  return refuse("wrong-subject", `delete claim does not include account ${quoted(account)}`);
+/** Verifies the tombstones of one pack or directory. A request that deleted thousands of accounts is the
+ *  tombstone of each of them, and is verified only once. */
+export class TombstoneReader {
+  readonly #results = new Map<string, Deletion>();
+  #characters = 0;
+
+  constructor(
+    private readonly trust: Trust,
+    private readonly nowSeconds: number,
+  ) {}
+
+  /** Like readDeletion(), but the request must name this account. */
+  read(account: string, text: string): Deletion | JwtRefusal {
+    const deletion = this.#results.get(text) ?? this.#verify(text);
+    if (isRefusal(deletion) || deletion.accounts.includes(account)) return deletion;
+    return refuse("wrong-subject", `delete claim does not include account ${quoted(account)}`);
+  }
+
+  #verify(text: string): Deletion | JwtRefusal {
+    const deletion = readDeletion(text, this.trust, this.nowSeconds);
+    if (isRefusal(deletion) || this.#characters + text.length > REMEMBERED_CHARACTERS_MAX) return deletion;
+    this.#characters += text.length;
+    this.#results.set(text, deletion);
+    return deletion;
+  }
 }

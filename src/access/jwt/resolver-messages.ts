@@ -3,7 +3,7 @@
 
 import { accountFaults } from "./claim-rules.ts";
 import { readClaims } from "./claims.ts";
-import { readDeletion, readDeletionOf } from "./deletion.ts";
+import { readDeletion, type TombstoneReader } from "./deletion.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
 import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse, truncated } from "./refusal.ts";
@@ -174,8 +174,8 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
 
 /** Applies what another resolver sent in response to a pack request. Each line has the form `account|jwt`, or
  *  `-account|deletion` for a tombstone. Invalid, older and deleted JWTs are skipped. The refusal is that of
- *  the first tombstone that is invalid or cannot be kept. */
-export function merge(payload: string, host: ResolverHost, nowSeconds: number): ResolverChanges {
+ *  the first tombstone that is invalid or cannot be kept. The caller must flush the store. */
+export function merge(payload: string, host: ResolverHost, tombstones: TombstoneReader): ResolverChanges {
   const { trust, store } = host;
   const changed: string[] = [];
   const deleted: string[] = [];
@@ -184,7 +184,7 @@ export function merge(payload: string, host: ResolverHost, nowSeconds: number): 
     const [key = "", jwt = ""] = line.split("|", 2);
     if (key.startsWith(TOMBSTONE_MARK)) {
       const account = key.slice(TOMBSTONE_MARK.length);
-      const { isRemoved, problem } = mergeTombstone(account, jwt, host, nowSeconds);
+      const { isRemoved, problem } = mergeTombstone(account, jwt, host, tombstones);
       if (isRemoved) deleted.push(account);
       if (problem === null || problem === REISSUED) continue;
       refusal ??= refuse("untrusted", `deletion of account ${quoted(account)}: ${problem}`);
@@ -198,12 +198,17 @@ export function merge(payload: string, host: ResolverHost, nowSeconds: number): 
   return { changed, deleted, refusal };
 }
 
-function mergeTombstone(account: string, proof: string, host: ResolverHost, nowSeconds: number): Deleted {
-  const { trust, store, allowDelete, hardDelete } = host;
+function mergeTombstone(
+  account: string,
+  proof: string,
+  host: ResolverHost,
+  reader: TombstoneReader,
+): Deleted {
+  const { store, allowDelete, hardDelete } = host;
   // Every pack repeats all tombstones, so those that we have are not verified again.
   const isKnown = store.tombstones.get(account)?.proof === proof;
   if (!allowDelete || isKnown) return { isRemoved: false, problem: null };
-  const deletion = readDeletionOf(account, proof, trust, nowSeconds);
+  const deletion = reader.read(account, proof);
   if (isRefusal(deletion)) return { isRemoved: false, problem: deletion.text };
   return store.applyDeletion(account, deletion, !hardDelete);
 }
@@ -216,13 +221,10 @@ function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverR
   const { accounts, expires } = deletion;
   if (expires > 0 && expires <= nowSeconds) return deny(refuse("expired", "delete claim is expired"));
   if (!host.allowDelete) return deny(refuse("untrusted", "delete must be enabled in server config"));
-  const deleted: string[] = [];
-  const problems: string[] = [];
-  for (const account of accounts) {
-    const { isRemoved, problem } = host.store.applyDeletion(account, deletion, !host.hardDelete);
-    if (isRemoved) deleted.push(account);
-    if (problem !== null) problems.push(problem);
-  }
+  const results = accounts.map((account) => host.store.applyDeletion(account, deletion, !host.hardDelete));
+  const unflushed = host.store.flush();
+  const deleted = accounts.filter((_, at) => results[at]!.isRemoved);
+  const problems = results.flatMap(({ problem }) => problem ?? unflushed ?? []);
   const message = `deleted ${accounts.length - problems.length} accounts`;
   if (problems.length === 0) return { ...NOTHING_CHANGED, replies: [success(host, "", message)], deleted };
   const refusal = refuse("expired", problems.join("\n"));

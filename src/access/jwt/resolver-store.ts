@@ -61,6 +61,10 @@ export class ResolverStore {
   #bytes = 0;
   #tombstones = new Map<string, Tombstone>();
   #tombstoneBytes = 0;
+  /** The deleted accounts whose JWTs remain in the storage until flush() has secured their tombstones. */
+  readonly #leftBehind = new Set<string>();
+  /** Whether a deletion has changed the storage since its last flush. */
+  #isDirty = false;
 
   constructor(
     private readonly bounds: StoreBounds = BOUNDS,
@@ -160,19 +164,52 @@ export class ResolverStore {
   }
 
   /** Deletes an account unless its JWT was issued after the deletion. If the storage fails or is full, the
-   *  account is removed nevertheless, so that its users lose their access, and the result has a problem. */
+   *  account is removed nevertheless, so that its users lose their access, and the result has a problem.
+   *  Call flush() after the last deletion of a request or pack. */
   applyDeletion(account: string, deletion: Deletion, keepsTombstone: boolean): Deleted {
     if (this.#isIssuedAfter(account, deletion.issuedAt)) return { isRemoved: false, problem: REISSUED };
-    // The tombstone is persisted first, so that a crash cannot leave the account without either file.
-    let problem = keepsTombstone ? this.#addTombstone(account, deletion) : null;
+    const problem = keepsTombstone ? this.#addTombstone(account, deletion) : null;
     const isRemoved = this.#drop(account);
+    if (keepsTombstone && problem === null) {
+      this.#leftBehind.add(account);
+      return { isRemoved, problem };
+    }
+    this.#isDirty ||= isRemoved;
+    const unremoved = this.#removeJwt(account);
+    return { isRemoved, problem: problem ?? unremoved };
+  }
+
+  get needsFlush(): boolean {
+    return this.#isDirty || this.#leftBehind.size > 0;
+  }
+
+  /** Makes all deletions so far survive a power failure, with one wait for the storage. Returns why they may
+   *  not, or null. */
+  flush(): string | null {
+    let problem: string | null = null;
+    try {
+      if (this.#isDirty) this.storage?.flush();
+      this.#isDirty = false;
+    } catch (error) {
+      problem = `unable to store the deletion: ${(error as Error).message}`;
+    }
+    // The tombstones are persisted first, so that a crash cannot leave an account without either file.
+    for (const account of this.#leftBehind) {
+      const unremoved = this.#entries.has(account) ? null : this.#removeJwt(account);
+      problem ??= unremoved;
+    }
+    this.#leftBehind.clear();
+    return problem;
+  }
+
+  /** Removes a JWT from the storage. Returns why that failed, or null. */
+  #removeJwt(account: string): string | null {
     try {
       this.storage?.remove(account);
-      if (isRemoved && (!keepsTombstone || problem !== null)) this.storage?.flush();
+      return null;
     } catch (error) {
-      problem ??= `unable to remove the jwt: ${(error as Error).message}`;
+      return `unable to remove the jwt: ${(error as Error).message}`;
     }
-    return { isRemoved, problem };
   }
 
   /** Keeps the latest deletion. Returns why it cannot be kept, or null. */
@@ -189,12 +226,12 @@ export class ResolverStore {
     }
     try {
       this.storage?.saveTombstone(account, proof);
-      this.storage?.flush();
     } catch (error) {
       return `unable to store the deletion: ${(error as Error).message}`;
     }
     this.#tombstones.set(account, { issuedAt, proof });
     this.#tombstoneBytes = bytes;
+    this.#isDirty = true;
     return null;
   }
 
@@ -215,11 +252,8 @@ export class ResolverStore {
       this.#tombstoneBytes += proof.length;
       if (this.#isIssuedAfter(account, issuedAt) || !this.#drop(account)) continue;
       removed.push(account);
-      try {
-        this.storage?.remove(account);
-      } catch {
-        // The file does no harm, because its tombstone covers it at each start.
-      }
+      // If this fails, the file does no harm, because its tombstone covers it at each start.
+      this.#removeJwt(account);
     }
     return removed;
   }

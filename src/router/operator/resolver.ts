@@ -2,7 +2,7 @@
 // Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
 import { readGeneric } from "../../access/jwt/claims.ts";
-import { readDeletionOf } from "../../access/jwt/deletion.ts";
+import { TombstoneReader } from "../../access/jwt/deletion.ts";
 import { JWT_CHARACTERS_MAX, STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "../../access/jwt/limits.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
 import {
@@ -42,6 +42,9 @@ export interface AccountDisk extends JwtStorage {
 
 const MILLIS_PER_SECOND = 1_000;
 
+/** The deletions in a pack are flushed at its end, or after this long if the end has not arrived. */
+const FLUSH_MILLIS: Millis = 1_000;
+
 export class AccountResolver {
   readonly store: ResolverStore;
   /** The other servers' resolvers, or null if they cannot be reached. */
@@ -52,6 +55,9 @@ export class AccountResolver {
   /** When each account was added to the cache. */
   readonly #cachedAt = new Map<string, Millis>();
   #packAt: Millis;
+  #flushAt: Millis = NEVER;
+  /** The reader of the latest pack. Each request's callback stays alive for long, so it holds none itself. */
+  #packReader: TombstoneReader | undefined;
 
   constructor(
     private readonly trust: Trust,
@@ -73,6 +79,7 @@ export class AccountResolver {
 
   /** Reads the directory. Throws file system errors. */
   read(): readonly AccountFile[] {
+    this.#flush();
     return this.disk?.load() ?? [];
   }
 
@@ -81,11 +88,12 @@ export class AccountResolver {
   restore(files: readonly AccountFile[]): string[] {
     const changed: string[] = [];
     const tombstones = new Map<string, Tombstone>();
+    const reader = this.#tombstoneReader();
     for (const entry of files) {
       let problem: string | null;
       if ("problem" in entry) problem = entry.problem;
       else if ("jwt" in entry) problem = this.#restore(entry.key, entry.jwt, changed);
-      else problem = this.#readTombstone(entry.key, entry.tombstone, tombstones);
+      else problem = this.#readTombstone(entry.key, entry.tombstone, reader, tombstones);
       if (problem !== null) this.log.error(`Account file ${entry.file} ignored: ${problem}`);
     }
     this.#report({ changed: [], deleted: this.store.restoreTombstones(tombstones) });
@@ -94,13 +102,21 @@ export class AccountResolver {
 
   /** A tombstone in our own directory counts even if it cannot be verified, for example because its signing
    *  key was withdrawn, or because an older nats-server only renamed the account's JWT. */
-  #readTombstone(key: string, text: string, tombstones: Map<string, Tombstone>): string | null {
+  #readTombstone(
+    key: string,
+    text: string,
+    reader: TombstoneReader,
+    into: Map<string, Tombstone>,
+  ): string | null {
+    const known = this.store.tombstones.get(key);
+    const verified = known?.proof === text ? known : reader.read(key, text);
+    if (!isRefusal(verified)) {
+      into.set(key, { issuedAt: verified.issuedAt, proof: text });
+      return null;
+    }
     const read = readGeneric(text);
     if (isRefusal(read)) return read.text;
-    const isProof =
-      this.store.tombstones.get(key)?.proof === text ||
-      !isRefusal(readDeletionOf(key, text, this.trust, this.#nowSeconds()));
-    tombstones.set(key, { issuedAt: read.head.issuedAt, proof: isProof ? text : null });
+    into.set(key, { issuedAt: read.head.issuedAt, proof: null });
     return null;
   }
 
@@ -166,16 +182,19 @@ export class AccountResolver {
     const { ttlMillis } = this.options ?? { ttlMillis: null };
     const [oldest] = this.#cachedAt.values();
     const ends = ttlMillis === null || oldest === undefined ? NEVER : oldest + ttlMillis;
-    return Math.min(ends, this.peers === null ? NEVER : this.#packAt);
+    return Math.min(ends, this.#flushAt, this.peers === null ? NEVER : this.#packAt);
   }
 
   tick(now: Millis): void {
     this.#expire(now);
+    if (now >= this.#flushAt) this.#flush();
     if (this.peers === null || this.options === null || now < this.#packAt) return;
     this.#packAt = now + this.options.intervalMillis;
+    this.#packReader = this.#tombstoneReader();
     let hasWarned = false;
     this.peers.request(RESOLVER_PACK, this.store.digest(this.#nowSeconds()), (payload) => {
-      const { refusal } = this.#merge(textOf(payload));
+      if (payload.length === 0) return this.#flush();
+      const { refusal } = this.#merge(textOf(payload), this.#packReader);
       if (refusal === null || hasWarned) return;
       hasWarned = true;
       this.log.warn(`Synchronization with another resolver failed for the ${refusal.text}`);
@@ -190,10 +209,21 @@ export class AccountResolver {
   }
 
   /** Applies the lines of another resolver's pack. */
-  #merge(lines: string): ResolverChanges {
-    const changes = merge(lines, this.#host, this.#nowSeconds());
+  #merge(lines: string, reader = this.#tombstoneReader()): ResolverChanges {
+    const changes = merge(lines, this.#host, reader);
+    if (this.store.needsFlush) this.#flushAt = Math.min(this.#flushAt, this.clock.now() + FLUSH_MILLIS);
     this.#report(changes);
     return changes;
+  }
+
+  #tombstoneReader(): TombstoneReader {
+    return new TombstoneReader(this.trust, this.#nowSeconds());
+  }
+
+  #flush(): void {
+    this.#flushAt = NEVER;
+    const problem = this.store.flush();
+    if (problem !== null) this.log.warn(`Synchronization with another resolver failed: ${problem}`);
   }
 
   /** Call it when an account was stored. If accounts expire from the cache, this restarts the account's

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { createAccount, createOperator } from "@nats-io/nkeys";
 import type { AccountClaims } from "../../../src/access/jwt/claims.ts";
+import { TombstoneReader } from "../../../src/access/jwt/deletion.ts";
 import {
   answerRequest,
   merge,
@@ -25,6 +26,7 @@ const hostOf = (store: ResolverStore): ResolverHost => ({
   hardDelete: false,
   server: () => ({}),
 });
+const reader = new TombstoneReader(trust, NOW);
 const at = (issuedAt: number): AccountClaims => ({ ...home.claims, issuedAt });
 
 describe("a resolver store", () => {
@@ -135,7 +137,7 @@ describe("two resolvers", () => {
     const packs = (from: ResolverStore, digest: Uint8Array): readonly string[] =>
       answerRequest({ ask: "pack" }, digest, hostOf(from), NOW).replies;
     const take = (to: ResolverStore, from: ResolverStore) =>
-      packs(from, to.digest(NOW)).flatMap((pack) => merge(pack, hostOf(to), NOW).changed);
+      packs(from, to.digest(NOW)).flatMap((pack) => merge(pack, hostOf(to), reader).changed);
     expect(take(one, two)).toEqual([publicKey(second.keys)]);
     expect(take(two, one)).toEqual([publicKey(first.keys)]);
     expect(one.digest(NOW)).toEqual(two.digest(NOW));
@@ -148,7 +150,7 @@ describe("two resolvers", () => {
     for (const [ours, theirs] of [jwts, jwts.toReversed()]) {
       const store = new ResolverStore();
       store.put(ours!, home.claims);
-      merge(`${key}|${theirs}`, hostOf(store), NOW);
+      merge(`${key}|${theirs}`, hostOf(store), reader);
       expect(store.jwt(key)).toBe(jwts[1]!);
     }
   });
@@ -164,7 +166,7 @@ describe("two resolvers", () => {
       ...["", "x", "a|b|c", `${key}|`, `${publicKey(createAccount())}|${good.jwt}`, `${key}|${foreign}`],
       `${publicKey(good.keys)}|${good.jwt}`,
     ];
-    expect(merge(lines.join("\n"), hostOf(store), NOW).changed).toEqual([publicKey(good.keys)]);
+    expect(merge(lines.join("\n"), hostOf(store), reader).changed).toEqual([publicKey(good.keys)]);
     expect(store.jwt(key)).toBe(home.jwt);
   });
 });

@@ -1,7 +1,7 @@
 // Accounts that are kept in a directory and synchronized with other resolvers: two servers in virtual
 // time, with directories in memory.
 
-import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, setSystemTime, spyOn, test } from "bun:test";
 import { createAccount, createOperator } from "@nats-io/nkeys";
 import { readDeletion } from "../../../src/access/jwt/deletion.ts";
 import { resolverRequest } from "../../../src/access/jwt/resolver-messages.ts";
@@ -84,7 +84,7 @@ class Side {
     this.resolver.peers = {
       reaches: () => true,
       request: (_, __, onReply) => {
-        for (const message of messages) onReply(bytesOf(message));
+        for (const message of [...messages, ""]) onReply(bytesOf(message));
       },
     };
     this.wait(60_000);
@@ -327,6 +327,50 @@ describe("a deleted account", async () => {
     const expired = new Trust({ operators, systemAccount: SYSTEM });
     expect(readDeletion(request, expired, NOW - 1)).toMatchObject({ accounts: [key] });
     expect(readDeletion(request, expired, NOW)).toMatchObject({ text: "not trusted" });
+  });
+});
+
+describe("the deletion of many accounts", () => {
+  const keys = Array.from({ length: 40 }, () => publicKey(createAccount()));
+  const requests = [deletion(keys.slice(0, 20)), deletion(keys.slice(20))];
+  const pack = keys.map((key, at) => `-${key}|${requests[Math.floor(at / 20)]}`).sort();
+  const flushesOf = ({ disk }: Side): number => disk.writes.filter((write) => write === "flush").length;
+
+  /** Counts how often the signer of a JWT is checked, which precedes each check of a signature. */
+  function verificationsIn(work: () => void): number {
+    using checks = spyOn(Trust.prototype, "signsAccounts");
+    work();
+    return checks.mock.calls.length;
+  }
+
+  test.each([false, true])("flushes once for a request, with hard_delete: %p", async (hardDelete) => {
+    const side = new Side({ ...FULL, hardDelete });
+    const accounts = [await account(), await account(), await account()];
+    for (const { jwt } of accounts) side.push(jwt);
+    expect(side.delete(deletion(accounts.map((each) => publicKey(each.keys))))).toBe("deleted 3 accounts");
+    expect([flushesOf(side), side.disk.files.size]).toEqual([1, 0]);
+  });
+
+  test("flushes once for a pack, and verifies each request once there and at the next start", () => {
+    const side = new Side();
+    expect(verificationsIn(() => side.receives(...pack))).toBe(2);
+    expect([flushesOf(side), side.disk.tombstones.size]).toEqual([1, 40]);
+    expect(verificationsIn(() => expect(new Side(FULL, side.disk).pack).toEqual([...pack, ""]))).toBe(2);
+  });
+
+  test("is flushed even if the pack never ends, and spares an account that was issued again", async () => {
+    const side = new Side();
+    const accounts = [await account(), await account()];
+    for (const { jwt } of accounts) side.push(jwt);
+    const deleted = accounts.map((each) => publicKey(each.keys));
+    const lines = deleted.map((key) => `-${key}|${deletion(deleted)}`).join("\n");
+    side.resolver.peers = { reaches: () => true, request: (_, __, onReply) => onReply(bytesOf(lines)) };
+    side.wait(60_000);
+    expect(side.deleted).toEqual(deleted);
+    side.push(signed(operator, { ...claimsOf(accounts[0]!.jwt), iat: NOW + 1 }));
+    expect(side.resolver.deadline).toBe(side.now + 1_000);
+    side.wait(1_000);
+    expect([flushesOf(side), [...side.disk.files.keys()]]).toEqual([1, [deleted[0]!]]);
   });
 });
 
