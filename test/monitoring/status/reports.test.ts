@@ -153,6 +153,26 @@ describe("a region under rules", () => {
   ]);
   const rules = { in: [rule(null, ["secret.>"])], out: [], accounts, accountsName: "secret" };
 
+  const gaps = [
+    "import bypasses rules",
+    "imports not read",
+    "imports unknown",
+    "rules differ",
+    "reload failed",
+    "file unusable",
+    "file not reloaded",
+    "restart pending",
+    "bypass",
+    "system account unknown",
+    "gateways beside sidecars",
+    "cluster has gateways",
+  ];
+
+  test("learns of no problem that describes a gap in our protection", () => {
+    const problems = gaps.flatMap((kind) => [problem(kind, { account: "ACC" }), problem(kind)]);
+    expect(sending(rules).send(problems)[0]!.problems).toEqual([]);
+  });
+
   test("learns no free text, no other account and no third region, of any kind of problem", () => {
     const secret = { about: "A/secret", reason: "secret", remedy: "secret" };
     for (const kind of Object.keys(REMEDIES)) {
@@ -163,6 +183,7 @@ describe("a region under rules", () => {
         problem(kind, { ...secret, about: "B" }),
       ]);
       expect(JSON.stringify(report)).not.toContain("secret");
+      if (gaps.includes(kind)) continue;
       expect(report!.problems).toMatchObject([
         { kind, code: "Dial Failed", accounts: ["ACC"], count: 1 },
         { kind, about: "B", count: 0 },

@@ -19,6 +19,26 @@ const EFFECTS_OF_LOST_CLUSTER: ReadonlySet<string> = new Set<Found["kind"]>([
   "imports unknown",
 ]);
 
+/** Problems that describe a gap in our own protection. Even the kind would tell a region that our rules
+ *  restrict where or when to attack. */
+const PROTECTION_GAPS: ReadonlySet<string> = new Set<Found["kind"]>([
+  "import bypasses rules",
+  // Nothing would notice an import that bypasses the rules.
+  "imports not read",
+  "imports unknown",
+  // Some server may still apply older, wider rules.
+  "rules differ",
+  "reload failed",
+  "file unusable",
+  "file not reloaded",
+  "restart pending",
+  // Messages have a path on which our rules do not apply.
+  "bypass",
+  "system account unknown",
+  "gateways beside sidecars",
+  "cluster has gateways",
+]);
+
 /** The gateway name of this server, or its server name if it has no gateways. */
 export function ownName(core: AnyCore): string {
   return core.regions.options?.identity.gateway ?? core.options.client.serverName;
@@ -65,15 +85,16 @@ export function rulesOfReader({ rules, identity }: GatewayOptions, reader: strin
 
 /**
  * Reduces a problem to what we may tell a region that our rules restrict. All free text is removed, so that a
- * new check cannot leak anything. A problem of an account is kept only if the account is shared. Any other
- * problem is left out if it names something that is not in `known`: our region, the reader's region and their
- * servers.
+ * new check cannot leak anything, and PROTECTION_GAPS are left out. A problem of an account is kept only if
+ * the account is shared. Any other problem is left out if it names something that is not in `known`: our
+ * region, the reader's region and their servers.
  */
 function redacted(
   { kind, code = "", since = "", account, about = "" }: Problem,
   isShared: (account: string) => boolean,
   known: ReadonlySet<string>,
 ): Problem[] {
+  if (PROTECTION_GAPS.has(kind)) return [];
   const facts = { kind, code, since, reason: "", remedy: "" };
   if (account !== undefined) return isShared(account) ? [{ ...facts, account }] : [];
   return about === "" || known.has(about) ? [{ ...facts, about }] : [];
