@@ -69,6 +69,8 @@ export class InterestStore extends InterestRecords {
   readonly batchReader: InterestBatchReader;
 
   #into = new MatchList();
+  /** For each account, how many more rows it answers for than it holds; see reassign(). */
+  readonly #reassigned = new Map<number, number>();
 
   /** The seed determines only which hash bucket a pattern falls into. It must be random and secret, so that a
    *  peer cannot cause collisions. Tests pass `keys` of zeros to give all patterns the same hash. */
@@ -268,7 +270,15 @@ export class InterestStore extends InterestRecords {
     const used = this.reservedBytes;
     const free = this.bytesMax - used;
     if (free >= used) return true;
-    return isOwn && free > 0 && (this.rows(account) / this.rows()) * used <= free;
+    const rows = this.rows(account) + (this.#reassigned.get(account) ?? 0);
+    return isOwn && free > 0 && (rows / this.rows()) * used <= free;
+  }
+
+  /** Makes hasRoom() count one row of the account `from` towards the account `to`. To undo it, swap them. */
+  reassign(from: number, to: number): void {
+    const reassigned = this.#reassigned;
+    reassigned.set(from, (reassigned.get(from) ?? 0) - 1);
+    reassigned.set(to, (reassigned.get(to) ?? 0) + 1);
   }
 
   /** Opens a cursor over an account's nodes, from the oldest to the newest. It also returns nodes that are

@@ -32,6 +32,11 @@ export const PATTERN_BYTES_MAX = 64 * KIB;
  *  wildcard thousands of times. Beyond it the message is dropped. nats-server has no limit. */
 export const TRANSFORM_BYTES_MAX = 2 * PATTERN_BYTES_MAX;
 
+/** Maximum total bytes of the subjects and queue group names in the copies of one subscription. Each stream
+ *  import that the subscription overlaps needs a copy, and all are made in one step. Beyond it the
+ *  subscription gets no messages from further imports. nats-server has no limit. */
+export const IMPORT_COPIES_BYTES_MAX = 512 * KIB;
+
 /** Maximum length in bytes of a control line before authentication: enough for one CONNECT or INFO. */
 export const UNKNOWN_LINE_BYTES = 16 * KIB;
 

@@ -116,7 +116,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     for (const account of this.users.own) this.generations.bump(account);
     const cluster = options.gateway?.identity.gateway ?? options.client.cluster;
     this.clashes = new NameClashes(this, regionOf(cluster));
-    this.traffic = new ImportTable(this.accounts, this.store, this.interest, cluster);
+    this.traffic = new ImportTable(this, cluster);
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);

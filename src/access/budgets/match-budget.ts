@@ -6,13 +6,12 @@ import type { Millis } from "../../lib/clock.ts";
 import { Shares } from "../../lib/shares.ts";
 import type { Refusals } from "./refusals.ts";
 
-/** Match cost is charged to a payer, which is either the id of a connection to a region or one of these two
- *  constants. */
+/** Match cost is charged to a payer, which is either the id of a connection to a region or one of these. */
 export const Payer = {
   /** The cluster, and all clients, leaf nodes and routes of this server. */
   OwnRegion: 0,
-  /** The subscriptions of other accounts, which stream imports copy into the exporting account. */
-  Importers: -1,
+  /** An account whose subscriptions stream imports copy into the exporting account. */
+  importer: (account: number): number => -account,
 } as const;
 
 export interface MatchBudgetHost {
@@ -31,15 +30,24 @@ interface Charges {
   /** The payer's region, or null if the payer is not a region. */
   readonly region: string | null;
   /** The id under which the account's `Shares` counts this payer. All connections to one region have the same
-   *  id. */
+   *  id, and so have all importers. */
   readonly owner: number;
   units: number;
 }
 
+/** The match cost of one account. */
+interface Books {
+  readonly shares: Shares;
+  /** Divides the importers' common part of `shares` among them, so that many cannot displace the exporter,
+   *  and one cannot displace the others. */
+  readonly importers: Shares;
+  readonly payers: Map<number, Charges>;
+}
+
 export class MatchBudget {
-  readonly #accounts = new Map<number, { readonly shares: Shares; readonly payers: Map<number, Charges> }>();
-  /** The id under which `Shares` counts each region, and each of the two constants of `Payer`. The ids start
-   *  at 1, because `Shares` would let id 0 use the whole capacity. */
+  readonly #accounts = new Map<number, Books>();
+  /** The id under which `Shares` counts each region, the own region and the importers. The ids start at 1,
+   *  because `Shares` would let id 0 use the whole capacity. */
   readonly #owners = new Map<string | number, number>();
 
   constructor(private readonly host: MatchBudgetHost) {}
@@ -55,11 +63,13 @@ export class MatchBudget {
   charge(account: number, payer: number, units: number): boolean {
     const books = this.#accounts.get(account) ?? {
       shares: new Shares(0),
+      importers: new Shares(0),
       payers: new Map<number, Charges>(),
     };
     const { shares, payers } = books;
     const charges = payers.get(payer) ?? this.#newCharges(payer);
     shares.capacity = this.host.options.matchCostMax;
+    if (payer < 0 && !chargeImporter(books, payer, units)) return this.#refuse(account, charges);
     if (units < 0) shares.give(charges.owner, -units);
     else if (!shares.take(charges.owner, units)) return this.#refuse(account, charges);
     charges.units += units;
@@ -72,7 +82,7 @@ export class MatchBudget {
 
   #newCharges(payer: number): Charges {
     const region = this.host.outbounds.find(({ id }) => id === payer)?.region ?? null;
-    const key = region ?? Math.min(payer, Payer.OwnRegion);
+    const key = region ?? Math.min(Math.sign(payer), Payer.OwnRegion);
     if (!this.#owners.has(key)) this.#owners.set(key, this.#owners.size + 1);
     return { region, owner: this.#owners.get(key)!, units: 0 };
   }
@@ -84,4 +94,13 @@ export class MatchBudget {
     host.refusals.add(refusal, host.now());
     return false;
   }
+}
+
+/** Charges or refunds one importer within the importers' common part. That part is what `shares` allows one
+ *  owner, so a charge that succeeds here also succeeds there. */
+function chargeImporter({ shares, importers }: Books, payer: number, units: number): boolean {
+  importers.capacity = Math.floor((shares.capacity - shares.used + importers.used) / 2);
+  if (units >= 0) return importers.take(payer, units);
+  importers.give(payer, -units);
+  return true;
 }

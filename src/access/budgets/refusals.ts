@@ -19,7 +19,7 @@ export interface BudgetRefusal {
   readonly account: string;
   /** What was refused, as a plural noun such as "subscriptions". */
   readonly what: string;
-  /** The configuration key that sets the limit. */
+  /** The configuration key that sets the limit, or the name of a fixed limit. */
   readonly key: string;
 }
 

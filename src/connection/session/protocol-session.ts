@@ -33,6 +33,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
   override reader: LineReader;
   readonly #fastPathBackoff = new FastPathBackoff();
   #hasLoggedInvalid = false;
+  /** The texts that warnOnce() has logged. */
+  #warnings: Set<string> | null = null;
   #unflushedBytes = 0;
 
   /** `verbs` is the protocol's table of verbs. Messages are a protocol error until the handshake allows
@@ -131,6 +133,15 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     const line = JSON.stringify(truncatedText(textOf(buf, lineFrom, lineTo)));
     const what = `${isMessage ? "a message" : "a subscription"} with an invalid name: ${line}`;
     this.log.warn(`${this.name} - Dropped ${what}; ${remedy} (logged once)`, this.fields);
+  }
+
+  /** Logs a warning about this connection, unless it has been logged before. To bound the number of
+   *  warnings, `text` must contain nothing that the peer chooses. */
+  warnOnce(text: string): void {
+    this.#warnings ??= new Set();
+    if (this.#warnings.has(text)) return;
+    this.#warnings.add(text);
+    this.log.warn(`${this.name} - ${text} (logged once)`, this.fields);
   }
 
   /** Applies the size limits for a peer that is a server: one that has logged in, or that we have dialed.

@@ -25,8 +25,8 @@ export class InterestCleanup {
   readonly #pending: PendingRemoval[] = [];
   /** Removals for gateway connections, which run after all others because they can have millions of rows.
    *  They must not delay the removals for closed clients: until those are done, other regions keep sending us
-   *  messages for the clients' queue groups. */
-  readonly #ofRegions: PendingRemoval[] = [];
+   *  messages for the clients' queue groups. The work of inBackground() also waits here. */
+  readonly #background: PendingRemoval[] = [];
   /** Work units left in this turn. */
   #left = TURN_WORK;
   #leftMillis = TURN_MILLIS;
@@ -38,7 +38,7 @@ export class InterestCleanup {
   ) {}
 
   get isIdle(): boolean {
-    return this.#pending.length === 0 && this.#ofRegions.length === 0;
+    return this.#pending.length === 0 && this.#background.length === 0;
   }
 
   /** Schedules the removal of a gateway's rows in these accounts. `cleared` is called after each account, and
@@ -51,7 +51,7 @@ export class InterestCleanup {
   ): void {
     const left = [...accounts];
     let cursor: Cursor | null = null;
-    this.#ofRegions.push(() => {
+    this.#background.push(() => {
       const account = left.at(-1);
       if (account === undefined) {
         done();
@@ -81,6 +81,18 @@ export class InterestCleanup {
    *  first slice runs at once. */
   inSlices(change: () => boolean): void {
     this.#pending.push(() => (change() ? ROW_WORK : 0));
+    this.continueTurn();
+  }
+
+  /** Like inSlices(), for work that a tenant can make last very long. After each call of `change`, all other
+   *  waiting work goes first. */
+  inBackground(change: () => boolean): void {
+    const queue = this.#background;
+    queue.push(() => {
+      if (!change()) return 0;
+      queue.push(queue.shift()!);
+      return ROW_WORK;
+    });
     this.continueTurn();
   }
 
@@ -127,7 +139,7 @@ export class InterestCleanup {
     const { clock } = this.log;
     const until = clock.now() + this.#leftMillis;
     while (this.#left > 0 && this.#leftMillis > 0 && !this.isIdle) {
-      const queue = this.#pending.length > 0 ? this.#pending : this.#ofRegions;
+      const queue = this.#pending.length > 0 ? this.#pending : this.#background;
       const work = this.#attempt(queue[0]!);
       if (work === 0) queue.shift();
       this.#left -= work;

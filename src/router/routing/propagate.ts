@@ -29,6 +29,8 @@ export class Propagator implements SharedInterest {
   #account = 0;
   #isLoopSubject = false;
   readonly #subscribers: SubscriberCount;
+  /** How many rows each importer has in each group that has a match cost. */
+  readonly #copyCounts = new Map<string, number>();
   readonly matchBudget: MatchBudget;
 
   constructor(private readonly host: RoutingHost) {
@@ -52,8 +54,9 @@ export class Propagator implements SharedInterest {
     const { store } = this.host;
     const group = store.rowGroup(row);
     const node = store.groupNode(group);
-    const payer = this.#payerOf(row, group, node);
+    const payer = this.#payerOf(row, group, node, 1);
     if (payer !== null && !store.charge(node, payer, this.#queueBytes(interest.queue))) {
+      if (payer < 0) this.#countCopy(group, payer, -1);
       store.remove(row);
       return 0;
     }
@@ -61,16 +64,29 @@ export class Propagator implements SharedInterest {
     return row;
   }
 
-  /** Returns who is charged for the matching work of a row that was just added or is about to be removed, or
-   *  null if the row costs nothing. Every row of a remote region is charged to that region, so that no region
-   *  pays for another. Equal local subscriptions are charged only once, however many there are. */
-  #payerOf(row: number, group: number, node: number): number | null {
+  /** Returns who is charged for the matching work of a row that was just added (`change` is 1) or is about
+   *  to be removed (-1), or null if the row costs nothing. Every row of a remote region is charged to that
+   *  region, so that no region pays for another. Equal subscriptions of one account are charged only once,
+   *  however many there are. */
+  #payerOf(row: number, group: number, node: number, change: 1 | -1): number | null {
     const { store } = this.host;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
     const holder = store.groupClass(group);
     if (holder === InterestKind.Gateway) return store.rowOwner(row);
-    if (hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1) return null;
-    return hasHolder(IMPORTERS, holder) ? Payer.Importers : Payer.OwnRegion;
+    if (hasHolder(IMPORTERS, holder)) {
+      const payer = Payer.importer(this.host.traffic.shadows.importerOf(store.rowTag(row)));
+      return this.#countCopy(group, payer, change) ? payer : null;
+    }
+    return hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1 ? null : Payer.OwnRegion;
+  }
+
+  /** Counts a row of an importer in a group, and returns whether it is that importer's only one. */
+  #countCopy(group: number, payer: number, change: 1 | -1): boolean {
+    const key = `${group} ${payer}`;
+    const count = (this.#copyCounts.get(key) ?? 0) + change;
+    if (count > 0) this.#copyCounts.set(key, count);
+    else this.#copyCounts.delete(key);
+    return beginsOrEnds(count, change);
   }
 
   #queueBytes(queue: number): number {
@@ -116,7 +132,7 @@ export class Propagator implements SharedInterest {
     const node = store.groupNode(group);
     const account = store.nodeAccount(node);
     const queue = store.groupQueue(group);
-    this.host.traffic.shadows.removed(row, isSilent);
+    this.host.traffic.shadows.removed(account, row, isSilent);
     this.#copy(node);
     this.#invalidate(account, group, this.#pattern, 0, this.#length);
     if (this.#isAlone(group, account, holder)) {
@@ -127,7 +143,7 @@ export class Propagator implements SharedInterest {
     ) {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
-    const payer = this.#payerOf(row, group, node);
+    const payer = this.#payerOf(row, group, node, -1);
     if (payer !== null) store.refund(node, payer, this.#queueBytes(queue));
     store.remove(row);
     if (queue !== 0) this.host.queues.release(queue);

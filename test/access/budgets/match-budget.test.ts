@@ -117,9 +117,24 @@ test("accounts that import a stream have a part of their own in the exporter's l
   server.outbound("B").send(start("B", "ACC"), ...SHAPES.map((line) => `RS+ ACC ${line}`));
   const client = server.client();
   client.send(...SHAPES.map((line, i) => `SUB ${line} ${i}`));
-  expect([core.traffic.shadows.count, core.interest.matchBudget.of(exporter)]).toEqual([256, 768]);
+  expect([core.traffic.shadows.count, core.interest.matchBudget.of(exporter)]).toEqual([128, 640]);
   client.send(...SHAPES.map((_, i) => `UNSUB ${i}`));
   expect([core.traffic.shadows.count, core.interest.matchBudget.of(exporter)]).toEqual([0, 512]);
+});
+
+test("one importer cannot use up the part of the others, and pays once for equal subscriptions", () => {
+  const streams = [{ account: "ACC", subject: "public.>", to: "public.>" }];
+  const { server } = serverOf({ traffic: [traffic("$G", { streams }), traffic("ACC2", { streams })] });
+  const cost = () => server.core.interest.matchBudget.of(server.account("ACC"));
+  const [greedy, modest] = [server.client(), server.client({ user: "b", pass: "b" })];
+  greedy.send(...SHAPES.map((line, i) => `SUB ${line} ${i}`));
+  modest.send(`SUB ${SHAPES[0]} first`, ...numbered(1_000, (sid) => `SUB public.> workers ${sid}`));
+  server.client({ user: "a", pass: "a" }).send("PUB public.x 1\r\na");
+  expect(modest.received()).toContain("a");
+  greedy.send(...SHAPES.map((_, i) => `UNSUB ${i}`));
+  expect(cost()).toBe(3);
+  modest.send("UNSUB first", ...numbered(1_000, (sid) => `UNSUB ${sid}`));
+  expect(cost()).toBe(0);
 });
 
 test("the cost of ordinary interest does not grow with its amount", () => {

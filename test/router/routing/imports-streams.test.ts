@@ -318,11 +318,96 @@ describe("an edge server's long subscription to an import", () => {
   });
 });
 
-test("a subscription is not copied to an exporting account that has no room for more interest", () => {
-  const server = world();
-  server.core.store.hasRoom = (account) => account !== server.account("ACC");
-  server.client(B).send("SUB > 1");
-  expect(server.core.store.rows(server.account("ACC"))).toBe(0);
+const numbered = <T>(count: number, each: (at: number) => T): T[] =>
+  Array.from({ length: count }, (_, at) => each(at));
+
+/** ACC2 imports st<n>.> of ACC as im<n>.>, for each of these numbers. */
+const importsOf = (numbers: readonly number[]) => [
+  traffic("ACC2", { streams: numbers.map((n) => ({ account: "ACC", subject: `st${n}.>`, to: `im${n}.>` })) }),
+];
+
+describe("the copies of subscriptions in the exporting account", () => {
+  test("use up the importer's share of the interest memory, and not the exporter's", () => {
+    const server = new TestServer({ traffic: importsOf(numbered(100, (n) => n)) });
+    const { store } = server.core;
+    Object.assign(store, { bytesMax: store.reservedBytes + 4 * 1024 * 1024 });
+    const [exporter, importer] = [server.client(A), server.client(B)];
+    importer.send(...numbered(1_000, (sid) => `SUB *.x${sid} ${sid}`));
+    expect(importer.received()).toContain("-ERR 'maximum subscriptions exceeded'");
+    exporter.send("SUB own 1", "PUB own 1\r\na");
+    expect(exporter.received()).toEqual(["MSG own 1 1", "a"]);
+    expect(server.logged('account "ACC2"', "INTEREST_BYTES_MAX")).toHaveLength(1);
+  });
+
+  test.each([
+    ["subject", `*.${"x".repeat(60_000)}`],
+    ["queue group", `*.x ${"q".repeat(60_000)} 1`],
+  ])("are limited for a long %s that overlaps many imports, and the log names the peer", (_, interest) => {
+    const server = new TestServer({ traffic: importsOf(numbered(1_000, (n) => n)) });
+    const edge = server.spoke("s2", B);
+    edge.send(`LS+ ${interest}`, `LS- ${interest.replace(/ 1$/, "")}`, `LS+ ${interest}`);
+    // Eight copies of 60,000 bytes fit in 512 KiB.
+    expect([server.core.traffic.shadows.count, edge.ended]).toEqual([8, null]);
+    expect(server.logged(edge.session.name, 'account "ACC2"', "IMPORT_COPIES_BYTES_MAX")).toHaveLength(1);
+    expect(server.core.refusals.recent(server.now)).toMatchObject([{ account: "ACC2" }]);
+    edge.send("LS+ >");
+    expect(server.core.traffic.shadows.count).toBe(1_008);
+  });
+});
+
+describe("a change of imports in an account with many subscriptions", () => {
+  const COUNT = 2_000;
+
+  function subscribed() {
+    const server = new TestServer({ traffic: importsOf([0, 1]) });
+    const [publisher, client] = [server.client(A), server.client(B)];
+    client.send(...numbered(COUNT, (sid) => `SUB *.x ${sid}`));
+    const { cleanup, traffic: table } = server.core;
+    const deliveries = (n: number): number => {
+      publisher.send(`PUB st${n}.x 1\r\na`);
+      return client.received().length / 2;
+    };
+    const finish = (): void => {
+      while (cleanup.step());
+    };
+    return { server, client, table, deliveries, finish };
+  }
+
+  test("is applied in slices, while unchanged imports deliver once and removed ones not at all", () => {
+    const { server, table, deliveries, finish } = subscribed();
+    const region = server.inbound("B");
+    expect([deliveries(0), deliveries(1)]).toEqual([COUNT, COUNT]);
+    region.received();
+    table.replace(importsOf([0, 2]));
+    expect([deliveries(1), deliveries(0)]).toEqual([0, COUNT]);
+    expect(server.core.cleanup.isIdle).toBe(false);
+    finish();
+    expect([0, 1, 2].map(deliveries)).toEqual([COUNT, 0, COUNT]);
+    expect([table.shadows.count, region.received()]).toEqual([2 * COUNT, ["RS+ ACC st2.x", "RS- ACC st1.x"]]);
+  });
+
+  test("copes with further changes, and with subscriptions that begin and end meanwhile", () => {
+    const { client, table, deliveries, finish } = subscribed();
+    table.replace(importsOf([0, 2, 3]));
+    table.replace(importsOf([1, 2, 4]));
+    client.send(...numbered(COUNT / 2, (sid) => `UNSUB ${2 * sid}`), "SUB *.x late");
+    finish();
+    const left = COUNT / 2 + 1;
+    expect([0, 1, 2, 3, 4].map(deliveries)).toEqual([0, left, left, 0, left]);
+    expect(table.shadows.count).toBe(3 * left);
+  });
+
+  test("does not delay the change of another account", () => {
+    const { server, table } = subscribed();
+    const other = server.client();
+    other.send("SUB news 1");
+    const streams = [{ account: "ACC", subject: "news", to: "news" }];
+    const publisher = server.client(A);
+    table.replace([...importsOf([2]), traffic("$G", { streams })]);
+    server.core.cleanup.step();
+    publisher.send("PUB news 1\r\na");
+    expect([other.received(), server.core.cleanup.isIdle]).toEqual([["MSG news 1 1", "a"], false]);
+  });
 });
 
 describe("after a reload", () => {

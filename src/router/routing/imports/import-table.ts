@@ -1,19 +1,18 @@
 // Holds the imports and subject mappings of all accounts, and the interest rows that advertise them. An
 // account that has neither uses no memory here.
 
-import type { SharedInterest } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
-import type { InterestStore } from "../../../interest/store.ts";
-import type { NameTable } from "../../../lib/intern.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
 import { INTEREST_ONLY, internalInterest } from "./internal-interest.ts";
-import type { ImportOptions } from "./options.ts";
-import { SHADOWED, Shadows } from "./shadows.ts";
+import type { ImportOptions, StreamImportOptions } from "./options.ts";
+import { type ShadowHost, Shadows } from "./shadows.ts";
 
 interface Account {
   readonly options: ImportOptions;
   readonly rows: readonly number[];
   readonly tags: readonly number[];
+  /** The stream imports, by the JSON of their options. */
+  readonly streams: ReadonlyMap<string, StreamImport>;
 }
 
 export class ImportTable {
@@ -25,12 +24,10 @@ export class ImportTable {
   readonly #free: number[] = [];
 
   constructor(
-    private readonly accounts: NameTable,
-    private readonly store: InterestStore,
-    private readonly interest: SharedInterest,
+    private readonly host: ShadowHost,
     readonly cluster: string,
   ) {
-    this.shadows = new Shadows(interest, store);
+    this.shadows = new Shadows(host);
   }
 
   /** Returns the streams that an account imports. */
@@ -56,7 +53,7 @@ export class ImportTable {
   replace(all: readonly ImportOptions[]): void {
     const kept = new Set<number>();
     for (const options of all) {
-      kept.add(this.accounts.intern(options.account));
+      kept.add(this.host.accounts.intern(options.account));
       this.set(options);
     }
     for (const [account, { options }] of this.#accounts) {
@@ -66,7 +63,7 @@ export class ImportTable {
 
   /** Sets the imports and mappings of one account. */
   set(options: ImportOptions): void {
-    const account = this.accounts.intern(options.account);
+    const account = this.host.accounts.intern(options.account);
     const before = this.#accounts.get(account);
     if (account === 0 || (before !== undefined && isSame(before.options, options))) return;
     if (before !== undefined) this.#removeRows(before);
@@ -74,7 +71,7 @@ export class ImportTable {
     const rows: number[] = [];
     const tags: number[] = [];
     for (const each of services) {
-      const service = new ServiceImport(account, this.accounts.intern(each.account), each);
+      const service = new ServiceImport(account, this.host.accounts.intern(each.account), each);
       const tag = this.#free.pop() ?? this.#services.length;
       this.#services[tag] = service;
       tags.push(tag);
@@ -83,65 +80,44 @@ export class ImportTable {
     const mapped = mappings.map((each) => new Mapping(each, this.cluster));
     mapped.sort((a, b) => Number(b.isLiteral) - Number(a.isLiteral));
     for (const { source } of mapped) rows.push(this.#row(account, source, INTEREST_ONLY));
-    this.#accounts.set(account, { options, rows, tags });
     setOrDelete(this.#mappings, account, mapped);
-    const compiled = streams.map((each) => new StreamImport(this.accounts.intern(each.account), each));
-    this.#changeStreams(account, compiled);
+    const compiled = this.#changeStreams(account, before?.streams ?? new Map(), streams);
+    this.#accounts.set(account, { options, rows, tags, streams: compiled });
   }
 
   #row(account: number, pattern: Uint8Array, tag: number): number {
-    return this.interest.add(internalInterest(account, pattern, InterestKind.Service, tag));
+    return this.host.interest.add(internalInterest(account, pattern, InterestKind.Service, tag));
   }
 
   #removeRows({ rows, tags }: Account): void {
-    for (const row of rows) if (row !== 0) this.interest.remove(row);
+    for (const row of rows) if (row !== 0) this.host.interest.remove(row);
     for (const tag of tags) {
       this.#services[tag] = undefined;
       this.#free.push(tag);
     }
   }
 
-  /** Applies new stream imports to the account's existing subscriptions, by replacing their copies (shadow
-   *  rows) in the exporting accounts. */
-  #changeStreams(account: number, streams: readonly StreamImport[]): void {
-    const had = this.#streams.has(account);
-    setOrDelete(this.#streams, account, streams);
-    if (!had && streams.length === 0) return;
-    const { store, shadows } = this;
-    const rows = this.#rowsOf(account);
-    for (const row of rows) if (had) shadows.removed(row);
-    for (const row of rows) {
-      const group = store.rowGroup(row);
-      const node = store.groupNode(group);
-      const buf = new Uint8Array(store.subjectLength(node));
-      shadows.added(row, streams, {
-        account,
-        buf,
-        from: 0,
-        to: store.copySubject(node, buf, 0),
-        queue: store.groupQueue(group),
-        holder: store.groupClass(group) as InterestKind,
-        owner: store.rowOwner(row),
-        tag: store.rowTag(row),
-        weight: store.rowWeight(row),
-      });
+  /** Replaces an account's stream imports, and returns them. Those that are unchanged keep their shadow rows,
+   *  and those that are removed deliver nothing from now on. */
+  #changeStreams(
+    account: number,
+    before: Account["streams"],
+    options: readonly StreamImportOptions[],
+  ): Account["streams"] {
+    const streams = new Map<string, StreamImport>();
+    for (const each of options) {
+      const key = JSON.stringify([each.account, each.subject, each.to]);
+      streams.set(key, before.get(key) ?? new StreamImport(this.host.accounts.intern(each.account), each));
     }
-  }
-
-  /** Returns the account's subscriptions of the kinds that stream imports copy into the exporting account.
-   *  They are collected first, because adding the copies would change the store during the iteration. */
-  #rowsOf(account: number): number[] {
-    const { store } = this;
-    const rows: number[] = [];
-    const cursor = store.cursor(account);
-    for (let node = cursor.next(); node !== 0; node = cursor.next()) {
-      for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
-        if ((SHADOWED & (1 << store.groupClass(group))) === 0) continue;
-        for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) rows.push(row);
-      }
+    setOrDelete(this.#streams, account, [...streams.values()]);
+    const added = [...streams].flatMap(([key, each]) => (before.has(key) ? [] : each));
+    const removed = [...before].flatMap(([key, each]) => (streams.has(key) ? [] : each));
+    for (const each of removed) {
+      each.isRemoved = true;
+      this.host.generations.bump(each.exporter);
     }
-    cursor.close();
-    return rows;
+    if (added.length + removed.length > 0) this.shadows.importsChanged(account, added);
+    return streams;
   }
 }
 

@@ -26,6 +26,8 @@ export class StreamImport {
   readonly subject: Uint8Array;
   /** The subject pattern in the importing account. */
   readonly local: Uint8Array;
+  /** True once the account no longer has this import. Its shadow rows may remain for some turns. */
+  isRemoved = false;
 
   constructor(
     readonly exporter: number,
@@ -46,12 +48,17 @@ export class StreamImport {
     return this.#isUnchanged ? buf.slice(from, to) : this.local;
   }
 
+  /** Reports whether a pattern of the importing account matches any subject of this import. */
+  overlaps(buf: Uint8Array, from: number, to: number): boolean {
+    return collides(this.local, 0, this.local.length, buf, from, to);
+  }
+
   /** Translates a pattern of the importing account into the pattern to subscribe to in the exporting account.
    *  Returns null if the pattern does not overlap this import, or cannot be translated. */
   importedPattern(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const { local } = this;
     if (covers(buf, from, to, local, 0, local.length)) return this.subject;
-    if (!collides(buf, from, to, local, 0, local.length)) return null;
+    if (!this.overlaps(buf, from, to)) return null;
     const common = bytesOf(intersection(textOf(buf, from, to), textOf(local))!);
     if (this.#back !== null) return this.#back.map(common, 0, common.length);
     return this.#isUnchanged ? common : this.subject;

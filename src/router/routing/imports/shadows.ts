@@ -1,10 +1,12 @@
 // Maintains the *shadow* subscriptions of stream imports. A subscription that matches an import gets a second
 // row in the exporting account, so that messages there match it and peers receive the interest.
 
-import type { Interest, SharedInterest } from "../../../connection/session/core.ts";
+import type { Interest, SessionCore } from "../../../connection/session/core.ts";
 import { InterestKind } from "../../../connection/session/kind.ts";
-import type { InterestStore } from "../../../interest/store.ts";
+import type { ProtocolSession } from "../../../connection/session/protocol-session.ts";
+import { IMPORT_COPIES_BYTES_MAX, PATTERN_BYTES_MAX, TRANSFORM_BYTES_MAX } from "../../../lib/limits.ts";
 import { hasRoutingPrefix, isLoopSubject } from "../../../protocol/subject/reserved.ts";
+import type { InterestCleanup } from "../../peers/interest-cleanup.ts";
 import type { StreamImport } from "./imports.ts";
 
 /** The bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
@@ -15,28 +17,64 @@ export const SHADOWED: number =
 /** The bit mask of the kinds of subscribers under which shadow rows are stored in the exporting account. */
 export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 
+/** Comparing a pattern with an import may read all of it, but is this many times faster than copying it. So
+ *  each comparison in a step counts towards IMPORT_COPIES_BYTES_MAX with this fraction of the pattern. */
+const COMPARISONS_PER_COPY = 64;
+
+export interface ShadowHost
+  extends Pick<
+    SessionCore,
+    "accounts" | "generations" | "interest" | "now" | "queues" | "refusals" | "store"
+  > {
+  readonly cleanup: Pick<InterestCleanup, "inBackground">;
+  readonly subscriptions: { get(id: number): { readonly session: ProtocolSession } | undefined };
+  leaf(id: number): ProtocolSession | undefined;
+}
+
 /** The subscription behind a shadow row. */
 export interface Shadow {
   readonly import: StreamImport;
+  /** The importing account, which is charged for the row's memory and match cost. */
+  readonly importer: number;
   /** The kind of subscriber, which is Client, Spoke or Hub. */
   readonly holder: InterestKind;
   /** The subscription's id for a client, or the connection's id for a leaf node. */
   readonly whose: number;
 }
 
+/** A shadow row. `bytes` is what it counts towards IMPORT_COPIES_BYTES_MAX. */
+interface Copy {
+  readonly row: number;
+  readonly tag: number;
+  readonly bytes: number;
+}
+
+/** A change of an account's imports that has not reached all of its subscriptions yet. */
+interface Change {
+  added: readonly StreamImport[];
+  /** The rows that remain to be visited. */
+  rows: number[];
+  /** The rows that have been removed since they were listed. Their ids may be in use again. */
+  readonly ended: Set<number>;
+}
+
 export class Shadows {
   /** The shadow rows in exporting accounts, by the original row in the importing account. */
-  readonly #rows = new Map<number, { readonly row: number; readonly tag: number }[]>();
+  readonly #copies = new Map<number, readonly Copy[]>();
   readonly #all: (Shadow | undefined)[] = [undefined];
   readonly #free: number[] = [];
+  readonly #changes = new Map<number, Change>();
 
-  constructor(
-    private readonly interest: SharedInterest,
-    private readonly store: InterestStore,
-  ) {}
+  constructor(private readonly host: ShadowHost) {}
 
+  /** Returns the subscription behind a shadow row, unless its import has been removed. */
   get(tag: number): Shadow | undefined {
-    return this.#all[tag];
+    const shadow = this.#all[tag];
+    return shadow?.import.isRemoved === true ? undefined : shadow;
+  }
+
+  importerOf(tag: number): number {
+    return this.#all[tag]!.importer;
   }
 
   /** The number of shadow rows. */
@@ -44,36 +82,80 @@ export class Shadows {
     return this.#all.length - 1 - this.#free.length;
   }
 
-  /** Adds the shadow rows for a row that a client or leaf node has added in the importing account. */
+  /** Adds the shadow rows for a row that a client or leaf node has in the importing account. The row must
+   *  have none for these imports yet. */
   added(row: number, imports: readonly StreamImport[], interest: Interest): void {
-    const { buf, from, to, holder, owner } = interest;
+    const { account, buf, from, to, queue } = interest;
     if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return;
-    const made: { row: number; tag: number }[] = [];
+    const copies = [...(this.#copies.get(row) ?? [])];
+    const queueBytes = queue === 0 ? 0 : this.host.queues.bytes(queue).length;
+    let room = copies.reduce((left, { bytes }) => left - bytes, IMPORT_COPIES_BYTES_MAX);
     for (const each of imports) {
+      room -= (to - from) / COMPARISONS_PER_COPY;
+      if (room >= 0 && !each.overlaps(buf, from, to)) continue;
       // The session has checked the room for only one row, but each of thousands of imports may add another.
-      const wanted = this.store.hasRoom(each.exporter) ? each.importedPattern(buf, from, to) : null;
-      if (wanted === null) continue;
-      const shadow = { import: each, holder, whose: holder === InterestKind.Client ? interest.tag : owner };
-      const tag = this.#free.pop() ?? this.#all.length;
-      this.#all[tag] = shadow;
-      const as = holder === InterestKind.Hub ? InterestKind.HubImport : InterestKind.Import;
-      const pattern = { account: each.exporter, buf: wanted, from: 0, to: wanted.length };
-      const added = this.interest.add({ ...interest, ...pattern, holder: as, tag });
-      if (added === 0) this.#release(tag);
-      else made.push({ row: added, tag });
+      if (room < 0 || !this.host.store.hasRoom(account)) {
+        this.#refuse(interest, room < 0 ? "IMPORT_COPIES_BYTES_MAX" : "INTEREST_BYTES_MAX");
+        break;
+      }
+      const pattern = each.importedPattern(buf, from, to);
+      const bytes = Math.max(to - from, pattern?.length ?? TRANSFORM_BYTES_MAX) + queueBytes;
+      room -= bytes;
+      if (room < 0 || pattern === null) {
+        this.#refuse(interest, room < 0 ? "IMPORT_COPIES_BYTES_MAX" : "TRANSFORM_BYTES_MAX");
+        continue;
+      }
+      const copy = this.#add(each, pattern, interest, bytes);
+      if (copy !== null) copies.push(copy);
     }
-    if (made.length > 0) this.#rows.set(row, made);
+    if (copies.length > 0) this.#copies.set(row, copies);
   }
 
-  /** Removes the shadows of a row that is about to be removed. */
-  removed(row: number, isSilent = false): void {
-    const made = this.#rows.get(row);
-    if (made === undefined) return;
-    this.#rows.delete(row);
-    for (const { row: at, tag } of made) {
-      this.interest.remove(at, isSilent);
+  /** Adds one shadow row. Returns null if it is refused. */
+  #add(through: StreamImport, pattern: Uint8Array, interest: Interest, bytes: number): Copy | null {
+    const { account: importer, holder } = interest;
+    const tag = this.#free.pop() ?? this.#all.length;
+    this.#all[tag] = { import: through, importer, holder, whose: whoseOf(interest) };
+    const as = holder === InterestKind.Hub ? InterestKind.HubImport : InterestKind.Import;
+    const there = { account: through.exporter, buf: pattern, from: 0, to: pattern.length };
+    const row = this.host.interest.add({ ...interest, ...there, holder: as, tag });
+    if (row === 0) {
       this.#release(tag);
+      this.#refuse(interest, pattern.length > PATTERN_BYTES_MAX ? "PATTERN_BYTES_MAX" : "max_match_cost");
+      return null;
     }
+    this.host.store.reassign(through.exporter, importer);
+    return { row, tag, bytes };
+  }
+
+  /** Reports that a subscription gets no messages from an import, because of the limit named `key`. */
+  #refuse(interest: Interest, key: string): void {
+    const { host } = this;
+    const account = host.accounts.text(interest.account);
+    host.refusals.add({ region: "", account, what: "subscriptions to imported streams", key }, host.now());
+    const whose = whoseOf(interest);
+    const session =
+      interest.holder === InterestKind.Client ? host.subscriptions.get(whose)?.session : host.leaf(whose);
+    session?.warnOnce(
+      `A subscription in account "${account}" misses imported messages, because it exceeds ${key}; ` +
+        "use fewer, shorter or narrower subscriptions",
+    );
+  }
+
+  /** Removes the shadows of a row of this account that is about to be removed. */
+  removed(account: number, row: number, isSilent: boolean): void {
+    this.#changes.get(account)?.ended.add(row);
+    const copies = this.#copies.get(row);
+    if (copies === undefined) return;
+    this.#copies.delete(row);
+    for (const copy of copies) this.#remove(copy, isSilent);
+  }
+
+  #remove({ row, tag }: Copy, isSilent: boolean): void {
+    const { importer, import: through } = this.#all[tag]!;
+    this.host.interest.remove(row, isSilent);
+    this.host.store.reassign(importer, through.exporter);
+    this.#release(tag);
   }
 
   #release(tag: number): void {
@@ -82,6 +164,74 @@ export class Shadows {
   }
 
   weightChanged(row: number, weight: number): void {
-    for (const { row: at } of this.#rows.get(row) ?? []) this.interest.changeWeight(at, weight);
+    for (const { row: at } of this.#copies.get(row) ?? []) this.host.interest.changeWeight(at, weight);
   }
+
+  /** Gives the account's existing subscriptions shadow rows for the `added` imports, and removes those of
+   *  removed imports. The work is the product of subscriptions and imports, so it is done in slices. */
+  importsChanged(account: number, added: readonly StreamImport[]): void {
+    const rows = this.#rowsOf(account);
+    const running = this.#changes.get(account);
+    if (running !== undefined) {
+      running.added = [...running.added.filter(({ isRemoved }) => !isRemoved), ...added];
+      running.rows = rows;
+      running.ended.clear();
+    } else if (rows.length > 0) {
+      const change: Change = { added, rows, ended: new Set() };
+      this.#changes.set(account, change);
+      this.host.cleanup.inBackground(() => {
+        const row = change.rows.pop();
+        if (row === undefined) this.#changes.delete(account);
+        else if (!change.ended.has(row)) this.#update(account, row, change.added);
+        return row !== undefined;
+      });
+    }
+  }
+
+  /** Applies a change of imports to one row, which an earlier change may already have reached. */
+  #update(account: number, row: number, added: readonly StreamImport[]): void {
+    const { store } = this.host;
+    const kept = new Map<StreamImport, Copy>();
+    for (const copy of this.#copies.get(row) ?? []) {
+      const shadow = this.get(copy.tag);
+      if (shadow === undefined) this.#remove(copy, false);
+      else kept.set(shadow.import, copy);
+    }
+    if (kept.size > 0) this.#copies.set(row, [...kept.values()]);
+    else this.#copies.delete(row);
+    const group = store.rowGroup(row);
+    const node = store.groupNode(group);
+    const buf = new Uint8Array(store.subjectLength(node));
+    const missing = added.filter((each) => !kept.has(each));
+    this.added(row, missing, {
+      account,
+      buf,
+      from: 0,
+      to: store.copySubject(node, buf, 0),
+      queue: store.groupQueue(group),
+      holder: store.groupClass(group) as InterestKind,
+      owner: store.rowOwner(row),
+      tag: store.rowTag(row),
+      weight: store.rowWeight(row),
+    });
+  }
+
+  /** Returns the account's subscriptions of the kinds that stream imports copy into the exporting account. */
+  #rowsOf(account: number): number[] {
+    const { store } = this.host;
+    const rows: number[] = [];
+    using cursor = store.cursor(account);
+    for (let node = cursor.next(); node !== 0; node = cursor.next()) {
+      for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
+        if ((SHADOWED & (1 << store.groupClass(group))) === 0) continue;
+        for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) rows.push(row);
+      }
+    }
+    return rows;
+  }
+}
+
+/** See Shadow.whose. */
+function whoseOf({ holder, tag, owner }: Interest): number {
+  return holder === InterestKind.Client ? tag : owner;
 }
