@@ -352,6 +352,7 @@ class Explainer {
       target.plain && !isSkipped(target, this.#exceptAt(depth));
     const explained: ServiceReceivers[] = [];
     for (const { service, subject } of services) {
+      if (subject === null) continue;
       explained.push({
         account: core.accounts.text(service.exporter),
         subject: textOf(subject),

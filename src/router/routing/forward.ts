@@ -33,6 +33,7 @@ import { FastPath } from "./fast-path/fast-path.ts";
 import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
 import { LeafRequestInfo } from "./imports/leaf-request-info.ts";
+import { reportUnbuiltSubject } from "./imports/unbuilt-subject.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import type { Origin } from "./receivers/origin.ts";
 import { isForAny } from "./receivers/queue-list.ts";
@@ -114,7 +115,7 @@ export class Forwarder {
 
   /** @hot */
   fromClient(from: ClientSession, now: Millis): void {
-    const frame = this.#mapper.apply(this.host.frame);
+    const frame = this.#mapper.apply(this.host.frame, from);
     if (from.refuses(frame)) return;
     if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, Source.Local, frame, false, now);
     else this.#publish(from, frame, now);
@@ -149,7 +150,7 @@ export class Forwarder {
   fromLeaf(from: LeafSession, now: Millis): void {
     const frame = this.#requestInfo.received(this.host.frame, from);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
-    const mapped = this.#mapper.apply(frame);
+    const mapped = this.#mapper.apply(frame, from);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
     // A sidecar is a part of its cluster, so the messages that it maps are treated like those of a client.
     this.#forward(from, Source.Local, mapped, !(from.isSidecarLink && this.#mapper.hidesGroups(mapped)), now);
@@ -398,8 +399,8 @@ class SubjectMapper {
 
   /** @hot Returns the frame itself if no mapping applies. Otherwise it returns a copy with the mapped
    *  subject, which is valid until the next call. That subject is empty if the mapping drops the message. */
-  apply(frame: Frame): Frame {
-    return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
+  apply(frame: Frame, from: Sender): Frame {
+    return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame, from) : frame;
   }
 
   /** Reports whether the frame is the result of a mapping. */
@@ -419,12 +420,14 @@ class SubjectMapper {
     return this.hasMapped(frame) && this.#isFixed;
   }
 
-  #mapped(frame: Frame): Frame {
+  #mapped(frame: Frame, from: Sender): Frame {
     const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
     const mapping = this.host.traffic.mappingOf(account, buf, subjectFrom, subjectTo);
     if (mapping === undefined) return frame;
     this.#isFixed = mapping.isFixed;
-    const subject = mapping.pick(buf, subjectFrom, subjectTo, this.host.random) ?? NOTHING;
+    const picked = mapping.pick(buf, subjectFrom, subjectTo, this.host.random);
+    if (picked?.length === 0) reportUnbuiltSubject(this.host, account, from);
+    const subject = picked ?? NOTHING;
     const reply = buf.subarray(replyFrom, replyTo);
     return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.host.seed);
   }

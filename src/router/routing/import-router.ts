@@ -26,6 +26,7 @@ import {
   withRequestInfo,
 } from "./imports/request-info.ts";
 import { type ResponsePath, ServiceResponses } from "./imports/service-responses.ts";
+import { reportUnbuiltSubject } from "./imports/unbuilt-subject.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { type Origin, originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
@@ -97,6 +98,7 @@ export class ImportRouter {
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
     const passage = this.#passages.at(-1);
+    for (const importer of targets.unbuiltStreams) reportUnbuiltSubject(this.host, importer, from);
     let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;
     // A request from a gateway or route has already passed the imports of the server where it was published.
     if ((from?.kind === Kind.Client || from?.kind === Kind.Leaf) && typeof passage !== "string") {
@@ -144,9 +146,17 @@ export class ImportRouter {
       this.counts.looped++;
       return 0;
     }
+    if (unmapped === null) {
+      reportUnbuiltSubject(this.host, service.importer, from);
+      return 0;
+    }
     const { traffic, random } = this.host;
     const mapping = traffic.mappingOf(service.exporter, unmapped, 0, unmapped.length);
     const subject = mapping === undefined ? unmapped : mapping.pick(unmapped, 0, unmapped.length, random);
+    if (subject?.length === 0) {
+      reportUnbuiltSubject(this.host, service.exporter, from);
+      return 0;
+    }
     const first = previous?.first ?? frame;
     if (subject === null || isJetStreamCallOnBehalf(subject, this.host.frame, first, from)) return 0;
     const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);

@@ -102,16 +102,31 @@ describe("a destination that uses a long token many times", () => {
       client.send("SUB > 1");
       edge.send(`LMSG a.${token} 4\r\nlong`, "LMSG a.x 5\r\nshort");
       expect([client.received().slice(1), edge.ended]).toEqual([["short"], null]);
+      expectReported(server, edge.session.name, "ACC", 1);
     },
   );
+
+  test("drops a request to an imported service whose own subject is long", () => {
+    const services = [service("ACC2", `${token}.${token}.*`, "a.$1")];
+    const server = new TestServer({ traffic: [traffic("ACC", { services })] });
+    const exporter = server.client({ user: "b", pass: "b" });
+    exporter.send("SUB > 1");
+    const edge = server.spoke("s1", A);
+    edge.send(`LMSG a.${token} 4\r\nlong`);
+    expect(exporter.received()).toEqual([]);
+    expectReported(server, edge.session.name, "ACC", 1);
+  });
 
   test("keeps the message from the importers of a stream, but not from the exporting account", () => {
     const streams = [{ account: "ACC", subject: "a.*", to: repeated("$1") }];
     const server = new TestServer({ traffic: [traffic("ACC2", { streams })] });
     const [exporter, importer] = [server.client(A), server.client({ user: "b", pass: "b" })];
     for (const client of [exporter, importer]) client.send("SUB > 1");
-    server.spoke("s1", A).send(`LMSG a.${token} 4\r\nlong`, "LMSG a.x 5\r\nshort");
+    const edge = server.spoke("s1", A);
+    edge.send(`LMSG a.${token} 4\r\nlong`, "LMSG a.x 5\r\nshort");
     expect([exporter.received().length, importer.received()]).toEqual([4, ["MSG x.x.x 1 5", "short"]]);
+    edge.send(`LMSG a.${token} 4\r\nlong`);
+    expectReported(server, edge.session.name, "ACC2", 2);
   });
 });
 
@@ -124,10 +139,18 @@ test("a request that the exporter maps to an empty subject is not sent to a regi
     ],
   });
   const region = server.outbound("B", { gateway_iom: false });
-  server.client(A).send("PUB ask.-- 1\r\nx", "PUB ask.a-b 1\r\nx");
+  const client = server.client(A);
+  client.send("PUB ask.-- 1\r\nx", "PUB ask.a-b 1\r\nx");
   const lines = region.received().filter((line) => /^[RH]MSG ACC2 /.test(line));
   expect(lines.map((line) => line.split(" ")[2])).toEqual(["a.b"]);
+  expectReported(server, client.session.name, "ACC2", 1);
 });
+
+/** Checks that the dropped messages are counted, and that one line of the log names sender and account. */
+function expectReported(server: TestServer, sender: string, account: string, count: number): void {
+  expect(server.core.refusals.recent(server.now)).toMatchObject([{ account, count }]);
+  expect(server.logged(sender, `account "${account}"`, "empty or too long")).toHaveLength(1);
+}
 
 test("a mapping or service import whose subject is too long for the store gets no interest", () => {
   const long = "x".repeat(200_000);

@@ -154,11 +154,12 @@ export class Mapping {
 
   /** Chooses the new subject for a message, or returns null to drop it. If the weights add up to less than
    *  100, the remaining messages keep their subject, unless that subject is itself listed as a destination.
-   *  In that case they are dropped. */
+   *  In that case they are dropped. Returns an empty subject if it cannot be built; see
+   *  SubjectTransform.map(). */
   pick(buf: Uint8Array, from: number, to: number, random: Random): Uint8Array | null {
     const drawn = this.#isWhole ? 0 : below(random, PERCENT);
     for (const { transform, upTo } of this.#choices) {
-      if (drawn < upTo) return transform.map(buf, from, to, random);
+      if (drawn < upTo) return transform.map(buf, from, to, random) ?? new Uint8Array(0);
     }
     return null;
   }

@@ -149,8 +149,9 @@ export class Resolver {
     to: number,
   ): TargetSet {
     const { imports } = set;
-    if (imports === null || imports.clients.length + imports.leafs.length + imports.groups.size === 0)
-      return set;
+    if (imports === null) return set;
+    const { clients, leafs, groups, unbuiltStreams } = imports;
+    if (clients.length + leafs.length + groups.size + unbuiltStreams.length === 0) return set;
     if (imports.withoutStreams !== null) return imports.withoutStreams;
     this.host.store.match(account, buf, from, to, this.#matched);
     imports.withoutStreams = this.#compile(account, Source.Local, buf, from, to, null, IMPORTERS);
@@ -317,9 +318,11 @@ export class Resolver {
   #addImported(work: Work, tag: number, queue: number, weight: number): void {
     const shadow = this.host.traffic.shadows.get(tag);
     if (shadow === undefined) return;
-    const subject = upsert(work.renamed, shadow.import, () =>
-      shadow.import.localOf(work.buf, work.from, work.to),
-    );
+    const subject = upsert(work.renamed, shadow.import, () => {
+      const local = shadow.import.localOf(work.buf, work.from, work.to);
+      if (local === null) importsOf(work.set).unbuiltStreams.push(shadow.importer);
+      return local;
+    });
     this.#isRenamed = true;
     if (subject === null) return;
     const there = { ...work, buf: subject, from: 0, to: subject.length };
@@ -379,8 +382,7 @@ function weightOfTargets({ plain, queues, gateways, imports, checks }: TargetSet
 }
 
 function addService({ set, buf, from, to }: Work, service: ServiceImport): void {
-  const subject = service.subjectOf(buf, from, to);
-  if (subject !== null) importsOf(set).services.push({ service, subject });
+  importsOf(set).services.push({ service, subject: service.subjectOf(buf, from, to) });
 }
 
 function importsOf(set: TargetSet): ImportTargets {

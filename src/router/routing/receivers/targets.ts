@@ -121,8 +121,8 @@ export interface ImportedLeaf {
 /** A service import that takes the message as a request. */
 export interface ServiceRoute {
   readonly service: ServiceImport;
-  /** The request's subject in the exporting account. */
-  readonly subject: Uint8Array;
+  /** The request's subject in the exporting account, or null if the import cannot build it. */
+  readonly subject: Uint8Array | null;
 }
 
 /** The receivers in other accounts, and internal subscriptions. Few subjects have any. */
@@ -131,6 +131,8 @@ export class ImportTargets {
   readonly leafs: ImportedLeaf[] = [];
   /** For each queue group of the target set, its members in importing accounts. */
   readonly groups = new Map<QueueTarget, ImportedSubscription[]>();
+  /** The importing accounts that miss the message, because a stream import cannot build its subject. */
+  readonly unbuiltStreams: number[] = [];
   readonly services: ServiceRoute[] = [];
   /** Internal subscriptions of the system account. */
   readonly handlers: Handler[] = [];
