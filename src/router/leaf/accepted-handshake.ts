@@ -55,6 +55,7 @@ export interface AcceptedLeaf extends LeafSession {
   readonly certificate: CertificateNames | null;
   readonly webSocket: boolean;
   ownInfo(): LeafServerInfo;
+  loggedIn(login: Login): void;
   begin(asked: LeafConnect, login: Login, now: Millis): void;
   welcome(login: Login): void;
 }
@@ -133,6 +134,7 @@ export class AcceptedHandshake extends Handshake<AcceptedLeaf, AcceptedStep, Acc
     // server/leafnode.go, processLeafNodeConnect.
     if (refusal?.[0] === "Minimum Version Required" && asked.resumableVersion === 0) session.welcome(login);
     if (refusal !== null) return session.refuse(...refusal);
+    session.loggedIn(login);
     this.#admitted = [asked, login];
     this.on(asked.resumableVersion > 0 && session.offersResumable ? "AdmittedAsResumable" : "Admitted", now);
   }
@@ -146,7 +148,7 @@ export class AcceptedHandshake extends Handshake<AcceptedLeaf, AcceptedStep, Acc
       login: `${login.account} ${login.user}`,
       options: () => session.host.resumableOptions,
       carries: carriedBy(session.core, login.account),
-      reserve: () => leafLimits(session.reader.payloadMax),
+      reserve: () => leafLimits(session.own.maxPayload),
     });
   }
 

@@ -133,11 +133,17 @@ export class LeafAccepted extends LeafSession {
     this.handshake.on("ResumableBegins", now);
   }
 
-  /** Applies an accepted login, and completes the handshake. */
+  /** Applies the parts of an accepted login that a new JWT or a reload checks and changes. They cannot wait
+   *  for begin(), because the leaf node decides when its resumable link begins. */
+  loggedIn({ user, identity, limits }: Login): void {
+    this.user = user;
+    this.identity = identity ?? null;
+    if (limits !== undefined) this.#limit(limits);
+  }
+
+  /** Applies the rest of the login, and completes the handshake. */
   begin(asked: LeafConnect, login: Login, now: Millis): void {
     if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
-    this.user = login.user;
-    this.identity = login.identity ?? null;
     this.isHub = !asked.isHub;
     this.isolated = this.options.isolate || asked.isolate;
     this.remoteName = asked.name === "" ? asked.serverId : asked.name;
@@ -150,7 +156,6 @@ export class LeafAccepted extends LeafSession {
     this.headers = asked.headers;
     if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
     this.bind(login.account);
-    if (login.limits !== undefined) this.#limit(login.limits);
     this.reader.lineMax = this.limits.maxControlLine;
     this.in = new SubjectFilter(login.publish ?? EVERYTHING);
     const responses = login.responses ?? null;

@@ -9,6 +9,7 @@ import { bytesOf } from "../../../src/lib/bytes.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
 import { FETCHES_MAX } from "../../../src/lib/limits.ts";
 import type { ResolverOptions } from "../../../src/router/auth/options.ts";
+import { PLAIN_LINK } from "../../../src/wan/options.ts";
 import { granted } from "../../access/jwt/corpus.ts";
 import {
   account,
@@ -22,6 +23,7 @@ import {
   signed,
   user,
 } from "../../access/jwt/identity.ts";
+import { DrivenServer } from "../../connection/net/driven-server.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, readable, TestServer, type TestServerOptions } from "../../support/test-server.ts";
 import { deletion, FULL } from "./deletions.ts";
@@ -41,23 +43,24 @@ function update(server: TestServer, jwt: string): string | null {
   return answer!.refusal?.text ?? null;
 }
 
-/** A server that trusts the operator and knows these accounts, with the current date. */
-function serverOf(
-  accounts: readonly { jwt: string }[],
-  options: TestServerOptions & {
-    pinned?: string[];
-    systemAccount?: string;
-    directory?: ResolverOptions;
-  } = {},
-): TestServer {
+type OperatorKeys = TestServerOptions & {
+  pinned?: string[];
+  systemAccount?: string;
+  directory?: ResolverOptions;
+};
+
+/** The options of a server that trusts the operator and knows these accounts. */
+function optionsOf(accounts: readonly { jwt: string }[], options: OperatorKeys): TestServerOptions {
   const { systemAccount = SYSTEM } = options;
   const trust = { operators: [OPERATOR], systemAccount, pinnedAccounts: options.pinned ?? null };
   const operator = { trust, preload: accounts.map(({ jwt }) => jwt), directory: options.directory ?? null };
   const names = ["$G", ...(options.accounts?.names ?? [])];
-  const server = new TestServer({
-    ...options,
-    accounts: { names, systemAccount, users: [], noAuthUser: null, operator },
-  });
+  return { ...options, accounts: { names, systemAccount, users: [], noAuthUser: null, operator } };
+}
+
+/** Such a server, with the current date. */
+function serverOf(accounts: readonly { jwt: string }[], options: OperatorKeys = {}): TestServer {
+  const server = new TestServer(optionsOf(accounts, options));
   server.now = NOW * 1_000;
   return server;
 }
@@ -352,6 +355,45 @@ describe("an updated account JWT", () => {
     peer.received();
     remote.send(`RMSG ${key} a 2`, "hi");
     expect(peer.received()).toEqual(["MSG a 1 2", "hi"]);
+  });
+});
+
+describe("a leaf node that delays its resumable link until the account's JWT has changed", () => {
+  /** Logs in, pushes a JWT with these claims, and only then begins the link with these lines. */
+  async function delayed(nats: object, lines = "LMSG pay 1\r\n!\r\n") {
+    const [red, bob] = await accountAndUser();
+    const resumable = { ...PLAIN_LINK, resumeMillisMax: 10_000 };
+    const hub = new DrivenServer(optionsOf([red], { leaf: { resumable } }));
+    hub.server.now = NOW * 1_000;
+    const leaf = hub.leaf();
+    hub.settle();
+    const sig = signNonce(seedOf(bob), JSON.parse(leaf.take().slice("INFO ".length)).nonce);
+    const bytes = hub.resumableLogin(lines, { jwt: bob.jwt, sig });
+    const connectBytes = bytes.indexOf("\n") + 1;
+    leaf.send(bytes.subarray(0, connectBytes));
+    hub.settle();
+    expect(update(hub.server, await renewed(red, nats))).toBeNull();
+    leaf.send(bytes.subarray(connectBytes));
+    hub.settle();
+    return leaf.session.closing;
+  }
+
+  test("stays connected if the change does not concern it", async () => {
+    expect(await delayed({ description: "newer" })).toBeNull();
+  });
+
+  test("does not escape its revocation", async () => {
+    expect(await delayed({ revocations: { "*": NOW + 60 } })).toBe("Credentials Revoked");
+  });
+
+  test("does not keep the old default permissions", async () => {
+    expect(await delayed({ default_permissions: { pub: { deny: ["pay"] } } })).toBe("Authentication Failure");
+  });
+
+  test("does not keep the old limits", async () => {
+    expect(await delayed({ limits: { payload: 1 } }, "LMSG pay 2\r\n!!\r\n")).toBe(
+      "Maximum Message Payload Exceeded",
+    );
   });
 });
 
