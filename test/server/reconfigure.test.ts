@@ -219,3 +219,18 @@ test("routes whose login is no longer valid are closed, and one that this server
   expect([accepted.ended, dialed.ended]).toEqual(["Authentication Failure", null]);
   expect(accepted.received()).toEqual(["-ERR 'Authorization Violation'"]);
 });
+
+test.each([
+  ["password", { password: "two" }, "Authentication Failure"],
+  ["permissions", { import: { allow: ["public"], deny: [] } }, "Configuration Changed"],
+] as const)(
+  "a route that delays its INFO until after a reload does not keep the old %s",
+  (_, keys, ended) => {
+    const server = new TestServer({ route: { user: "r", password: "one" } });
+    const peer = server.rawRoute();
+    peer.send(`CONNECT ${JSON.stringify({ cluster: "A", user: "r", pass: "one" })}`);
+    reconfigure(server, ({ route }) => ({ route: { ...route!, ...keys } }));
+    peer.send(`INFO ${JSON.stringify({ server_id: "NB", server_name: "B", cluster: "A" })}`);
+    expect(peer.ended).toBe(ended);
+  },
+);

@@ -79,7 +79,8 @@ export class Routes implements RouteHost, RouteTable {
     const known = this.options?.password ?? null;
     this.options = options;
     for (const { session } of this.remotes.reconfigure(options)) session?.close("Configuration Changed");
-    for (const session of [...this.ready, ...this.#waiting]) {
+    // This includes routes that are still in their handshake, which the other server can prolong.
+    for (const session of [...this.all]) {
       if (options === null || isOther) session.close("Configuration Changed");
       else {
         session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
