@@ -56,8 +56,8 @@ export function resolverRequest(subject: string): ResolverRequest | null {
 export interface ResolverHost {
   readonly trust: Trust;
   readonly store: ResolverStore;
-  /** Whether the resolver is a cache, which updates only the accounts that it already has and does not answer
-   *  lookups. */
+  /** Whether the resolver is a cache, which updates only the accounts that it has or has had, and does not
+   *  answer lookups. */
   readonly isCache?: boolean;
   /** Whether accounts may be deleted, on request or by another resolver's tombstone. */
   readonly allowDelete: boolean;
@@ -150,7 +150,7 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
     const isKey = distrust.code === "untrusted" && isPublicKey(claims.subject, "account");
     return failed(host, isKey ? claims.subject : "n/a", notUpdated, distrust);
   }
-  if (isCache && store.jwt(claims.subject) === null) {
+  if (isCache && store.lastClaims(claims.subject) === null) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
   const faults = accountFaults(claims);

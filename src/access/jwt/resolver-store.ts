@@ -58,6 +58,9 @@ const BOUNDS = { accountsMax: STORED_ACCOUNTS_MAX, bytesMax: STORED_BYTES_MAX };
 
 export class ResolverStore {
   readonly #entries = new Map<string, Entry>();
+  /** The accounts that a cache has removed. Their connections and imports still exist, so their updates,
+   *  deletions and expiry must still apply. They count towards `bytesMax`, but not towards `accountsMax`. */
+  readonly #evicted = new Map<string, Entry>();
   #bytes = 0;
   #tombstones = new Map<string, Tombstone>();
   #tombstoneBytes = 0;
@@ -99,9 +102,24 @@ export class ResolverStore {
     return entry.claims;
   }
 
+  /** Like claims(), but also for an account that the cache has removed. Use it for what exists already, and
+   *  not for a new login, which must look the account up again. */
+  lastClaims(account: string): AccountClaims | null {
+    return this.#last(account)?.claims ?? null;
+  }
+
+  #last(account: string): Entry | undefined {
+    return this.#entries.get(account) ?? this.#evicted.get(account);
+  }
+
   /** Returns all accounts, including expired ones. */
   keys(): string[] {
     return [...this.#entries.keys()];
+  }
+
+  /** Like keys(), preceded by the accounts that the cache has removed. */
+  lastKeys(): string[] {
+    return [...this.#evicted.keys(), ...this.#entries.keys()];
   }
 
   /** Stores a verified JWT and its claims. Returns "older" if the stored JWT was issued later, because
@@ -117,7 +135,7 @@ export class ResolverStore {
   /** Like put(), for a JWT from another resolver. Of two JWTs that were issued in the same second, it keeps
    *  the one that sorts last, as nats-server does, so that all resolvers agree. */
   merge(jwt: string, claims: AccountClaims): Stored {
-    const old = this.#entries.get(claims.subject);
+    const old = this.#last(claims.subject);
     return old?.claims.issuedAt === claims.issuedAt && old.jwt > jwt ? "older" : this.put(jwt, claims);
   }
 
@@ -128,13 +146,13 @@ export class ResolverStore {
 
   #put(jwt: string, claims: AccountClaims, storage: JwtStorage | null): Stored {
     const { subject, issuedAt } = claims;
-    const old = this.#entries.get(subject);
-    if (old?.jwt === jwt) return "same";
+    const old = this.#last(subject);
+    const isNew = !this.#entries.has(subject);
+    if (!isNew && old?.jwt === jwt) return "same";
     if (this.#isIssuedAfter(subject, issuedAt)) return "older";
     const bytes = this.#bytes - (old?.jwt.length ?? 0) + jwt.length;
-    const isNew = old === undefined;
     if (bytes > this.bounds.bytesMax) return "full";
-    if (isNew && this.#entries.size >= this.bounds.accountsMax && !this.#evict()) return "full";
+    if (isNew && this.#entries.size >= this.bounds.accountsMax && !this.#makeRoom()) return "full";
     try {
       storage?.save(subject, jwt);
     } catch {
@@ -142,18 +160,28 @@ export class ResolverStore {
     }
     const digest = createHash("sha256").update(jwt).digest();
     this.#entries.set(subject, { jwt, claims, digest });
-    this.#bytes += jwt.length - (old?.jwt.length ?? 0);
-    return isNew ? "added" : "changed";
+    this.#evicted.delete(subject);
+    this.#bytes = bytes;
+    return old === undefined || old.jwt === jwt ? "added" : "changed";
   }
 
   #isIssuedAfter(account: string, seconds: number): boolean {
-    const entry = this.#entries.get(account);
+    const entry = this.#last(account);
     return entry !== undefined && entry.claims.issuedAt > seconds;
   }
 
-  #evict(): boolean {
+  #makeRoom(): boolean {
     const [oldest] = this.#entries.keys();
-    return this.bounds.evicts === true && oldest !== undefined && this.delete(oldest);
+    return this.bounds.evicts === true && oldest !== undefined && this.evict(oldest);
+  }
+
+  /** Removes an account from the cache; see lastClaims(). Returns false if the account was not stored. */
+  evict(account: string): boolean {
+    const entry = this.#entries.get(account);
+    if (entry === undefined) return false;
+    this.storage?.remove(account);
+    this.#evicted.set(account, entry);
+    return this.#entries.delete(account);
   }
 
   /** Removes an account's JWT without leaving a tombstone. Returns false if the account was not stored. */
@@ -259,8 +287,8 @@ export class ResolverStore {
   }
 
   #drop(account: string): boolean {
-    this.#bytes -= this.jwt(account)?.length ?? 0;
-    return this.#entries.delete(account);
+    this.#bytes -= this.#last(account)?.jwt.length ?? 0;
+    return this.#entries.delete(account) || this.#evicted.delete(account);
   }
 
   /** Returns the sorted public keys of accounts that have not expired. */

@@ -77,7 +77,7 @@ export class Operator {
       clock,
     );
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
-    const claimsOf = (key: string) => this.resolver.store.claims(key);
+    const claimsOf = (key: string) => this.resolver.store.lastClaims(key);
     this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
     this.#preloaded = new Set(this.#storeAll(this.resolver.restore(this.resolver.read()), preload));
     serveResolverRequests(core.system, this.resolver, log);
@@ -189,7 +189,7 @@ export class Operator {
     // Deletions come first, because one pack may delete an account and create it again.
     for (const key of deleted) this.#deleted(key);
     for (const key of changed) {
-      const claims = this.resolver.store.claims(key);
+      const claims = this.resolver.store.lastClaims(key);
       if (claims !== null && this.#register(claims)) this.#changed(key, "changed");
     }
   }
@@ -359,7 +359,7 @@ export class Operator {
 
   /** Checks the account's connections against its current claims. */
   #review(key: string): void {
-    const claims = this.resolver.store.claims(key);
+    const claims = this.resolver.store.lastClaims(key);
     if (claims === null) return;
     this.core.logins.members.review(
       key,

@@ -205,7 +205,7 @@ export class AccountResolver {
    *  deletions this way. */
   catchUp(now: Millis): void {
     if (this.isFull) this.#packAt = now;
-    else for (const key of this.store.keys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
+    else for (const key of this.store.lastKeys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
   }
 
   /** Applies the lines of another resolver's pack. */
@@ -239,7 +239,7 @@ export class AccountResolver {
     for (const [key, at] of this.#cachedAt) {
       if (at + ttlMillis > now) return;
       this.#cachedAt.delete(key);
-      this.store.delete(key);
+      this.store.evict(key);
     }
   }
 

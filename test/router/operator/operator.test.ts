@@ -712,6 +712,74 @@ describe("a deleted account", () => {
   });
 });
 
+describe.each([
+  ["after its TTL", { ttlMillis: 1_000 }],
+  ["to make room", { limit: 2 }],
+])("an account in use that a cache has removed %s", (_, bounds) => {
+  const exports = [{ name: "s", subject: "orders", type: "stream" }];
+
+  /** A seller is connected, and so is a buyer that imports its orders. The cache has neither account. */
+  async function evicted(buyerOptions: object = {}) {
+    const [shop, seller] = await accountAndUser({ exports });
+    const imports = [{ name: "i", account: publicKey(shop.keys), subject: "orders", type: "stream" }];
+    const buyer = await account({ imports }, buyerOptions);
+    const directory = { ...FULL, type: "cache", hardDelete: true, ...bounds } as const;
+    const server = serverOf([], { directory });
+    server.core.operator!.reconfigure([shop.jwt, buyer.jwt]);
+    const [one, two] = [comes(server, seller), comes(server, await user(buyer.keys))];
+    two.send("SUB orders 1");
+    server.core.operator!.reconfigure([(await account()).jwt, (await account()).jwt]);
+    server.wait(1_000);
+    const { resolver } = server.core.operator!;
+    expect([shop, buyer].map(({ keys }) => resolver.store.jwt(publicKey(keys)))).toEqual([null, null]);
+    two.received();
+    const isImported = (): boolean => {
+      one.send("PUB orders 1", "a");
+      return two.received().length > 0;
+    };
+    expect(isImported()).toBe(true);
+    return { server, resolver, shop, buyer, two, isImported };
+  }
+  const REVOKED = { revocations: { "*": NOW + 60 } };
+
+  test("loses the users that a pushed JWT revokes", async () => {
+    const { server, buyer, two } = await evicted();
+    update(server, await renewed(buyer, REVOKED));
+    expect(two.received()).toEqual(["-ERR 'User Authentication Revoked'"]);
+  });
+
+  test("loses the users that were revoked while the server was a standby", async () => {
+    const { server, resolver, buyer, two } = await evicted();
+    const jwt = bytesOf(await renewed(buyer, REVOKED));
+    resolver.peers = { reaches: () => true, request: (_, __, onReply) => onReply(jwt) };
+    resolver.catchUp(server.now);
+    expect(two.received()).toEqual(["-ERR 'User Authentication Revoked'"]);
+  });
+
+  test("loses its users when it is deleted", async () => {
+    const { resolver, buyer, two } = await evicted();
+    resolver.answerRequest("$SYS.REQ.CLAIMS.DELETE", bytesOf(deletion([publicKey(buyer.keys)])));
+    expect(two.received()).toEqual(["-ERR 'Account Authentication Expired'"]);
+  });
+
+  test("loses its users when it expires", async () => {
+    const { server, two } = await evicted({ exp: NOW + 10 });
+    server.wait(10_000);
+    expect(two.received()).toEqual(["-ERR 'Account Authentication Expired'"]);
+  });
+
+  test("loses an import whose export is withdrawn", async () => {
+    const { server, shop, isImported } = await evicted();
+    server.core.operator!.reconfigure([await renewed(shop, {})]);
+    expect(isImported()).toBe(false);
+  });
+
+  test("is not replaced by an older JWT", async () => {
+    const { server, buyer } = await evicted();
+    expect(update(server, await renewed(buyer, {}, -60))).toContain("older");
+  });
+});
+
 describe("updating accounts by requests", () => {
   const request = (peer: Peer<Session>, subject: string, payload: string): unknown => {
     peer.send(`PUB ${subject} _INBOX.x ${payload.length}`, payload);
