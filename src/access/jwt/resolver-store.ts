@@ -255,6 +255,9 @@ export class ResolverStore {
     try {
       this.storage?.saveTombstone(account, proof);
     } catch (error) {
+      // Keep other resolvers from restoring the account. Without a proof, the next attempt replaces this.
+      this.#tombstones.set(account, { issuedAt, proof: null });
+      this.#tombstoneBytes = bytes - proof.length;
       return `unable to store the deletion: ${(error as Error).message}`;
     }
     this.#tombstones.set(account, { issuedAt, proof });

@@ -246,6 +246,7 @@ describe("a deleted account", async () => {
     );
     expect([side.deleted, side.resolver.store.size]).toEqual([[key], 0]);
     side.disk.isBroken = false;
+    expect(side.push(jwt)).toContain("jwt was deleted");
     expect(side.delete(request)).toBe("deleted 1 accounts");
     expect([side.disk.files.size, side.disk.tombstones.size]).toEqual([0, 1]);
   });
