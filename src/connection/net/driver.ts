@@ -58,6 +58,7 @@ export class Driver implements SocketHost, TickerHost {
   readonly ticker: Ticker;
   readonly handover: SocketHandover = handoverOf(this, this.#links);
   #turnPlanned = false;
+  #isWalking = false;
 
   /** It is set right after construction, because the core needs the driver's functions in order to be
    *  created. */
@@ -204,12 +205,7 @@ export class Driver implements SocketHost, TickerHost {
       return true;
     }
     const startedAt = this.clock.now();
-    gate.enter();
-    try {
-      this.#flushAll(startedAt);
-    } finally {
-      gate.leave();
-    }
+    this.#walk(this.#flushAll, startedAt);
     this.outputBudget.turn();
     this.inputBudget.renew();
     // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
@@ -221,6 +217,20 @@ export class Driver implements SocketHost, TickerHost {
     if (hasMore) this.planTurn();
     this.ticker.review();
     return hasMore;
+  }
+
+  /** Runs a function that walks and compacts the list of outputs. Neither a read nor another walk can begin
+   *  inside it. */
+  #walk(flush: (this: Driver, argument: number) => void, argument: number): void {
+    if (this.#isWalking) return;
+    this.#isWalking = true;
+    this.core.gate.enter();
+    try {
+      flush.call(this, argument);
+    } finally {
+      this.core.gate.leave();
+      this.#isWalking = false;
+    }
   }
 
   #flushAll(startedAt: Millis): void {
@@ -264,13 +274,7 @@ export class Driver implements SocketHost, TickerHost {
   /** Flushes connections that have enough output for a full write, while that output is still in the CPU
    *  cache. */
   flushLarge(leastBytes = LARGE_OUTPUT_BYTES): void {
-    const { gate } = this.core;
-    gate.enter();
-    try {
-      this.#flushLarge(leastBytes);
-    } finally {
-      gate.leave();
-    }
+    this.#walk(this.#flushLarge, leastBytes);
   }
 
   #flushLarge(leastBytes: number): void {

@@ -59,6 +59,23 @@ test("a resumable link that begins during a turn's flush makes it skip no output
   expect(subscriber.take().match(/^MSG large/gm)).toHaveLength(41);
 });
 
+test("a socket that reports input in the middle of a write makes the flush skip no output", () => {
+  const { hub, subscriber, publisher, stranger } = tenants();
+  for (const socket of [subscriber, stranger]) socket.send("PING\r\n");
+  subscriber.onWrite = () => {
+    subscriber.onWrite = () => {};
+    publisher.link.data(Buffer.from(published("pay")));
+    hub.driver.flushLarge(0);
+    publisher.session.egress.text("PING\r\n");
+  };
+  hub.settle();
+  expect([subscriber.take(), stranger.take(), publisher.take()]).toEqual([
+    `PONG\r\n${delivered("pay")}`,
+    "PONG\r\n",
+    "PING\r\n",
+  ]);
+});
+
 test("a gateway that fails during another connection's read processes its last input afterwards", () => {
   const { hub, subscriber, publisher } = tenants();
   const { session } = hub.server.outbound("WEST");
