@@ -76,3 +76,13 @@ test.each([
     expect(west.received().filter(isPayload)).toEqual(isSent ? ["response"] : []);
   },
 );
+
+test("a client's header is changed too, also in the run in which the fast path first plans its delivery", () => {
+  const { server, west } = border({ ACC: PUBLIC });
+  const client = server.client({ user: "a", pass: "a", headers: true });
+  const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"ACC2","alts":["south"]}\r\n\r\n';
+  // A new subject gets its plan from within the run, because it has the same receivers as the first.
+  const sizes = `${header.length} ${header.length + 2}`;
+  client.send(...Array.from({ length: REPEATS }, (_, at) => `HPUB public.${at} ${sizes}\r\n${header}hi`));
+  expect(infosIn(west)).toEqual(Array(REPEATS).fill({ acc: "ACC2" }));
+});
