@@ -71,8 +71,10 @@ function maskOf(pattern: string, part: string): string {
   return marks.slice(0, marks.findLastIndex((mark) => mark !== SAME) + 1).join("");
 }
 
-/** Returns the part with the mask's wildcards in place of its own tokens. */
+/** Returns the part with the mask's wildcards in place of its own tokens. It splits off only the mask's
+ *  tokens, because a part may have thousands, and each withdrawal applies every mask. */
 function masked(part: string, mask: string): string {
-  const tokens = part.split(".", mask.endsWith(">") ? mask.length : undefined);
-  return tokens.map((token, at) => (at < mask.length && mask[at] !== SAME ? mask[at] : token)).join(".");
+  const tokens = part.split(".", mask.length);
+  const rest = mask.endsWith(">") ? "" : part.slice(tokens.join(".").length);
+  return tokens.map((token, at) => (mask[at] === SAME ? token : mask[at])).join(".") + rest;
 }

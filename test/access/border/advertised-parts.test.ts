@@ -2,8 +2,10 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import fc from "fast-check";
+import { AdvertisedParts } from "../../../src/access/border/advertised-parts.ts";
 import { intersection } from "../../../src/protocol/subject/match.ts";
 import { retainedBytes } from "../../support/heap.ts";
+import { leastProcessorMillis } from "../../support/processor-time.ts";
 import { readable, TestServer } from "../../support/test-server.ts";
 
 setDefaultTimeout(60_000);
@@ -121,4 +123,19 @@ test.each([
   // The margin is for what the JIT allocates. A record for each of the 50,000 parts would take 10 MB.
   expect(grownBytes).toBeLessThan(4_000_000);
   expect(server.core.inbounds.size).toBe(1);
+});
+
+test("the time to withdraw a part does not depend on the number of its tokens", () => {
+  const parts = new AdvertisedParts();
+  const tokens = [..."abcdef"];
+  for (let stars = 1; stars < 2 ** tokens.length; stars++) {
+    const pattern = tokens.map((token, at) => ((stars >> at) & 1 ? "*" : token)).join(".");
+    parts.add({ account: 1, queue: 0, pattern }, tokens.join("."));
+  }
+  const millisFor = (rest: string): number =>
+    leastProcessorMillis(() => {
+      const interest = { account: 1, queue: 0, pattern: `*.b.c.d.e.f.${rest}` };
+      for (let i = 0; i < 20; i++) parts.remove(interest, `a.b.c.d.e.f.${rest}`, () => false);
+    });
+  expect(millisFor(`${"x.".repeat(1_900)}x`)).toBeLessThan(5 * millisFor("x".repeat(3_801)));
 });
