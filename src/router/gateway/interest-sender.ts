@@ -39,6 +39,8 @@ const HEAD_BYTES = 5;
 const ROWS_PER_SUBJECT = 8;
 /** Comparing a pattern with this many entries of an allow list counts as one subject. */
 const ENTRIES_PER_SUBJECT = 8;
+/** A longer pattern counts once for each this many bytes, because each entry makes a copy of it. */
+const PATTERN_BYTES = 32;
 
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** One line object is reused, because each change of interest is written for every region. */
@@ -147,8 +149,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   protected writeGroup(snapshot: GatewaySnapshot, node: number, queue: number): void {
     const { account, content, review } = snapshot;
     const rules = this.rulesOf(account);
-    if (this.core.store.nodeWild(node))
-      this.subjectsLeft -= (review ?? rules).allowEntries / ENTRIES_PER_SUBJECT;
+    const comparisons = (review ?? rules).allowEntries * Math.ceil(this.subjectLength / PATTERN_BYTES);
+    if (this.core.store.nodeWild(node)) this.subjectsLeft -= comparisons / ENTRIES_PER_SUBJECT;
     if (review !== undefined) return this.#reviewGroup(snapshot, review, queue);
     if ((queue === 0) !== (content === "plain")) return;
     const { subject, subjectLength: length } = this;

@@ -1,6 +1,7 @@
 // A slice of an interest snapshot stays short, however a tenant arranges its subscriptions.
 
 import { expect, spyOn, test } from "bun:test";
+import { SubjectRules } from "../../../src/access/border/rules.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
 import { RouteSession } from "../../../src/router/route/session.ts";
@@ -89,4 +90,14 @@ test.each([
   expect(peer.session.egress.pendingBytes).toBeLessThan(SNAPSHOT_SLICE_BYTES + 4_096);
   peer.resumeReading();
   expect(new Set(peer.received().filter((line) => line.startsWith("RS+ $G public"))).size).toBe(20_000);
+});
+
+test("a slice narrows only a few long patterns to an allow list, even if it writes nothing", () => {
+  const server = allowing(["a.>", "b.>"]);
+  server.inbound("B");
+  server.client().send(...times(100, (at) => `SUB *${".x".repeat(1_900)} q${at} ${at}`));
+  const { options } = server.core;
+  using narrowed = spyOn(SubjectRules.prototype, "advertisedParts");
+  server.core.reconfigure({ ...options, gateway: allowing(["a.>", "b.>", "c"]).core.options.gateway });
+  expect(narrowed.mock.calls.length).toBeWithin(1, 50);
 });
