@@ -118,6 +118,17 @@ describe("the snapshot", () => {
     });
   });
 
+  testUnless(whyNoCertificates(), "names the file of a private key, and does not hold the key", () => {
+    const tls = new Authority(dirname(path), "gateways").tls("east");
+    writeConf(`port: 7222\ntls: ${JSON.stringify(tls)}`);
+    load(restored(), "old");
+    const keyFile = String(tls["key_file"]);
+    const [, firstLineOfKey] = readFileSync(keyFile, "utf8").split("\n");
+    const snapshot = readFileSync(path, "utf8");
+    expect(snapshot).toContain(keyFile);
+    expect(snapshot).not.toContain(firstLineOfKey!);
+  });
+
   test("holds no secret but the gateway logins, and only its user can read it", () => {
     writeConf("port: 7222");
     load(restored(), "gateway-secret");

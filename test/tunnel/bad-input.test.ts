@@ -324,6 +324,24 @@ describe("passwords", () => {
     expect(world.log).not.toContain(LOGIN.pass);
   });
 
+  test("a dedicated tunnel dials no URL that a region announces, even when the configured one is down", () => {
+    const world = new Tunneled();
+    let thiefDials = 0;
+    world.network.listen("thief", GATEWAY_PORT, () => thiefDials++);
+    const { dialer, acceptor } = world.connect();
+    const announcement = { gateway: "west", urls: [`thief:${GATEWAY_PORT}`] };
+    acceptor.send(infoLine(announcement) + infoLine(announcement, { gateway_cmd: 1 }));
+    world.pass(200);
+    world.network.stopListening("gw.west", GATEWAY_PORT);
+    dialer.end.terminate();
+    for (let attempt = 0; attempt < 10; attempt++) {
+      world.open("east", "gw.east", TUNNEL_PORT);
+      world.pass(3_000);
+    }
+    expect(world.log).toContain("Error connecting");
+    expect(thiefDials).toBe(0);
+  });
+
   test("the hash of a password is never sent, and the tunnels of a region still notify each other", () => {
     const hash = "$2a$04$abcdefghijklmnopqrstuu";
     const urls = (...hosts: string[]) => hosts.map((host) => `nats://${host}:${GATEWAY_PORT}`);

@@ -69,6 +69,18 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     // The tunnel listens for a region only while its server has no connection to it.
     await host.server.stop();
     await expectLocked({ host: toWest!, gateway: "east" });
+    // The impostor would accept the tunnel, so only the tunnel's check of its key keeps the two apart.
+    const logged = host.tunnel.logFromNow();
+    const tls = { ...otherCa, ca_file: files.cert_file };
+    const impostor = await world.run("impostor", "2.15", {
+      gateway: { name: "east", listen: `${own}:7219`, tls },
+    });
+    await until(
+      "the tunnel refuses the impostor",
+      () => /TLS handshake error: certificate/.test(logged()),
+      30_000,
+    );
+    expect(impostor.log).not.toContain("registered");
     for (const file of [host.written, files.key_file])
       expect((await Bun.file(file).stat()).mode & 0o77).toBe(0);
   });

@@ -185,8 +185,10 @@ test("random input closes only the gateway connection that sent it and never thr
     "|",
     "+",
   ];
-  for (let round = 0; round < 400; round++) {
-    const bad = round % 2 === 0 ? server.inbound("B") : server.outbound("B");
+  for (let round = 0; round < 600; round++) {
+    const bad = [() => server.inbound("B"), () => server.outbound("B"), () => server.rawInbound()][
+      round % 3
+    ]!();
     for (let i = 0; i < 20 && bad.ended === null; i++) {
       const bytes: number[] = [];
       for (let j = below(random, 30); j >= 0; j--) {
@@ -196,7 +198,7 @@ test("random input closes only the gateway connection that sent it and never thr
       bad.sendRaw(Uint8Array.from(bytes));
     }
     if (bad.ended === null) bad.disconnect();
-    if (round % 2 === 1) server.wait(1_200);
+    if (round % 3 === 1) server.wait(1_200);
   }
   client.received();
   good.send("RMSG $G foo 2\r\nok");

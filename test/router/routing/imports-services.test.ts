@@ -55,6 +55,17 @@ describe("a request", () => {
     expect(server.core.forwarder.importRouter.answers.size).toBe(0);
   });
 
+  test("from a leaf node names that leaf node's account, whatever caller its header claims", () => {
+    const server = world();
+    const responder = server.client(A);
+    responder.send("SUB svc.x 1");
+    const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"$SYS","user":"admin"}\r\n\r\n';
+    server.spoke("edge", B).sendRaw(`HMSG my.x ${header.length} ${header.length}\r\n${header}\r\n`);
+    const heard = responder.receivedRaw();
+    expect(heard).toContain('Nats-Request-Info: {"acc":"ACC2"');
+    expect(heard).not.toMatch(/\$SYS|admin/);
+  });
+
   test("keeps its headers, except a Nats-Request-Info of its own", () => {
     const server = world();
     const responder = server.client(A);
