@@ -16,6 +16,11 @@ test("every promise links to a test", () => {
   expect(promises.filter((item) => item.match(LINK) === null)).toEqual([]);
 });
 
+test("no section makes its promises outside a list, where they would need no test", () => {
+  const sections = text.split(/^(?=## )/m).slice(1);
+  expect(sections.filter((section) => !/^- /m.test(section))).toEqual([]);
+});
+
 test("every test that is linked to exists under the name that is given", () => {
   const guide = readFileSync(join(ROOT, "docs/how-to/hardening.md"), "utf8");
   const links = [...(text + guide).matchAll(LINK)];
