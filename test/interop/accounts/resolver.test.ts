@@ -10,9 +10,11 @@ import { credsAuthenticator, type NatsConnection } from "@nats-io/transport-node
 import type { JsonObject, Kind } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
+import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { testUnless } from "../../lab/skip.ts";
+import { testUnless, whyNo } from "../../lab/skip.ts";
+import { findTool } from "../../lab/tools/find.ts";
 import { findNatsCli, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
@@ -242,6 +244,42 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
       expect(await nats(...at, "auth", "account", "push", "APP", ...of)).toMatch(/Success 1 Failed 0/);
       expect(await refusal(comesWith(bob))).toBe("");
       expect(await nats(...at, "auth", "account", "query", "APP", ...of)).toMatch(/APP/);
+    },
+  );
+
+  testUnless(
+    whyNo("nsc", findTool("nsc")),
+    "the guide's nsc commands delete and restore an account",
+    async () => {
+      const home = mkdtempSync(join(dir, "nsc-"));
+      jwts = mkdtempSync(join(dir, "jwt-"));
+      const nsc = async (line: string): Promise<string> =>
+        (await Bun.$`${findTool("nsc")!} --all-dirs ${home} ${line.trim().split(" ")}`.text()).trim();
+      await nsc("add operator --name OP --sys");
+      await nsc("add account ORDERS");
+      await nsc("add user bob");
+      const bob = `${await nsc("generate creds --name bob")}\n`;
+      const system = JSON.parse(await nsc("describe account SYS --field sub"));
+      const top = {
+        operator: await nsc("describe operator --raw"),
+        system_account: system,
+        resolver: { type: "full", dir: jwts, allow_delete: true, timeout: "100ms" },
+        resolver_preload: { [system]: await nsc("describe account SYS --raw") },
+      };
+      world = await World.start({ clusters: [{ name: "HUB", kind, top }], links: [] });
+      await nsc(`edit operator --account-jwt-server-url ${world.member("HUB").clientUrl}`);
+      await nsc("push --account ORDERS");
+      expect(await refusal(comesWith(bob))).toBe("");
+
+      const [deletion] = blocksOf(sectionOf(readPage("docs/how-to/regions.md"), "Delete an account"));
+      await nsc(deletion!.text.replace(/^nsc /, ""));
+      expect(await refusal(comesWith(bob))).toMatch(VIOLATION);
+      if (kind === "isthmus") expect(world.member("HUB").log).toMatch(/Account A\w+ was deleted/);
+
+      // nsc has waited a second for responses to the deletion, so the edit issues a later JWT.
+      await nsc("edit account ORDERS --tag restored");
+      await nsc("push --account ORDERS");
+      expect(await refusal(comesWith(bob))).toBe("");
     },
   );
 });
