@@ -13,6 +13,9 @@ import type { Subscription } from "../client/subscriptions.ts";
 const TURN_WORK = 6_000;
 /** A turn also has a time limit: a removal takes much longer if it is sent to hundreds of leaf nodes. */
 const TURN_MILLIS = 2;
+/** How many rows inBackground() may change at once in one turn, and for how long. */
+const AT_ONCE_ROWS = 10_000;
+const AT_ONCE_MILLIS = 100;
 /** The work units for removing one row, and for visiting one entry. */
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
@@ -30,6 +33,8 @@ export class InterestCleanup {
   /** Work units left in this turn. */
   #left = TURN_WORK;
   #leftMillis = TURN_MILLIS;
+  #atOnceRows = AT_ONCE_ROWS;
+  #atOnceMillis = AT_ONCE_MILLIS;
 
   constructor(
     private readonly store: InterestStore,
@@ -84,12 +89,21 @@ export class InterestCleanup {
     this.continueTurn();
   }
 
-  /** Like inSlices(), for work that a tenant can make last very long. After each call of `change`, all other
-   *  waiting work goes first. */
-  inBackground(change: () => boolean): void {
+  /** Like inSlices(), for work that messages should not come between, but that a tenant can make last very
+   *  long. So the first slice is much larger, and after it, all other waiting work goes before each call of
+   *  `change`. `change` returns how many rows it has changed, or null if the work is complete. */
+  inBackground(change: () => number | null): void {
+    const { clock } = this.log;
+    const until = clock.now() + this.#atOnceMillis;
+    while (this.#atOnceRows > 0 && this.#atOnceMillis > 0) {
+      const rows = change();
+      this.#atOnceMillis = until - clock.now();
+      if (rows === null) return;
+      this.#atOnceRows -= rows;
+    }
     const queue = this.#background;
     queue.push(() => {
-      if (!change()) return 0;
+      if (change() === null) return 0;
       queue.push(queue.shift()!);
       return ROW_WORK;
     });
@@ -128,6 +142,8 @@ export class InterestCleanup {
   step(): boolean {
     this.#left = TURN_WORK;
     this.#leftMillis = TURN_MILLIS;
+    this.#atOnceRows = AT_ONCE_ROWS;
+    this.#atOnceMillis = AT_ONCE_MILLIS;
     this.continueTurn();
     return !this.isIdle;
   }

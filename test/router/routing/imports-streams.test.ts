@@ -355,8 +355,24 @@ describe("the copies of subscriptions in the exporting account", () => {
   });
 });
 
+test.each([
+  ["widened", "st.>"],
+  ["narrowed", "st.*.x"],
+])("an import that is %s loses no message that it covers before and after", (_, subject) => {
+  const importing = (subject: string) => [
+    traffic("ACC2", { streams: [{ account: "ACC", subject, to: subject }] }),
+  ];
+  const server = new TestServer({ traffic: importing("st.*.*") });
+  const [publisher, client] = [server.client(A), server.client(B)];
+  client.send(...numbered(1_000, (sid) => `SUB st.a.x ${sid}`));
+  client.send(...numbered(20_000, (at) => `SUB _INBOX.${at} inbox${at}`));
+  server.core.traffic.replace(importing(subject));
+  publisher.send("PUB st.a.x 1\r\na");
+  expect(client.received().length / 2).toBe(1_000);
+});
+
 describe("a change of imports in an account with many subscriptions", () => {
-  const COUNT = 2_000;
+  const COUNT = 6_000;
 
   function subscribed() {
     const server = new TestServer({ traffic: importsOf([0, 1]) });

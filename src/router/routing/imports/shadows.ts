@@ -168,7 +168,8 @@ export class Shadows {
   }
 
   /** Gives the account's existing subscriptions shadow rows for the `added` imports, and removes those of
-   *  removed imports. The work is the product of subscriptions and imports, so it is done in slices. */
+   *  removed imports. The work is the product of subscriptions and imports, so a large change is done in
+   *  slices. */
   importsChanged(account: number, added: readonly StreamImport[]): void {
     const rows = this.#rowsOf(account);
     const running = this.#changes.get(account);
@@ -181,18 +182,20 @@ export class Shadows {
       this.#changes.set(account, change);
       this.host.cleanup.inBackground(() => {
         const row = change.rows.pop();
-        if (row === undefined) this.#changes.delete(account);
-        else if (!change.ended.has(row)) this.#update(account, row, change.added);
-        return row !== undefined;
+        if (row !== undefined) return change.ended.has(row) ? 0 : this.#update(account, row, change.added);
+        this.#changes.delete(account);
+        return null;
       });
     }
   }
 
-  /** Applies a change of imports to one row, which an earlier change may already have reached. */
-  #update(account: number, row: number, added: readonly StreamImport[]): void {
+  /** Applies a change of imports to one row, which an earlier change may already have reached. Returns how
+   *  many shadow rows it has added and removed. */
+  #update(account: number, row: number, added: readonly StreamImport[]): number {
     const { store } = this.host;
+    const before = this.#copies.get(row) ?? [];
     const kept = new Map<StreamImport, Copy>();
-    for (const copy of this.#copies.get(row) ?? []) {
+    for (const copy of before) {
       const shadow = this.get(copy.tag);
       if (shadow === undefined) this.#remove(copy, false);
       else kept.set(shadow.import, copy);
@@ -214,20 +217,25 @@ export class Shadows {
       tag: store.rowTag(row),
       weight: store.rowWeight(row),
     });
+    return before.length + (this.#copies.get(row)?.length ?? 0) - 2 * kept.size;
   }
 
-  /** Returns the account's subscriptions of the kinds that stream imports copy into the exporting account. */
+  /** Returns the account's subscriptions of the kinds that stream imports copy into the exporting account.
+   *  Those with shadow rows come last, and so are updated first: until then, they miss the messages of an
+   *  import that was replaced by a similar one. */
   #rowsOf(account: number): number[] {
     const { store } = this.host;
-    const rows: number[] = [];
+    const plain: number[] = [];
+    const copied: number[] = [];
     using cursor = store.cursor(account);
     for (let node = cursor.next(); node !== 0; node = cursor.next()) {
       for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
         if ((SHADOWED & (1 << store.groupClass(group))) === 0) continue;
-        for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row)) rows.push(row);
+        for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
+          (this.#copies.has(row) ? copied : plain).push(row);
       }
     }
-    return rows;
+    return plain.concat(copied);
   }
 }
 
