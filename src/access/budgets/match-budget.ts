@@ -10,8 +10,11 @@ import type { Refusals } from "./refusals.ts";
 export const Payer = {
   /** The cluster, and all clients, leaf nodes and routes of this server. */
   OwnRegion: 0,
-  /** An account whose subscriptions stream imports copy into the exporting account. */
-  importer: (account: number): number => -account,
+  /** The subscriptions of all other accounts, which stream imports copy into the exporting account. */
+  Importers: -1,
+  /** One of those accounts. This charge only limits it: `Importers` pays for the same subscriptions, and
+   *  pays only once for a shape that thousands of accounts have in common. */
+  importer: (account: number): number => -1 - account,
 } as const;
 
 export interface MatchBudgetHost {
@@ -35,17 +38,8 @@ interface Charges {
   units: number;
 }
 
-/** The match cost of one account. */
-interface Books {
-  readonly shares: Shares;
-  /** Divides the importers' common part of `shares` among them, so that many cannot displace the exporter,
-   *  and one cannot displace the others. */
-  readonly importers: Shares;
-  readonly payers: Map<number, Charges>;
-}
-
 export class MatchBudget {
-  readonly #accounts = new Map<number, Books>();
+  readonly #accounts = new Map<number, { readonly shares: Shares; readonly payers: Map<number, Charges> }>();
   /** The id under which `Shares` counts each region, the own region and the importers. The ids start at 1,
    *  because `Shares` would let id 0 use the whole capacity. */
   readonly #owners = new Map<string | number, number>();
@@ -63,14 +57,14 @@ export class MatchBudget {
   charge(account: number, payer: number, units: number): boolean {
     const books = this.#accounts.get(account) ?? {
       shares: new Shares(0),
-      importers: new Shares(0),
       payers: new Map<number, Charges>(),
     };
     const { shares, payers } = books;
     const charges = payers.get(payer) ?? this.#newCharges(payer);
     shares.capacity = this.host.options.matchCostMax;
-    if (payer < 0 && !chargeImporter(books, payer, units)) return this.#refuse(account, charges);
-    if (units < 0) shares.give(charges.owner, -units);
+    if (payer < Payer.Importers) {
+      if (units > 0 && !hasImporterRoom(shares, charges, units)) return this.#refuse(account, charges);
+    } else if (units < 0) shares.give(charges.owner, -units);
     else if (!shares.take(charges.owner, units)) return this.#refuse(account, charges);
     charges.units += units;
     if (charges.units > 0) payers.set(payer, charges);
@@ -96,11 +90,10 @@ export class MatchBudget {
   }
 }
 
-/** Charges or refunds one importer within the importers' common part. That part is what `shares` allows one
- *  owner, so a charge that succeeds here also succeeds there. */
-function chargeImporter({ shares, importers }: Books, payer: number, units: number): boolean {
-  importers.capacity = Math.floor((shares.capacity - shares.used + importers.used) / 2);
-  if (units >= 0) return importers.take(payer, units);
-  importers.give(payer, -units);
-  return true;
+/** Reports whether one importer may be charged `units` more. The importers' common part is what `shares`
+ *  allows one owner, and by the same rule, an importer may use as much as remains free of that part. */
+function hasImporterRoom(shares: Shares, charges: Charges, units: number): boolean {
+  const common = shares.of(charges.owner);
+  const free = Math.floor((shares.capacity - shares.used + common) / 2) - common - units;
+  return charges.units + units <= free;
 }

@@ -54,39 +54,45 @@ export class Propagator implements SharedInterest {
     const { store } = this.host;
     const group = store.rowGroup(row);
     const node = store.groupNode(group);
-    const payer = this.#payerOf(row, group, node, 1);
-    if (payer !== null && !store.charge(node, payer, this.#queueBytes(interest.queue))) {
-      if (payer < 0) this.#countCopy(group, payer, -1);
-      store.remove(row);
-      return 0;
+    const queueBytes = this.#queueBytes(interest.queue);
+    const importer = this.#countCopy(row, group, node, 1);
+    const payer = this.#payerOf(row, group, node);
+    if (importer === null || store.charge(node, importer, queueBytes)) {
+      if (payer === null || store.charge(node, payer, queueBytes)) {
+        this.#added(row, group, interest);
+        return row;
+      }
+      if (importer !== null) store.refund(node, importer, queueBytes);
     }
-    this.#added(row, group, interest);
-    return row;
+    this.#countCopy(row, group, node, -1);
+    store.remove(row);
+    return 0;
   }
 
-  /** Returns who is charged for the matching work of a row that was just added (`change` is 1) or is about
-   *  to be removed (-1), or null if the row costs nothing. Every row of a remote region is charged to that
-   *  region, so that no region pays for another. Equal subscriptions of one account are charged only once,
-   *  however many there are. */
-  #payerOf(row: number, group: number, node: number, change: 1 | -1): number | null {
+  /** Returns who is charged for the matching work of a row that is in the store, or null if the row costs
+   *  nothing. Every row of a remote region is charged to that region, so that no region pays for another.
+   *  Other equal subscriptions are charged only once, however many there are. */
+  #payerOf(row: number, group: number, node: number): number | null {
     const { store } = this.host;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
     const holder = store.groupClass(group);
     if (holder === InterestKind.Gateway) return store.rowOwner(row);
-    if (hasHolder(IMPORTERS, holder)) {
-      const payer = Payer.importer(this.host.traffic.shadows.importerOf(store.rowTag(row)));
-      return this.#countCopy(group, payer, change) ? payer : null;
-    }
-    return hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1 ? null : Payer.OwnRegion;
+    if (hasHolder(CONFIGURED, holder) || store.groupCount(group) > 1) return null;
+    return hasHolder(IMPORTERS, holder) ? Payer.Importers : Payer.OwnRegion;
   }
 
-  /** Counts a row of an importer in a group, and returns whether it is that importer's only one. */
-  #countCopy(group: number, payer: number, change: 1 | -1): boolean {
+  /** Counts a shadow row that was just added (`change` is 1) or is about to be removed (-1). Returns its
+   *  importer as a payer if it has a cost and is that importer's only row in the group, or else null. */
+  #countCopy(row: number, group: number, node: number, change: 1 | -1): number | null {
+    const { store, traffic } = this.host;
+    if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
+    if (!hasHolder(IMPORTERS, store.groupClass(group))) return null;
+    const payer = Payer.importer(traffic.shadows.importerOf(store.rowTag(row)));
     const key = `${group} ${payer}`;
     const count = (this.#copyCounts.get(key) ?? 0) + change;
     if (count > 0) this.#copyCounts.set(key, count);
     else this.#copyCounts.delete(key);
-    return beginsOrEnds(count, change);
+    return beginsOrEnds(count, change) ? payer : null;
   }
 
   #queueBytes(queue: number): number {
@@ -143,7 +149,9 @@ export class Propagator implements SharedInterest {
     ) {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
-    const payer = this.#payerOf(row, group, node, -1);
+    const importer = this.#countCopy(row, group, node, -1);
+    if (importer !== null) store.refund(node, importer, this.#queueBytes(queue));
+    const payer = this.#payerOf(row, group, node);
     if (payer !== null) store.refund(node, payer, this.#queueBytes(queue));
     store.remove(row);
     if (queue !== 0) this.host.queues.release(queue);

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { Source } from "../../../src/connection/session/kind.ts";
+import { InterestKind, Source } from "../../../src/connection/session/kind.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { CACHED_GROUPS_MAX } from "../../../src/lib/limits.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../../support/test-server.ts";
@@ -134,6 +134,28 @@ test("one importer cannot use up the part of the others, and pays once for equal
   greedy.send(...SHAPES.map((_, i) => `UNSUB ${i}`));
   expect(cost()).toBe(3);
   modest.send("UNSUB first", ...numbered(1_000, (sid) => `UNSUB ${sid}`));
+  expect(cost()).toBe(0);
+});
+
+test("the cost of importers does not grow with their number", () => {
+  const names = numbered(LIMIT, (at) => `tenant${at}`);
+  const streams = [{ account: "ACC", subject: "public.>", to: "public.>" }];
+  const { core } = serverOf({ traffic: names.map((name) => traffic(name, { streams })) }).server;
+  const rows = names.map((name) => {
+    const buf = bytesOf(`public.${name}.>`);
+    const pattern = { account: core.accounts.idOf(name), buf, from: 0, to: buf.length };
+    return core.interest.add({
+      ...pattern,
+      queue: 0,
+      holder: InterestKind.Spoke,
+      owner: 1,
+      tag: 0,
+      weight: 1,
+    });
+  });
+  const cost = () => core.interest.matchBudget.of(core.accounts.idOf("ACC"));
+  expect([core.traffic.shadows.count, cost()]).toEqual([LIMIT, 1]);
+  for (const row of rows) core.interest.remove(row);
   expect(cost()).toBe(0);
 });
 
