@@ -171,26 +171,45 @@ export class SubjectRules {
    *  pattern. If the intersections would exceed PARTS_BYTES_MAX, it returns the list entries that overlap the
    *  pattern instead. */
   allowedParts(buf: Uint8Array, from: number, to: number): string[] | null {
-    if (this.rules.every(({ filter }) => filter.allowsAll(buf, from, to))) return null;
+    if (this.#allowsAll(buf, from, to)) return null;
     const lists = this.rules.map(({ filter }) =>
-      (filter.toPermission().allow ?? [">"]).filter((entry) => {
+      (filter.hasAllowList ? filter.toPermission().allow! : [">"]).filter((entry) => {
         const bytes = bytesOf(entry);
         return collides(bytes, 0, bytes.length, buf, from, to);
       }),
     );
     const isLong = lists.some((entries) => entries.length * (to - from) > PARTS_BYTES_MAX);
-    let parts = [isLong ? ">" : textOf(buf, from, to)];
-    for (const entries of lists)
-      parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
-    return [...new Set(parts)];
+    return [...new Set(intersections(isLong ? ">" : textOf(buf, from, to), lists))];
+  }
+
+  #allowsAll(buf: Uint8Array, from: number, to: number): boolean {
+    return this.rules.every(({ filter }) => filter.allowsAll(buf, from, to));
+  }
+
+  #isResponsePattern(buf: Uint8Array, from: number, to: number): boolean {
+    return this.responsePatterns.some((own) => rangeEquals(buf, from, to, own));
   }
 
   /** Returns the patterns to advertise to the remote in place of this pattern, or null to advertise it
    *  unchanged. */
   advertisedParts(buf: Uint8Array, from: number, to: number): Uint8Array[] | null {
     const parts = this.hasAllowList ? this.allowedParts(buf, from, to) : null;
-    if (parts === null || this.responsePatterns.some((own) => rangeEquals(buf, from, to, own))) return null;
+    if (parts === null || this.#isResponsePattern(buf, from, to)) return null;
     return parts.map(bytesOf).filter((part) => this.allowsInterest(part, 0, part.length));
+  }
+
+  /** Reports whether the remote gets `part` for a subscription to this pattern. Only entries that cover the
+   *  part can produce it, so the others are not compared. Returns null if the answer depends on whether the
+   *  pattern's parts exceed PARTS_BYTES_MAX, which only advertisedParts() can tell. */
+  advertisesPart(pattern: Uint8Array, part: Uint8Array): boolean | null {
+    const { length } = pattern;
+    if (!this.allowsInterest(part, 0, part.length)) return false;
+    if (this.#allowsAll(pattern, 0, length) || this.#isResponsePattern(pattern, 0, length))
+      return rangeEquals(pattern, 0, length, part);
+    const lists = this.rules.map(({ filter }) => filter.entriesCovering(part));
+    const leadsToPart = (start: string): boolean => intersections(start, lists).includes(textOf(part));
+    const isPart = leadsToPart(textOf(pattern));
+    return this.allowEntries * length <= PARTS_BYTES_MAX || isPart === leadsToPart(">") ? isPart : null;
   }
 
   /** @hot Returns the index of the rule that denies a subject in the message's reply or headers, or -1 if
@@ -251,6 +270,14 @@ export class SubjectRules {
   get responsePatterns(): readonly Uint8Array[] {
     return this.hasAllowList ? (this.tag?.patterns ?? []) : [];
   }
+}
+
+/** Returns the intersections of a pattern with one entry of each list. */
+function intersections(pattern: string, lists: readonly (readonly string[])[]): string[] {
+  let parts = [pattern];
+  for (const entries of lists)
+    parts = parts.flatMap((part) => entries.flatMap((entry) => intersection(part, entry) ?? []));
+  return parts;
 }
 
 function hasAllowList(rules: readonly Rule[]): boolean {

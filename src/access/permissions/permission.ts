@@ -65,6 +65,11 @@ export class SubjectFilter {
     return this.#allow === null || this.#allow.covers(buf, from, to);
   }
 
+  /** Returns the allow entries that cover this pattern, or `>` if everything is allowed. */
+  entriesCovering(pattern: Uint8Array): string[] {
+    return this.#allow?.covering(pattern) ?? [">"];
+  }
+
   /** Reports whether one deny entry covers everything that this pattern matches. */
   deniesAll(buf: Uint8Array, from: number, to: number): boolean {
     return this.#deny?.covers(buf, from, to) ?? false;

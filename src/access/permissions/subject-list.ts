@@ -2,7 +2,7 @@
 // fast with ten thousand entries as with ten.
 
 import { DOT, GREATER, STAR } from "../../lib/ascii.ts";
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { HASH_PRIME, hashBytes } from "../../lib/hash.ts";
 import { collides, covers, matches } from "../../protocol/subject/match.ts";
 
@@ -75,6 +75,17 @@ export class SubjectList {
   /** Reports whether one entry covers everything that this pattern matches. */
   covers(buf: Uint8Array, from: number, to: number): boolean {
     return this.#find(buf, from, to, covers);
+  }
+
+  /** Returns all entries that cover this pattern. */
+  covering(pattern: Uint8Array): string[] {
+    const found: string[] = [];
+    const collect: Relation = (bytes, start, end) => {
+      if (covers(bytes, start, end, pattern, 0, pattern.length)) found.push(textOf(bytes, start, end));
+      return false;
+    };
+    const isLiteralEntry = this.#findLong(pattern, 0, pattern.length, collect);
+    return isLiteralEntry ? [...found, textOf(pattern)] : found;
   }
 
   /** Reports whether an entry and this pattern, which has wildcards, have a subject in common. */

@@ -195,27 +195,36 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** Writes RS- for those parts of a pattern that no other subscription needs. */
   #withdraw(interest: AdvertisedPattern, parts: readonly string[]): void {
     const { account, queue } = interest;
-    // Another wide pattern can share all of the parts, so its own parts are computed only once.
-    const needs = new Map<string, ReadonlySet<string>>();
+    const known = new Map<string, ReadonlySet<string>>();
     for (const part of parts) {
-      const needsPart = (pattern: string): boolean => {
-        const needed = needs.get(pattern) ?? this.#partsNeededBy({ account, queue, pattern });
-        if (needed !== null) needs.set(pattern, needed);
-        return needed?.has(part) === true;
-      };
+      const needsPart = (pattern: string): boolean => this.#needs({ account, queue, pattern }, part, known);
       if (this.#parts.remove(interest, part, needsPart))
         this.writeLine(false, account, Buffer.from(part, "latin1"), 0, part.length, queue);
     }
   }
 
-  /** Returns the parts that the region must keep for a pattern, or null if it has no subscription. The parts
-   *  under earlier rules are needed until a review has advertised the new ones. */
-  #partsNeededBy({ account, queue, pattern }: AdvertisedPattern): Set<string> | null {
-    const node = this.core.store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
-    if (node === 0 || !this.isSubscribed(node, queue)) return null;
+  /** Reports whether a pattern has a subscription for which the region must keep the part. The parts under
+   *  earlier rules are needed until a review has advertised the new ones. `known` caches all parts of a
+   *  pattern if they had to be computed, because it can share thousands with the pattern that ends. */
+  #needs(other: AdvertisedPattern, part: string, known: Map<string, ReadonlySet<string>>): boolean {
+    const { account, queue, pattern } = other;
+    const parts = known.get(pattern);
+    if (parts !== undefined) return parts.has(part);
+    const bytes = Buffer.from(pattern, "latin1");
+    const node = this.core.store.node(account, bytes, 0, bytes.length);
+    if (node === 0 || !this.isSubscribed(node, queue) || hasRoutingPrefix(bytes, 0, bytes.length))
+      return false;
+    const rules = this.rulesOf(account);
     const review = this.#reviews.get(account);
-    const earlier = review?.hasAdvertised === false ? review.toWithdraw(pattern, queue) : [];
-    return new Set([...linesOf(this.rulesOf(account), pattern), ...earlier]);
+    const isNeeded = rules.advertisesPart(bytes, Buffer.from(part, "latin1"));
+    const hasEarlier = review?.hasAdvertised === false;
+    if (isNeeded === true || (isNeeded === false && !hasEarlier)) return isNeeded;
+    const all = new Set([
+      ...linesOf(rules, pattern),
+      ...(hasEarlier ? review.toWithdraw(pattern, queue) : []),
+    ]);
+    known.set(pattern, all);
+    return all.has(part);
   }
 
   /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No

@@ -1,8 +1,11 @@
 // Of a subscription that is wider than its allow list, a region learns only the parts within the list.
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { AdvertisedParts } from "../../../src/access/border/advertised-parts.ts";
+import { SubjectRules } from "../../../src/access/border/rules.ts";
+import { SubjectFilter } from "../../../src/access/permissions/permission.ts";
+import { bytesOf, textOf } from "../../../src/lib/bytes.ts";
 import { intersection } from "../../../src/protocol/subject/match.ts";
 import { retainedBytes } from "../../support/heap.ts";
 import { leastProcessorMillis } from "../../support/processor-time.ts";
@@ -138,4 +141,49 @@ test("the time to withdraw a part does not depend on the number of its tokens", 
       for (let i = 0; i < 20; i++) parts.remove(interest, `a.b.c.d.e.f.${rest}`, () => false);
     });
   expect(millisFor(`${"x.".repeat(1_900)}x`)).toBeLessThan(5 * millisFor("x".repeat(3_801)));
+});
+
+test("the end of a wide pattern does not compare each narrower one with the whole list", () => {
+  const numbers = Array.from({ length: 200 }, (_, at) => at);
+  const server = serverOf(
+    0,
+    numbers.map((at) => `public.e${at}.>`),
+  );
+  const [client, region] = [server.client(), server.inbound("B")];
+  client.send("SUB > all", ...numbers.slice(1).map((at) => `SUB *.e${at}.> ${at}`));
+  region.received();
+  using narrowed = spyOn(SubjectRules.prototype, "allowedParts");
+  client.send("UNSUB all");
+  expect([region.received(), narrowed.mock.calls.length]).toEqual([["RS- $G public.e0.>"], 1]);
+});
+
+test("the entries that cover a part decide as the whole lists do whether a pattern has that part", () => {
+  const pattern = fc
+    .tuple(fc.array(fc.constantFrom("a", "b", "*"), { maxLength: 2 }), fc.constantFrom("a", "b", "*", ">"))
+    .map((tokens) => tokens.flat().join("."));
+  const permission = fc.record({
+    allow: fc.option(fc.array(pattern, { maxLength: 6 })),
+    deny: fc.array(pattern, { maxLength: 1 }),
+  });
+  const lists = fc.array(permission, { minLength: 1, maxLength: 2 });
+  const property = fc.property(lists, pattern, pattern, (permissions, wide, other) => {
+    const filters = permissions.map((each) => ({ name: "rule", filter: new SubjectFilter(each) }));
+    const [rules, bytes] = [new SubjectRules(filters, null), bytesOf(wide)];
+    const parts = rules.allowsInterest(bytes, 0, bytes.length)
+      ? (rules.advertisedParts(bytes, 0, bytes.length) ?? [bytes]).map((part) => textOf(part))
+      : [];
+    for (const part of [wide, other, ...parts])
+      expect(rules.advertisesPart(bytes, bytesOf(part))).toBe(parts.includes(part));
+  });
+  fc.assert(property, { numRuns: 2_000 });
+});
+
+test("a pattern that whole entries replace keeps no narrower part of another pattern", () => {
+  const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
+  const server = serverOf(0, entries);
+  const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];
+  const rest = "telemetry".repeat(16);
+  // The second subscription leaves the mask that leads from the part of the first to the third.
+  client.send(`SUB *.0.${rest} 1`, "SUB device.*.x 2", "UNSUB 2", `SUB device.*.${rest} 3`, "UNSUB 1");
+  expect(learn(known, region.received())).toEqual(entries.map((entry) => `${entry} `).sort());
 });
