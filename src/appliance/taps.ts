@@ -2,6 +2,7 @@
 // when the client disconnects.
 
 import { dateOf } from "../lib/clock.ts";
+import { jsonOf } from "../lib/json.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import { Tap, type TapOptions, type TapSink } from "../server/tap.ts";
 import type { TapEvent } from "../server/tap-events.ts";
@@ -46,7 +47,7 @@ function tapStream(
 ): ReadableStream<Uint8Array> | null {
   let controller: ReadableStreamDefaultController<Uint8Array> | null = null;
   let timer: Timer | undefined;
-  const put = (document: object): void => controller?.enqueue(Buffer.from(`${JSON.stringify(document)}\n`));
+  const put = (document: object): void => controller?.enqueue(Buffer.from(`${jsonOf(document)}\n`));
   const sink: TapSink = {
     event: (link, at, event) => {
       if ((controller?.desiredSize ?? 0) <= 0) return false;

@@ -11,6 +11,12 @@ export function wellFormedJson(json: string): string {
   return text.includes("\\u") ? text.replace(ESCAPE, (all, lone) => (lone ? "\\ufffd" : all)) : text;
 }
 
+/** Returns the JSON of a document that another program will read. JSON.stringify() keeps lone surrogates, so
+ *  it is only for keys and comparisons, in which different names must stay different, and for quoting. */
+export function jsonOf(document: unknown): string {
+  return wellFormedJson(JSON.stringify(document));
+}
+
 /** Parses a peer's JSON, and throws as JSON.parse() does. No string in the result has a lone surrogate.
  *  bytesOf() would turn those into raw bytes, so a peer could spell a name in a way that no check expects. */
 export function parseJson(json: string): unknown {

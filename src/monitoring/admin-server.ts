@@ -1,7 +1,7 @@
 // The HTTP server on the admin socket. It serves all monitoring endpoints, and the operations that change the
 // server. File permissions are its only access control: a process that can open the socket can do everything.
 
-import { wellFormedJson } from "../lib/json.ts";
+import { jsonOf } from "../lib/json.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import { listenError } from "../lib/system-error.ts";
 import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
@@ -88,5 +88,5 @@ function streamResponse(stream: ReadableStream<Uint8Array>): Response {
 }
 
 export function json(status: number, body: object, headers: Record<string, string> = {}): Response {
-  return response(status, wellFormedJson(JSON.stringify(body)), "application/json", headers);
+  return response(status, jsonOf(body), "application/json", headers);
 }

@@ -1,7 +1,7 @@
 // The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
 // and events.go.
 
-import { wellFormedJson } from "../lib/json.ts";
+import { jsonOf } from "../lib/json.ts";
 import { printable } from "../lib/printable.ts";
 import type { Accstatz } from "./api/shapes/clients.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
@@ -226,7 +226,7 @@ function probe<T>(
 ): MonitorRequest {
   return endpoint({ ...names, isProbe: true }, options, (source, read) => {
     const { status, body } = check(source, read);
-    return new HttpResponse(printable(wellFormedJson(JSON.stringify(body))), JSON_TYPE, status);
+    return new HttpResponse(printable(jsonOf(body)), JSON_TYPE, status);
   });
 }
 

@@ -1,6 +1,8 @@
 // Writes and reads the identity line, with which a sidecar tells another Isthmus server the public key that
 // an account name has in the sidecar's cluster. Specification: docs/develop/protocol/reports.md.
 
+import { jsonOf } from "../lib/json.ts";
+
 /** The field in the dialer's first INFO that announces that identity lines will follow. */
 export const IDENTITIES_FIELD = "isthmus_identities";
 export const IDENTITY_FIELD = "isthmus_identity";
@@ -17,7 +19,7 @@ export function isAccountKey(text: string): text is AccountKey {
 }
 
 export function identityLine(account: string, identity: AccountIdentity): string {
-  return `INFO ${JSON.stringify({ [IDENTITY_FIELD]: [account, identity] })}\r\n`;
+  return `INFO ${jsonOf({ [IDENTITY_FIELD]: [account, identity] })}\r\n`;
 }
 
 /** Parses a value of IDENTITY_FIELD into the account and its identity. Returns null if it is malformed. */

@@ -2,6 +2,7 @@
 // line, its function says so. Source: gateway.md §1.3, §1.4, §2.2.
 
 import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
+import { jsonOf } from "../lib/json.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import { IDENTITIES_FIELD } from "./account-identity.ts";
 import { REPORTS_FIELD } from "./report.ts";
@@ -27,7 +28,7 @@ export interface GatewayIdentity {
 /** The INFO field that carries a sidecar's heartbeat. See src/router/sidecar/failover/heartbeat.ts. */
 export const HEARTBEAT_FIELD = "isthmus_heartbeat";
 
-const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
+const line = (word: string, document: object): string => `${word} ${jsonOf(document)}\r\n`;
 
 /** Returns the first INFO, which both sides send. `urls` are those of all servers of this cluster.
  *  `gateway_iom` announces that this server switches every account to interest-only mode on its own. With

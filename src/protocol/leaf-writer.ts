@@ -1,6 +1,7 @@
 // Writes the control lines of the leaf node protocol. Each function says whether the acceptor or the
 // solicitor sends its line. Source: leafnode.md §2.1, §2.2, §3, §9.2.
 
+import { jsonOf } from "../lib/json.ts";
 import type { LeafPermission } from "./leaf-documents.ts";
 import { resumableField } from "./resumable-field.ts";
 
@@ -55,7 +56,7 @@ export interface LeafBinding {
  */
 export const NO_JETSTREAM = "no.jetstream";
 
-const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
+const line = (word: string, document: object): string => `${word} ${jsonOf(document)}\r\n`;
 
 /** Returns undefined for an empty value, because JSON.stringify omits undefined fields. */
 const some = <T extends string | readonly string[]>(value: T): T | undefined =>

@@ -2,6 +2,7 @@
 // server in its region is active. A report is the only field of its INFO line. Specification:
 // docs/develop/protocol/reports.md.
 
+import { jsonOf } from "../lib/json.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { type Incident, readIncidents } from "./incident.ts";
 import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
@@ -64,7 +65,7 @@ export interface ProblemGroup {
 export type ReportedRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
 
 export function reportLine(report: Report): string {
-  return `INFO ${JSON.stringify({ [REPORT_FIELD]: report })}\r\n`;
+  return `INFO ${jsonOf({ [REPORT_FIELD]: report })}\r\n`;
 }
 
 /** Parses a value of REPORT_FIELD, truncating and escaping its texts. A malformed report is no reason to

@@ -1,5 +1,6 @@
 // Writers for the control lines of routes. Source: route.md §1, §3, §5.
 
+import { jsonOf } from "../lib/json.ts";
 import { authority } from "../lib/system-error.ts";
 import type { LeafPermission } from "./leaf-documents.ts";
 import { permission } from "./leaf-writer.ts";
@@ -25,7 +26,7 @@ export interface RouteIdentity {
   readonly export: LeafPermission;
 }
 
-const line = (word: string, document: object): string => `${word} ${JSON.stringify(document)}\r\n`;
+const line = (word: string, document: object): string => `${word} ${jsonOf(document)}\r\n`;
 
 /** Returns undefined for an empty value, because JSON.stringify omits undefined fields. */
 const some = <T extends string | readonly string[]>(value: T): T | undefined =>

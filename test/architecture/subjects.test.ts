@@ -1,5 +1,5 @@
 // Subjects and names are bytes. Code that handles them converts them only with lib/bytes.ts, which loses
-// nothing, and parses a peer's JSON only with lib/json.ts.
+// nothing, and reads and writes a peer's JSON only with lib/json.ts.
 
 import { expect, test } from "bun:test";
 import { sourcesOf } from "./sources.ts";
@@ -24,4 +24,9 @@ test("only lib/bytes.ts decodes UTF-8", () => {
 
 test("only lib/json.ts parses JSON", () => {
   expect(linesWith(/JSON\.parse\(/, "src/lib/json.ts")).toEqual([]);
+});
+
+test("only lib/json.ts writes the JSON of protocol lines and of the system account's messages", () => {
+  const sends = /^src\/monitoring\/system-account\/|publish\(|\\r\\n|JSON\.stringify\(\{ server\b/;
+  expect(linesWith(/JSON\.stringify\(/, "src/lib/json.ts").filter((line) => sends.test(line))).toEqual([]);
 });

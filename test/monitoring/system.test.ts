@@ -301,3 +301,9 @@ describe("a member of a request body", () => {
     expect(data("STATZ")).toMatchObject({ account_statz: [{ acc: "ACC" }] });
   });
 });
+
+test("an error response shows a byte that is not UTF-8 as U+FFFD", () => {
+  const speaking = new Speaking();
+  speaking.client.sendRaw(Buffer.from("PUB $SYS.REQ.ACCOUNT.odd\xff.INFO in.1 0\r\n\r\n", "latin1"));
+  expect(JSON.stringify(speaking.hears())).toContain("odd\ufffd");
+});

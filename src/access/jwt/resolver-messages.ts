@@ -1,6 +1,7 @@
 // Answers the requests that a NATS resolver receives over the system account, such as updates and lookups of
 // account JWTs. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
+import { jsonOf } from "../../lib/json.ts";
 import { accountFaults } from "./claim-rules.ts";
 import { readClaims } from "./claims.ts";
 import { readDeletion, type TombstoneReader } from "./deletion.ts";
@@ -108,7 +109,7 @@ export function answerRequest(
 }
 
 function list(host: ResolverHost, nowSeconds: number): string {
-  return JSON.stringify({ data: host.store.accounts(nowSeconds), server: host.server() });
+  return jsonOf({ data: host.store.accounts(nowSeconds), server: host.server() });
 }
 
 /** Returns one message for each JWT and each tombstone, then an empty message. If the requester's digest
@@ -233,12 +234,12 @@ function remove(text: string, host: ResolverHost, nowSeconds: number): ResolverR
 
 function success(host: ResolverHost, account: string, message: string): string {
   const data = { ...(account === "" ? {} : { account }), code: 200, message };
-  return JSON.stringify({ server: host.server(), data });
+  return jsonOf({ server: host.server(), data });
 }
 
 function failed(host: ResolverHost, account: string, message: string, refusal: JwtRefusal): ResolverResponse {
   const about = account === "" ? {} : { account };
   const error = { ...about, code: 500, description: `${message} - ${refusal.text}` };
-  const replies = [JSON.stringify({ server: host.server(), error })];
+  const replies = [jsonOf({ server: host.server(), error })];
   return { replies, changed: [], deleted: [], refusal };
 }

@@ -3,7 +3,7 @@
 
 import type { LogConfiguration } from "../../config/blocks/logging.ts";
 import type { Clock, Millis } from "../../lib/clock.ts";
-import { wellFormedJson } from "../../lib/json.ts";
+import { jsonOf } from "../../lib/json.ts";
 import { LOG_KEPT_CHARACTERS_MAX, LOG_KEPT_MAX } from "../../lib/limits.ts";
 import { type Level, Log, type LogFields, type LogSink } from "../../lib/log.ts";
 import { printable } from "../../lib/printable.ts";
@@ -120,7 +120,7 @@ function later(act: () => void, millis: Millis): void {
 
 function jsonLine(level: Level, at: Millis, message: string, logtime: boolean, fields?: object): string {
   const time = logtime ? { time: new Date(at).toISOString() } : {};
-  return `${printable(wellFormedJson(JSON.stringify({ ...time, level, message, ...fields })))}\n`;
+  return `${printable(jsonOf({ ...time, level, message, ...fields }))}\n`;
 }
 
 /** Returns a function that formats a time like `2026/11/25 05:31:18.066513`. It caches the text up to the

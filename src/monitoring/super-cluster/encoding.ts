@@ -3,6 +3,7 @@
 // size limit.
 
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { jsonOf } from "../../lib/json.ts";
 import { REGION_URL_MAX } from "../../lib/limits.ts";
 import { listOf } from "../../protocol/report-fields.ts";
 import { nameOf } from "./ledgers.ts";
@@ -30,7 +31,7 @@ export type PeerResult<Response> =
   | { readonly failure: string; readonly isSilent: boolean };
 
 export function encodedResponse(response: object): Uint8Array {
-  const bytes = zstdCompressSync(JSON.stringify(response));
+  const bytes = zstdCompressSync(jsonOf(response));
   return bytes.length <= ENCODED_BYTES_MAX ? bytes : encodedResponse({ error: "the response is too large" });
 }
 

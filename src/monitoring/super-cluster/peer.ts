@@ -10,6 +10,7 @@ import { closedEarly, type DialFailure } from "../../connection/session/close.ts
 import { OTHER_NAME } from "../../connection/tls/context.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { after, type Millis } from "../../lib/clock.ts";
+import { jsonOf } from "../../lib/json.ts";
 import { printableName } from "../../lib/printable.ts";
 import { text } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
@@ -196,7 +197,7 @@ export class SuperClusterPeer {
 
   #send(id: number): void {
     const request = { ...this.#open.get(id)!.request(this.tunnelId), id };
-    this.#session!.egress.text(`INFO ${JSON.stringify({ [REQUEST_FIELD]: request })}\r\n`);
+    this.#session!.egress.text(`INFO ${jsonOf({ [REQUEST_FIELD]: request })}\r\n`);
   }
 
   #onOp(session: GreetedSession, op: Op): void {

@@ -7,6 +7,7 @@ import type { Session } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { nanosOf, timeText } from "../../lib/go-time.ts";
+import { jsonOf } from "../../lib/json.ts";
 import { GLOBAL_ACCOUNT } from "../../router/auth/configured-users.ts";
 import { ClientSession } from "../../router/client/session.ts";
 import { LeafSession } from "../../router/leaf/session.ts";
@@ -153,10 +154,7 @@ export class ConnectionEvents {
   *answerCount(account: string, reply: Uint8Array): Sliced<void> {
     const count = (yield* this.#counts()).get(account);
     if (reply.length === 0 || count === undefined || count.total_conns === 0 || this.#isLameDuck) return;
-    this.#core.system.publish(
-      reply,
-      JSON.stringify({ ...this.server.event("account_connections"), ...count }),
-    );
+    this.#core.system.publish(reply, jsonOf({ ...this.server.event("account_connections"), ...count }));
   }
 
   /** Announces to all servers the accounts that have leaf nodes here. */
@@ -199,7 +197,7 @@ export class ConnectionEvents {
   }
 
   #publish(subject: string, event: JsonObject): void {
-    this.#core.system.publish(subject, JSON.stringify(event));
+    this.#core.system.publish(subject, jsonOf(event));
   }
 
   /** A connection that has not logged in counts as part of the global account. */

@@ -5,7 +5,7 @@ import { Kind } from "../../connection/session/kind.ts";
 import { textOf, truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import { wellFormedJson } from "../../lib/json.ts";
+import { jsonOf } from "../../lib/json.ts";
 import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
 import { inBody, NO_OPTIONS } from "../query/options.ts";
 import { QueryError } from "../query/query.ts";
@@ -52,10 +52,7 @@ export class SystemService {
       ended: (session, reason, requestedUser, now) => this.#events.ended(session, reason, requestedUser, now),
       tick: (now) => this.#tick(now),
       stopping: () => this.#announce("SHUTDOWN"),
-      traced: (trace) =>
-        wellFormedJson(
-          JSON.stringify(trace.document(this.#server.head(), (at) => timeText(core.world.clock, at))),
-        ),
+      traced: (trace) => jsonOf(trace.document(this.#server.head(), (at) => timeText(core.world.clock, at))),
     };
   }
 
@@ -74,7 +71,7 @@ export class SystemService {
   #announce(what: "SHUTDOWN" | "LAMEDUCK"): void {
     const subject = `$SYS.SERVER.${this.#server.id}.${what}`;
     const { system } = this.options.source.core;
-    if (system.isWanted(subject)) system.publish(subject, JSON.stringify(this.#server.head()));
+    if (system.isWanted(subject)) system.publish(subject, jsonOf(this.#server.head()));
   }
 
   // ---- requests ----
@@ -102,7 +99,7 @@ export class SystemService {
     const { system } = source.core;
     const { id, self } = this.#server;
     this.#subscribeServerRequest("IDZ", ({ reply }) => {
-      if (reply.length > 0) system.publish(reply, JSON.stringify({ name: self.name, host: self.host, id }));
+      if (reply.length > 0) system.publish(reply, jsonOf({ name: self.name, host: self.host, id }));
     });
     const statsz: Handler = (message) => this.#answerStatsz(message);
     this.#subscribeServerRequest("STATSZ", statsz);
@@ -124,7 +121,7 @@ export class SystemService {
     system.subscribe("$SYS.REQ.ACCOUNT.NSUBS", (message) =>
       this.#defer(message, function* () {
         const count = yield* countSubscribers(core, message.payload);
-        if (count !== null && message.reply.length > 0) system.publish(message.reply, JSON.stringify(count));
+        if (count !== null && message.reply.length > 0) system.publish(message.reply, jsonOf(count));
       }),
     );
     // This request is not deferred. If the client is in the system account, other servers respond too, and
@@ -210,7 +207,7 @@ export class SystemService {
 
   #respond({ reply }: InternalMessage, answer: JsonObject): void {
     const { system } = this.options.source.core;
-    system.publish(reply, JSON.stringify({ server: this.#server.head(), ...answer }));
+    system.publish(reply, jsonOf({ server: this.#server.head(), ...answer }));
   }
 
   // ---- other servers ----

@@ -3,6 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { jsonOf } from "../../lib/json.ts";
 import type { RouteSession } from "../../router/route/session.ts";
 import type { Core } from "../../server/router-core.ts";
 import type { CountsByKind } from "../api/shapes/servers.ts";
@@ -42,7 +43,7 @@ export class Statsz {
   text(): string {
     const { source } = this.options;
     const figures = statsz(source, this.options.listener(), this.others.count + 1);
-    return JSON.stringify({ server: this.server.head(), statsz: figures });
+    return jsonOf({ server: this.server.head(), statsz: figures });
   }
 
   tick(now: Millis): void {

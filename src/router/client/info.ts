@@ -2,6 +2,7 @@
 
 import type { Session } from "../../connection/session/session.ts";
 import type { SessionTransport } from "../../connection/session/transport.ts";
+import { jsonOf } from "../../lib/json.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { ClientOptions, ClientTlsOptions, limitsOf } from "./options.ts";
 
@@ -34,7 +35,7 @@ export function clientInfoLine(
     ...(options.connectUrls.length === 0 ? {} : { connect_urls: options.connectUrls }),
     ...more,
   };
-  return `INFO ${JSON.stringify(document)} \r\n`;
+  return `INFO ${jsonOf(document)} \r\n`;
 }
 
 /** Returns why the server cannot support a CONNECT; null if it can. */

@@ -12,6 +12,7 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { Kind } from "../../connection/session/kind.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { jsonOf } from "../../lib/json.ts";
 import { SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
@@ -280,7 +281,7 @@ export class GatewayOutbound extends GatewaySession {
     const name = this.core.accounts.text(account);
     const { serverId, serverName, version } = this.options.identity;
     const server = { id: serverId, name: serverName, host: this.options.identity.host, ver: version };
-    const body = JSON.stringify({ server, acc: name });
+    const body = jsonOf({ server, acc: name });
     const subject = `$SYS.ACCOUNT.${name}.LEAFNODE.CONNECT`;
     // If the rules deny the system account, the region must not learn its name, so use nats-server's default.
     const own = this.host.systemAccount;

@@ -2,6 +2,7 @@
 // the first INFO and in the CONNECT, and coordinate a failover with `isthmus_notice` in later INFOs. Neither
 // field is forwarded to the local cluster. Specification: docs/develop/protocol/tunnel.md.
 
+import { jsonOf } from "../../lib/json.ts";
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
 import { type Fields, flag, number } from "../../protocol/documents.ts";
@@ -44,7 +45,7 @@ const NOTICES = [
 export type Notice = (typeof NOTICES)[number];
 
 export function noticeLine(notice: Notice): string {
-  return `INFO ${JSON.stringify({ [NOTICE_FIELD]: notice })}\r\n`;
+  return `INFO ${jsonOf({ [NOTICE_FIELD]: notice })}\r\n`;
 }
 
 /** Returns the notice in an INFO, or null if it has none that this version knows. */

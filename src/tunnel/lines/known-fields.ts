@@ -6,6 +6,7 @@
 // tunnel writes each known field once, with the value that it used for its own checks. Fields of newer
 // servers are dropped too, because they could enable protocol operations that a tunnel cannot parse.
 
+import { jsonOf } from "../../lib/json.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { commandAccount, type Fields, number, readObject } from "../../protocol/documents.ts";
 
@@ -57,7 +58,7 @@ export const READERS: Readonly<Record<JsonVerb, typeof readObject>> = {
 export function lineOf(verb: JsonVerb, fields: Fields, changes: object = {}): string {
   const kept = new Map([...fields].filter(([name, value]) => KNOWN[verb].has(name) && value !== null));
   if (number(kept, "proto") > PROTO_MAX) kept.set("proto", PROTO_MAX);
-  return `${verb} ${JSON.stringify({ ...Object.fromEntries(kept), ...changes })}\r\n`;
+  return `${verb} ${jsonOf({ ...Object.fromEntries(kept), ...changes })}\r\n`;
 }
 
 /** Whether the INFO has an unknown `gateway_cmd`. Its other fields may then mean something different. */

@@ -6,7 +6,7 @@
 import { Kind } from "../../../connection/session/kind.ts";
 import { bytesOf, startsWith, textOf } from "../../../lib/bytes.ts";
 import { nanosOf, timeText } from "../../../lib/go-time.ts";
-import { wellFormedJson } from "../../../lib/json.ts";
+import { jsonOf } from "../../../lib/json.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { headerBlockOf, headerValue, withHeader } from "../../../protocol/headers.ts";
 import { isJetStreamAck } from "../../../protocol/subject/reserved.ts";
@@ -80,7 +80,7 @@ export function requestInfoFor(step: ImportStep, host: Host): RequestInfo {
 
 /** Returns a copy of the header block with `info` in place of any earlier `Nats-Request-Info`. */
 export function withRequestInfo(headers: Uint8Array, info: object): Uint8Array {
-  return withHeader(headers, 0, headers.length, REQUEST_INFO, wellFormedJson(JSON.stringify(info)));
+  return withHeader(headers, 0, headers.length, REQUEST_INFO, jsonOf(info));
 }
 
 /** Returns the header's value, or undefined if it is absent. */

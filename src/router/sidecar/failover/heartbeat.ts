@@ -2,6 +2,7 @@
 // five times a second and after each change. A heartbeat is an INFO line with a single field.
 
 import type { Millis } from "../../../lib/clock.ts";
+import { jsonOf } from "../../../lib/json.ts";
 import { HEARTBEAT_FIELD } from "../../../protocol/gateway-writer.ts";
 import type { HubLogin } from "../../leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
@@ -83,7 +84,7 @@ const CHECKS = Object.entries({
 } satisfies Record<keyof Heartbeat, (value: unknown) => boolean>);
 
 export function heartbeatLine(heartbeat: Heartbeat): string {
-  return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
+  return `INFO ${jsonOf({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
 }
 
 /** Validates the value of HEARTBEAT_FIELD. Returns the heartbeat, or the name of its first invalid field. */

@@ -4,6 +4,7 @@
 import { aliveAt } from "../../../connection/session/keepalive.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
+import { jsonOf } from "../../../lib/json.ts";
 import { base62 } from "../../../lib/random.ts";
 import { ClusterGateways, GATEWAYS_REQUEST } from "../../leaf/cluster-gateways.ts";
 import { LeafSolicited } from "../../leaf/solicited.ts";
@@ -77,7 +78,7 @@ export class InspectSession extends LeafSolicited {
   }
 
   #request(subject: string, reply: string, options: object): void {
-    const body = JSON.stringify(options);
+    const body = jsonOf(options);
     this.egress.text(`LMSG ${subject} ${reply} ${bytesOf(body).length}\r\n${body}\r\n`);
   }
 
