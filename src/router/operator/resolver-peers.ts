@@ -34,7 +34,8 @@ export class SystemPeers implements ResolverPeers {
   }
 
   request(subject: string, payload: Uint8Array, onReply: OnReply): void {
-    const reply = `${this.#inbox}.${++this.#requestCount}`;
+    if (this.#open.get(`${this.#inbox}.${this.#requestCount}`) !== onReply) this.#requestCount++;
+    const reply = `${this.#inbox}.${this.#requestCount}`;
     this.#open.set(reply, onReply);
     const [oldest] = this.#open.keys();
     if (this.#open.size > OPEN_MAX && oldest !== undefined) this.#open.delete(oldest);

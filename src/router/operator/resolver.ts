@@ -31,7 +31,8 @@ export type AccountFile =
 export interface ResolverPeers {
   /** Whether any other resolver has a subscription to this subject. */
   reaches(subject: string): boolean;
-  /** Sends a request to all other resolvers. `onReply` is called for each response. */
+  /** Sends a request to all other resolvers. `onReply` is called for each response. Only a limited number
+   *  of requests can wait for responses, but consecutive ones with the same `onReply` count as one. */
   request(subject: string, payload: Uint8Array, onReply: (payload: Uint8Array) => void): void;
 }
 
@@ -205,8 +206,18 @@ export class AccountResolver {
    *  deletions this way. */
   catchUp(now: Millis): void {
     if (this.isFull) this.#packAt = now;
-    else for (const key of this.store.lastKeys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
+    else
+      for (const key of this.store.lastKeys())
+        this.peers?.request(lookupSubject(key), new Uint8Array(0), this.#caughtUp);
   }
+
+  /** Applies a response to one of the lookups of catchUp(). */
+  readonly #caughtUp = (payload: Uint8Array): void => {
+    const jwt = textOf(payload);
+    const read = readGeneric(jwt);
+    if (isRefusal(read) || this.store.lastClaims(read.head.subject) === null) return;
+    this.#merge(`${read.head.subject}|${jwt}`);
+  };
 
   /** Applies the lines of another resolver's pack. */
   #merge(lines: string, reader = this.#tombstoneReader()): ResolverChanges {

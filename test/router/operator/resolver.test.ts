@@ -8,9 +8,11 @@ import { resolverRequest } from "../../../src/access/jwt/resolver-messages.ts";
 import { operatorOf, Trust } from "../../../src/access/jwt/trust.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { Log } from "../../../src/lib/log.ts";
+import { SeededRandom } from "../../../src/lib/random.ts";
 import type { ResolverOptions } from "../../../src/router/auth/options.ts";
 import type { ResolverPeers } from "../../../src/router/operator/resolver.ts";
 import { AccountResolver } from "../../../src/router/operator/resolver.ts";
+import { SystemPeers } from "../../../src/router/operator/resolver-peers.ts";
 import { granted } from "../../access/jwt/corpus.ts";
 import {
   account,
@@ -419,3 +421,28 @@ describe("a cache resolver", () => {
 });
 
 const claimsOf = (jwt: string): object => JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString());
+
+test("a cache catches up on its first account, however many it has had since", async () => {
+  const cache = new Side(CACHE);
+  const { store } = cache.resolver;
+  const keys = createAccount();
+  setSystemTime((NOW - 10) * 1_000);
+  const before = await accountJwt(keys);
+  setSystemTime(NOW * 1_000);
+  const after = await accountJwt(keys, { limits: { conn: 0 } });
+  const claims = granted(trust.signedAccount(before));
+  store.put(before, claims);
+  for (let at = 0; at < 2_000; at++) store.put(`jwt${at}`, { ...claims, subject: `other${at}` });
+  const replies: string[] = [];
+  let deliver = (_: { subject: string; payload: Uint8Array }): void => {};
+  const system = {
+    subscribe: (_: string, handler: typeof deliver) => {
+      deliver = handler;
+    },
+    publish: (_: string, __: Uint8Array, reply: string) => replies.push(reply),
+  };
+  cache.resolver.peers = new SystemPeers(system as never, new SeededRandom(1));
+  cache.resolver.catchUp(cache.now);
+  deliver({ subject: replies[0]!, payload: bytesOf(after) });
+  expect(cache.changed).toEqual([claims.subject]);
+});
