@@ -2,7 +2,7 @@
 
 import { inCopy, mutate } from "../../mutations/copy.ts";
 import { RULE_MUTATIONS } from "../../mutations/region-rules.ts";
-import { replayBorder, searchBorder } from "../border/search.ts";
+import { replayBorder, searchBorder } from "../hostile/search.ts";
 import { replayTunnel, searchTunnel } from "../tunnel/search.ts";
 import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
