@@ -186,11 +186,13 @@ export class Link extends LinkInput implements SessionLink {
   }
 
   readonly #flushNow = (): void => {
-    if (this.session === null || this.isClosed) return;
+    // The flush may move the session to another link.
+    const { session } = this;
+    if (session === null || this.isClosed) return;
     try {
-      this.#flush(this.session);
+      this.#flush(session);
     } catch (error) {
-      this.session.onException(error);
+      session.onException(error);
     }
   };
 

@@ -3,6 +3,7 @@
 import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
+import { UnexpectedErrors } from "../../../src/lib/unexpected.ts";
 import { FrameType } from "../../../src/wan/frame.ts";
 import type { LinkCompression } from "../../../src/wan/options.ts";
 import { DrivenServer } from "./driven-server.ts";
@@ -101,4 +102,15 @@ test.each([
   leaf.take();
   hub.client(`PUB a 50\r\n${"x".repeat(50)}\r\n`, { user, pass: user });
   expect(leaf.take().charCodeAt(0)).toBe(frame);
+});
+
+test("an exception while a resumable link begins closes only that link's session", () => {
+  const hub = hubWith("off");
+  Object.assign(hub.server.core.world.log, { errors: new UnexpectedErrors() });
+  const leaf = hub.leaf();
+  spyOn(leaf.session, "resumableBegins").mockImplementation(() => {
+    throw new Error("nobody expected this");
+  });
+  hub.resumable("PING\r\n", {}, leaf);
+  expect(leaf.session.closing).toBe("Internal Error");
 });
