@@ -60,9 +60,9 @@ export class SubscriberCount {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
       this.#present |= 1 << kind;
-      // Each client counts once, and so does a leaf node outside of queue groups.
-      const isPlainLeaf = queue === 0 && hasHolder(WITH_ORIGIN, kind);
-      if (kind === InterestKind.Client || isPlainLeaf) this.#weights[kind] = store.groupCount(group);
+      // Each client counts once, and so does a leaf node or an import's copy outside of queue groups.
+      const isPlain = queue === 0 && (hasHolder(WITH_ORIGIN, kind) || kind === InterestKind.Import);
+      if (kind === InterestKind.Client || isPlain) this.#weights[kind] = store.groupCount(group);
       else {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
           this.#add(kind, store.rowOwner(row), store.rowWeight(row));

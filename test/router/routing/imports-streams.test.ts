@@ -1,7 +1,7 @@
 // Stream imports: which peers receive interest across accounts, and which receive messages, once and with the
 // right subject. Source: client-and-auth.md §2, gateway.md §7.5, leaf-imports.txt.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { retainedBytes } from "../../support/heap.ts";
 import { complete, readable, start, TestServer } from "../../support/test-server.ts";
@@ -493,4 +493,12 @@ describe("the cached receivers of an imported subject", () => {
     // All 2,000,000 receivers would take over 64 MB. The limit leaves room for a quarter of them.
     expect(grownBytes(5_000, subjects)).toBeLessThan(40_000_000);
   }, 60_000);
+});
+
+test("a subscription to an imported subject visits none of the earlier ones", () => {
+  const server = world();
+  const client = server.client(B);
+  const nextRow = spyOn(server.core.store, "nextRow");
+  for (let sid = 0; sid < 200; sid++) client.send(`SUB im.st.x ${sid}`);
+  expect(nextRow.mock.calls.length).toBeLessThan(200);
 });
