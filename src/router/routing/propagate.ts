@@ -54,7 +54,7 @@ export class Propagator implements SharedInterest {
     const { store } = this.host;
     const group = store.rowGroup(row);
     const node = store.groupNode(group);
-    const queueBytes = this.#queueBytes(interest.queue);
+    const queueBytes = this.host.queues.length(interest.queue);
     const importer = this.#countCopy(row, group, node, 1);
     const payer = this.#payerOf(row, group, node);
     if (importer === null || store.charge(node, importer, queueBytes)) {
@@ -93,10 +93,6 @@ export class Propagator implements SharedInterest {
     if (count > 0) this.#copyCounts.set(key, count);
     else this.#copyCounts.delete(key);
     return beginsOrEnds(count, change) ? payer : null;
-  }
-
-  #queueBytes(queue: number): number {
-    return queue === 0 ? 0 : this.host.queues.bytes(queue).length;
   }
 
   receiveInterest(owner: number, room: number): number {
@@ -150,9 +146,9 @@ export class Propagator implements SharedInterest {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
     const importer = this.#countCopy(row, group, node, -1);
-    if (importer !== null) store.refund(node, importer, this.#queueBytes(queue));
+    if (importer !== null) store.refund(node, importer, this.host.queues.length(queue));
     const payer = this.#payerOf(row, group, node);
-    if (payer !== null) store.refund(node, payer, this.#queueBytes(queue));
+    if (payer !== null) store.refund(node, payer, this.host.queues.length(queue));
     store.remove(row);
     if (queue !== 0) this.host.queues.release(queue);
   }

@@ -1,6 +1,6 @@
 // The match cost of an account is limited, whoever sends the interest. Ordinary interest costs little.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { InterestKind, Source } from "../../../src/connection/session/kind.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
@@ -265,4 +265,15 @@ test("a long pattern is not stored once for each of many entries of an allow lis
   expect([rows(), server.core.store.node(account, entry, 0, entry.length) !== 0]).toEqual([100, true]);
   peer.send(`RS+ $G *${".x".repeat(100)}`, `RS- $G *${".x".repeat(5_000)}`);
   expect([rows(), server.core.store.node(account, entry, 0, entry.length) !== 0]).toEqual([100, false]);
+});
+
+// Each copy would enter and leave the table of copies, which becomes slow beside thousands of other groups.
+test("the name of a refused queue group is not copied", () => {
+  const { server, rows } = serverOf();
+  const client = server.client();
+  for (let sid = 0; sid < 2 * LIMIT; sid++) client.send(`SUB > q${sid} ${sid}`);
+  const [before, copies] = [rows(), spyOn(server.core.queues, "bytes")];
+  client.send("SUB > refused last");
+  expect(rows()).toBe(before);
+  expect(copies).not.toBeCalled();
 });
