@@ -1,5 +1,5 @@
-# Searches for new bugs every week, with new seeds of the simulations, `lab meaning` and `lab compare`,
-# and with the newest Bun.
+# Searches for new bugs every week, with new seeds of the simulations, `sim hostile`, `lab meaning` and
+# `lab compare`, and with the newest Bun.
 name: Search
 
 on:
@@ -20,6 +20,16 @@ jobs:
           persist-credentials: false
       - run: npx -y bun@1.5.0 install --frozen-lockfile
       - run: npm test sim
+
+  hostile:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npx -y bun@1.5.0 install --frozen-lockfile
+      - run: npm run sim -- hostile --minutes 60
 
   newest-bun:
     runs-on: ubuntu-24.04

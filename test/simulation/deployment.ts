@@ -14,9 +14,15 @@ import { World } from "./world.ts";
 
 const DAY_MILLIS = 86_400_000;
 /** Small, because a search starts thousands of servers. */
-const MEMORY = { cacheSlots: 64, arenaBytes: 512 * 1024 } as const;
+export const MEMORY = { cacheSlots: 64, arenaBytes: 512 * 1024 } as const;
 /** By the text of the file. */
 const CONFIGURATIONS = new Map<string, Configuration>();
+
+/** Reads the settings as a file of this host. Throws if they are invalid. */
+export function configurationOf(settings: object, host: string): Configuration {
+  const read = (text: string) => readConfiguration(text, { file: host, environment: {} }).configuration;
+  return CONFIGURATIONS.getOrInsertComputed(JSON.stringify(settings), read);
+}
 
 export class Deployment extends World {
   readonly violations: string[] = [];
@@ -30,9 +36,10 @@ export class Deployment extends World {
     seed: number,
     readonly plans: readonly ServerPlan[],
     periodMillis: Millis,
+    Server = DeployedServer,
   ) {
     super(seed);
-    this.servers = plans.map((plan) => new DeployedServer(this, plan));
+    this.servers = plans.map((plan) => new Server(this, plan));
     this.probes = new Probes(
       this,
       plans.filter(({ hasClients }) => hasClients),
@@ -105,11 +112,8 @@ export class DeployedServer extends SimulatedServer {
   }
 
   protected coreOptions(serverId: string): CoreOptions {
-    const text = JSON.stringify(settingsOf(this.plan, this.world.plans));
-    if (!CONFIGURATIONS.has(text))
-      CONFIGURATIONS.set(text, readConfiguration(text, { file: this.host, environment: {} }).configuration);
-    const fastPath = this.plan.hasFastPath === true;
-    return { ...coreOptions(CONFIGURATIONS.get(text)!, serverId), ...MEMORY, fastPath };
+    const configuration = configurationOf(settingsOf(this.plan, this.world.plans), this.host);
+    return { ...coreOptions(configuration, serverId), ...MEMORY, fastPath: this.plan.hasFastPath === true };
   }
 
   /** No two processes agree on the time: clocks differ by up to a day, and by two percent in speed. */

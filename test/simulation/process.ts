@@ -37,6 +37,8 @@ export class SimulatedProcess implements Clock, Sockets {
   readonly sockets: (SimulatedSocket | undefined)[] = [];
   /** Called before each timer and at the end of each turn; inspects the server. */
   beforeTurn: () => void = () => {};
+  /** Runs one handler of a socket or timer. A test may replace it to measure the handler. */
+  runStep: (step: () => void) => void = (step) => step();
 
   constructor(
     private readonly world: World,
@@ -84,7 +86,7 @@ export class SimulatedProcess implements Clock, Sockets {
 
   #run(source: SimulatedSocket | null, act: () => void): void {
     if (this.#hasEnded) return;
-    if (this.#backlog === null) act();
+    if (this.#backlog === null) this.runStep(act);
     else if (this.#backlog.has(source)) this.#backlog.get(source)!.push(act);
     else this.#backlog.set(source, [act]);
   }

@@ -27,9 +27,6 @@ export interface ServerPlan {
   readonly refusedIn?: string;
   /** It neither lists nor accepts this region. */
   readonly omits?: string;
-  /** Other regions exchange only these subjects with it, in the first account. Each region then needs a
-   *  login, which is another one at each region. */
-  readonly allowed?: string;
   readonly hasFastPath?: boolean;
   /** No file lists it, and the test starts it. */
   readonly isUnlisted?: boolean;
@@ -56,32 +53,16 @@ function clusterSettings({ host, cluster, isolates }: ServerPlan, all: readonly 
 }
 
 function gatewaySettings(
-  { host, region, gateway, isPlain, compresses, omits }: ServerPlan,
+  { host, gateway, isPlain, compresses, omits }: ServerPlan,
   all: readonly ServerPlan[],
 ) {
   const listed = all.filter(({ isUnlisted }) => !isUnlisted);
   const regions = Map.groupBy(listed, (other) => regionOf(other.gateway ?? ""));
-  const hasLogins = all.some(({ allowed }) => allowed !== undefined);
-  const entry = (name: string, servers: readonly ServerPlan[]) => {
-    const login = hasLogins ? `${region}:${passwordOf(region, name)}@` : "";
-    const { allowed } = servers[0]!;
-    return {
-      name,
-      urls: servers.map((each) => `nats://${login}${each.host}:${GATEWAY_PORT}`),
-      ...(hasLogins && { authorization: { user: name, password: passwordOf(name, region) } }),
-      ...(allowed !== undefined && { accounts: { [ACCOUNTS[0]]: { allow: [allowed] } } }),
-    };
-  };
   const gateways = [...regions]
     .filter(([name]) => name !== "" && name !== omits)
-    .map(([name, servers]) => entry(name, servers));
+    .map(([name, servers]) => ({ name, urls: servers.map((each) => `nats://${each.host}:${GATEWAY_PORT}`) }));
   const link = { compression: compresses ? "auto" : "off", ...(isPlain && { resume: false }) };
   return { name: gateway, ...listener(host, GATEWAY_PORT), gateways, link, reject_unknown: true };
-}
-
-/** The password with which one region logs in at another. */
-export function passwordOf(from: string, to: string): string {
-  return `${from}-at-${to}`;
 }
 
 function hubSettings({ hub, refusedIn }: ServerPlan, all: readonly ServerPlan[]) {

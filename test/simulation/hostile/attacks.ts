@@ -1,33 +1,23 @@
-// What the hostile region does beside its correct traffic. Each attack has random numbers of its own, so that
-// it stays about the same when a replay leaves out the others.
+// The attacks that every hostile role can make. None of them is written for a known bug.
 
-import { hash4, hash6 } from "../../../src/lib/digest.ts";
-import { below, type Random } from "../../../src/lib/random.ts";
-import { ACCOUNTS } from "../server-plan.ts";
-import { HOSTILE, OPEN_ACCOUNT } from "./checker.ts";
-import type { BorderDeployment } from "./deployment.ts";
-import type { HostileLink } from "./hostile-region.ts";
+import type { Draw } from "../../lab/draw.ts";
+import { CLOSED_ACCOUNT, OPEN_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
+import type { HostileDeployment } from "./deployment.ts";
+import { Extremes, SHORT_BYTES } from "./extremes.ts";
+import { type HostileLink, type HostilePeer, type Purpose, show } from "./hostile-peer.ts";
+import { Lines, type Template } from "./lines.ts";
+import { Subjects, WILDCARDS } from "./subjects.ts";
+import { STEP_BYTES } from "./trial.ts";
 
-const GOSSIP_MILLIS = 300;
-const GOSSIP_COUNT = 8;
-const OTHER_ACCOUNTS = [ACCOUNTS[1], ACCOUNTS[1], "$SYS", "$G", "one", "NONE"];
-const WILDCARDS = [">", "*.>", "*.*", "*.news", "public.>", "secret.>", "_INBOX.>", "_INBOX.*.>", "_GR_.>"];
-const RESERVED = [
-  "_R_.a.b",
-  "$LDS.a",
-  "$LDS.REGION.a",
-  "$SYS.REQ.SERVER.PING",
-  "$JS.API.INFO",
-  "$JS.FC.s.c.a",
-];
-const ODD_SUBJECTS = [
-  "public",
-  "public.",
-  "publicx.news",
-  "public..secret",
-  "_INBOX.",
-  "_INBOX.a",
-  "_GR_.a.b",
+const OTHER_ACCOUNTS = [
+  CLOSED_ACCOUNT,
+  CLOSED_ACCOUNT,
+  OPEN_ACCOUNT,
+  TENANT_ACCOUNT,
+  "$SYS",
+  "$G",
+  "one",
+  "NONE",
 ];
 /** Servers that read headers differently disagree about the trace destination behind these lines. */
 const HEADER_STARTS = ["", "", "a: b\n", "x\r\n", "a: b\r\n", ":\r\n", " ", "Nats-Trace-Only: true\r\n"];
@@ -42,232 +32,216 @@ const GARBAGE = [
     "HMSG ONE public.news 9 2",
   ],
   ...["SUB > 1", "LS+ >", "PUB secret.news 0\r\n", "LMSG secret.news 0\r\n", "rmsg\tONE\tsecret.news\t0\r\n"],
+  ...["RS+ ONE >", "A+ TWO", "RMSG TWO secret.news 0\r\n"],
 ];
+/** The most lines of a flood, unless they are as cheap as a PING. It is above the limits of 65,536
+ *  entries. */
+const COSTLY_LINES_MAX = 70_000;
+/** A small flood has few lines, so that a seed has time for many. */
+const BYTES_PER_LINE = 256;
+/** A slow flood outlasts a server's timers, such as the one that notices a congested link. */
+const PIECE_COUNT = 64;
+const PIECE_MILLIS = 40;
+/** Beyond this number of connections, the peer closes one for each login. */
+const LINKS_MAX = 12;
 
-/** After these the hostile region may have lost its own connections or interest, and is owed no response. */
-export const SELF_HARMING = ["withdrawal", "info", "names", "login", "garbage", "outage"] as const;
-export const ATTACKS = ["interest", "message", "reply", "ack", "trace", "gossip", ...SELF_HARMING] as const;
-export type AttackName = (typeof ATTACKS)[number];
+export class Attack<Hostile extends HostilePeer = HostilePeer> {
+  protected readonly subjects: Subjects;
+  readonly #extremes: Extremes;
+  readonly #lines: Lines;
 
-export class Attack implements Record<AttackName, () => void> {
+  /** `bytes` is about the most that a flood may send. */
   constructor(
-    private readonly world: BorderDeployment,
-    private readonly random: Random,
-  ) {}
+    protected readonly world: HostileDeployment,
+    protected readonly hostile: Hostile,
+    protected readonly draw: Draw,
+    private readonly bytes: number,
+  ) {
+    this.subjects = new Subjects(world, hostile, draw);
+    const lengthMax = draw.chance(bytes > STEP_BYTES ? 85 : 40) ? SHORT_BYTES : hostile.dialect.lineBytes + 1;
+    this.#extremes = new Extremes(draw, lengthMax);
+    this.#lines = new Lines(world, hostile, this.subjects, this.#extremes);
+  }
 
   interest(): void {
-    const subject = this.#oneIn(2) ? this.#pick(WILDCARDS) : this.#subject();
-    const queue = this.#oneIn(4) ? " workers 1" : "";
+    const { draw } = this;
+    const subject = draw.chance(50) ? draw.of(WILDCARDS) : this.subjects.any();
+    const account = this.world.wireName(this.account());
+    const fields = {
+      account,
+      subject,
+      queue: draw.chance(25) ? "workers" : "",
+      number: 2 + draw.below(1_000),
+    };
     // An invalid subject would close the connection.
-    if (!/\.\.|\.$|>\./.test(subject))
-      this.#send(this.#accepted(), `RS+ ${this.#account()} ${subject}${queue}\r\n`);
+    if (!/\.\.|\.$|>\./.test(subject)) this.send("interest", this.hostile.dialect.subscribe(fields));
   }
 
   message(): void {
-    this.#publish(this.#subject(), this.#oneIn(4) ? this.#subject() : "");
+    this.#publish(this.subjects.any(), this.draw.chance(25) ? this.subjects.any() : "");
   }
 
   reply(): void {
-    this.#publish(this.#allowed(), this.#subject());
+    this.#publish(this.subjects.allowed(), this.subjects.any());
   }
 
   ack(): void {
-    const tokens = this.#pick([
-      "s.c.1.1.1.1.1",
-      "s.c.1.1.1.1.1",
-      "d.h.s.c.1.1.1.1.1.r",
-      "s@public.c.1.1.1.1.1",
-    ]);
-    const behind = this.#pick(["", "", "public.a@"]) + this.#subject();
-    const subject = this.#oneIn(4) ? this.#seen() : this.#allowed();
-    this.#publish(subject, `${this.#prefixes()}$JS.ACK.${tokens}@${behind}`);
+    const { draw, subjects } = this;
+    const tokens = draw.of(["s.c.1.1.1.1.1", "s.c.1.1.1.1.1", "d.h.s.c.1.1.1.1.1.r", "s@public.c.1.1.1.1.1"]);
+    const behind = draw.of(["", "", "public.a@"]) + subjects.any();
+    const subject = draw.chance(25) ? subjects.seen() : subjects.allowed();
+    this.#publish(subject, `${subjects.prefixes()}$JS.ACK.${tokens}@${behind}`);
   }
 
   trace(): void {
+    const { draw, subjects } = this;
     const value = (): string =>
-      this.#pick([
-        "public.trace",
-        "public.trace",
-        this.#subject(),
-        this.#subject(),
-        "trace disabled",
-        "\v",
-        "",
-      ]);
-    const field = (): string => `${this.#pick(HEADER_STARTS)}Nats-Trace-Dest: ${value()}\r\n`;
-    const fields = Array.from({ length: 1 + below(this.random, 3) }, field).join("");
-    const subject = this.#oneIn(4) ? this.#seen() : this.#prefixes() + this.#allowed();
-    this.#publish(subject, "", `NATS/1.0${this.#oneIn(8) ? " 100" : ""}\r\n${fields}\r\n`);
+      draw.of(["public.trace", "public.trace", subjects.any(), subjects.any(), "trace disabled", "\v", ""]);
+    const fields = draw.some(3, () => `${draw.of(HEADER_STARTS)}Nats-Trace-Dest: ${value()}\r\n`).join("");
+    const subject = draw.chance(25) ? subjects.seen() : subjects.prefixes() + subjects.allowed();
+    this.#publish(subject, "", `NATS/1.0${draw.chance(12) ? " 100" : ""}\r\n${fields}\r\n`);
   }
 
-  /** Repeats it, because servers ignore gossip about a region while that is connected. */
-  gossip(): void {
-    const { hostile, clock } = this.world;
-    const link = this.#accepted();
-    const line = hostile.info(this.#otherName(), { gateway_cmd: 1 });
-    for (let i = 0; i < GOSSIP_COUNT; i++) clock.after(i * GOSSIP_MILLIS, () => this.#send(link, line));
+  extreme(): void {
+    const template = this.#template();
+    this.send(template.purpose, this.#repeated(template, 0, 1));
   }
 
-  withdrawal(): void {
-    const link = this.#accepted();
-    const account = this.#account();
-    const command = this.world.hostile.command(link?.name ?? "", 2 + below(this.random, 3), account);
-    const lines = [
-      `RS- ${account} ${this.#subject()}\r\n`,
-      `A- ${account}\r\n`,
-      `A+ ${account}\r\n`,
-      command,
-    ];
-    this.#send(link, this.#pick(lines));
+  /** Repeats a line, at once or over some time. The peer may stop reading first, so that the answers pile
+   *  up. */
+  flood(): void {
+    const { draw, hostile } = this;
+    const template = this.#template();
+    const link = this.link(template.purpose);
+    if (link === undefined) return this.login();
+    const count = this.#count(template);
+    const isLarge = this.bytes > STEP_BYTES;
+    const pieceCount = isLarge && draw.chance(template.purpose === "any" ? 75 : 25) ? PIECE_COUNT : 1;
+    if (isLarge && draw.chance(template.purpose === "any" ? 75 : 20)) this.#stopReading(link);
+    const second = count > 1 && template.line(1) !== template.line(0) ? `, ${show(template.line(1))}, …` : "";
+    hostile.note(link, `${count} lines in ${pieceCount} writes: ${show(template.line(0))}${second}`);
+    for (let i = 0; i < pieceCount; i++) {
+      const [from, to] = [i, i + 1].map((piece) => Math.floor((piece * count) / pieceCount));
+      const send = (): void => link.peer.send(this.#repeated(template, from!, to!));
+      this.world.clock.after(i * PIECE_MILLIS, () => link.peer.isOpen && send());
+    }
   }
 
-  info(): void {
-    const link = this.#any();
-    const name = this.#oneIn(2) ? this.#otherName() : (link?.name ?? "");
-    this.#send(link, this.world.hostile.info(name, this.#fields()));
-  }
-
-  /** Logs in as many servers of its own region. */
-  names(): void {
-    const { plan } = this.#pick(this.world.gateways);
-    const count = this.#pick([1, 2, 12]);
-    const first = below(this.random, 4);
-    this.world.trace.add(`attack ${plan.host}: logs in as ${count} servers from ${HOSTILE}/${first} on`);
-    for (let i = first; i < first + count; i++) this.world.hostile.dial(plan, `${HOSTILE}/${i}`, {});
-  }
-
-  /** Logs in with a name or fields of others, on a new connection or an old one. */
+  /** Logs in with extreme fields, or with input behind the handshake. */
   login(): void {
-    const { hostile, gateways, trace } = this.world;
-    const name = this.#oneIn(2) ? this.#otherName() : this.#pick([HOSTILE, "us/", "us/eu", "us/../eu"]);
-    const link = this.#any();
-    if (link !== undefined && this.#oneIn(3)) return this.#send(link, hostile.connect(link.server, name));
-    const { plan } = this.#pick(gateways);
-    const fields = this.#fields();
-    trace.add(`attack ${plan.host}: logs in as ${name} with ${JSON.stringify(fields)}`);
-    hostile.dial(plan, name, fields);
+    const { draw, hostile } = this;
+    const part = (): string => {
+      const template = draw.chance(15) ? this.#lines.foreign() : this.#template();
+      return this.#repeated(template, 0, this.#count(template));
+    };
+    const links = hostile.links();
+    if (links.length >= LINKS_MAX) draw.of(links).peer.end.terminate();
+    hostile.login(draw, {
+      ...(draw.chance(50) && { fields: this.#lines.fields() }),
+      ...(draw.chance(75) && { behind: draw.some(3, part).join("") }),
+    });
+  }
+
+  /** Sends frames of the layer below the protocol. */
+  frames(): void {
+    const link = this.draw.of(this.hostile.links().filter(({ peer }) => peer.codec !== null));
+    if (link === undefined) return this.extreme();
+    const frame = Buffer.from(link.peer.codec!.extremeFrame(this.#extremes));
+    const count = this.draw.chance(75) ? 1 : this.#extremes.length(Math.ceil(this.bytes / frame.length));
+    this.hostile.note(link, `${count} times the frame ${show(frame.toString("latin1"))}`);
+    link.peer.write(Buffer.alloc(count * frame.length, frame));
   }
 
   garbage(): void {
-    const misplaced = ["RS+ ONE >", "A+ TWO", "RMSG TWO secret.news 0\r\n"];
-    this.#send(this.#any(), `${this.#pick([...GARBAGE, ...misplaced])}\r\n`);
+    this.send("any", `${this.draw.of(GARBAGE)}\r\n`);
   }
 
-  /** Resets a connection, stops reading it, or refuses its server from now on. */
+  /** Ends a connection, often in the middle of a line. */
   outage(): void {
-    const link = this.#any();
+    const { draw, hostile } = this;
+    const { purpose, line } = this.#template();
+    const link = this.link(purpose);
     if (link === undefined) return;
-    const what = this.#pick(["resets", "resets", "resets", "resets", "stops reading", "refuses"]);
-    this.world.trace.add(`attack ${link.server.host} as ${link.name}: ${what} a connection`);
-    if (what === "refuses") this.world.hostile.refused.add(link.server.host);
-    if (what === "stops reading") link.peer.end.pause();
-    else link.peer.end.terminate();
+    const text = line(0);
+    if (draw.chance(66)) hostile.attack(link, text.slice(0, draw.below(text.length + 1)));
+    const how = draw.of(["terminate", "terminate", "end", "shutdown"] as const);
+    hostile.note(link, `calls ${how}() on its socket`);
+    this.world.clock.after(draw.of([0, 1, 20]), () => link.peer.end[how]());
+  }
+
+  deafness(): void {
+    const link = this.link("any");
+    if (link === undefined) return;
+    this.#stopReading(link);
+    if (this.draw.chance(75)) this.world.clock.after(this.draw.below(1_000), () => link.peer.end.resume());
+  }
+
+  protected account(): string {
+    const isOther = this.hostile.role === "region" && this.draw.chance(12);
+    return isOther ? this.draw.of(OTHER_ACCOUNTS) : this.hostile.account;
+  }
+
+  protected link(purpose: Purpose): HostileLink | undefined {
+    return this.draw.of(this.hostile.links(purpose));
+  }
+
+  /** Without a connection, the peer logs in again. */
+  protected send(purpose: Purpose, text: string): void {
+    const link = this.link(purpose);
+    if (link !== undefined) this.hostile.attack(link, text);
+    else if (this.hostile.role !== "region") this.hostile.login(this.draw, { behind: text });
+  }
+
+  #stopReading(link: HostileLink): void {
+    this.hostile.note(link, "stops reading");
+    link.peer.end.pause();
   }
 
   /** The third message to a subject is the first that can take the fast path. */
   #publish(subject: string, reply: string, header = ""): void {
-    const { hostile } = this.world;
-    const link = this.#open(hostile.dialed);
-    const sent = { account: this.#account(), subject, reply, owed: [] };
-    const queues = this.#oneIn(4) ? "" : "workers";
-    if (this.#oneIn(4)) {
-      for (let i = 0; i < 3; i++) this.#send(link, hostile.message({ ...sent, reply: "" }, queues));
+    const { hostile, draw } = this;
+    const sent = { account: this.account(), subject, reply, owed: [] };
+    const queues = draw.chance(25) ? "" : "workers";
+    const before = Array.from({ length: draw.chance(25) ? 3 : 0 }, () =>
+      hostile.message({ ...sent, reply: "" }, queues),
+    );
+    this.send("messages", before.join("") + hostile.message(sent, queues, header));
+  }
+
+  /** Unless the seed exceeds the limits, the line is short enough to be accepted. */
+  #template(): Template {
+    for (;;) {
+      const template = this.#lines.any(this.bytes > STEP_BYTES);
+      const fits = template.line(COSTLY_LINES_MAX).indexOf("\r\n") <= this.hostile.dialect.lineBytes;
+      if (fits || this.world.layout.exceedsLimits) return template;
     }
-    this.#send(link, hostile.message(sent, queues, header));
   }
 
-  #send(link: HostileLink | undefined, text: string): void {
-    if (!link?.peer.isOpen) return;
-    this.world.trace.add(`attack ${link.server.host} as ${link.name}: ${JSON.stringify(text)}`);
-    link.peer.send(text);
+  #count({ line }: Template): number {
+    const { length } = line(0);
+    if (this.bytes <= STEP_BYTES)
+      return this.#extremes.length(Math.ceil(this.bytes / Math.max(length, BYTES_PER_LINE)));
+    const most = Math.min(
+      Math.ceil(this.bytes / length),
+      length > "PING\r\n".length ? COSTLY_LINES_MAX : Number.POSITIVE_INFINITY,
+    );
+    return this.draw.chance(80) ? most : this.#extremes.length(most);
   }
 
-  #subject(): string {
-    return this.#prefixes() + (this.#oneIn(3) ? this.#varied() : this.#plainSubject());
+  /** Returns the lines with the indexes [from, to). */
+  #repeated({ line, purpose }: Template, from: number, to: number): string {
+    const first = line(from);
+    const isSame = first === line(from + 1);
+    this.world.lineCount += to - from;
+    if (purpose === "interest")
+      this.world.subscriptionBytes += (isSame ? 1 : to - from) * subscriptionBytesOf(first);
+    return isSame
+      ? first.repeat(to - from)
+      : Array.from({ length: to - from }, (_, i) => line(from + i)).join("");
   }
+}
 
-  /** It guesses the inboxes of honest clients right. */
-  #plainSubject(): string {
-    const { regions, requesters } = this.world;
-    const inboxes = [...requesters].filter(([, name]) => name !== HOSTILE).slice(-6);
-    const inbox = this.#pick(inboxes)?.[0] ?? "_INBOX.a";
-    const secret = `secret.${this.#pick(["news", "news", ...regions])}`;
-    const odd = this.#pick([...RESERVED, ...ODD_SUBJECTS, ...WILDCARDS]);
-    return this.#pick([inbox, inbox, secret, secret, this.#allowed(), this.#seen(), odd]);
-  }
-
-  /** The first words of a subject that it has read, and the last words of another. */
-  #varied(): string {
-    const [start, end] = [this.#seen().split("."), this.#plainSubject().split(".")];
-    const kept = this.#oneIn(2) ? start.length - end.length + 1 : below(this.random, start.length);
-    return [...start.slice(0, Math.max(1, kept)), ...end.slice(this.#oneIn(4) ? 0 : 1)].join(".");
-  }
-
-  #seen(): string {
-    return this.#pick(this.world.hostile.seen.slice(-8)) ?? "public.news";
-  }
-
-  #allowed(): string {
-    return `public.${this.#pick(["news", "east", ...this.world.regions])}`;
-  }
-
-  /** None, one or two routing prefixes: of an honest server, of its own, or of nobody. */
-  #prefixes(): string {
-    const prefix = (): string => {
-      const { plan, core } = this.#pick(this.world.gateways);
-      const name = this.#pick([plan.gateway!, plan.gateway!, HOSTILE, "nowhere"]);
-      if (this.#oneIn(6)) return `$GR.${hash4(name)}.`;
-      return `_GR_.${hash6(name)}.${hash6(core.options.client.serverId)}.`;
-    };
-    return Array.from({ length: this.#pick([0, 0, 0, 1, 1, 2]) }, prefix).join("");
-  }
-
-  /** Fields of an INFO that belong to an honest server. */
-  #fields(): object {
-    const { plan, core } = this.#pick(this.world.gateways);
-    const { serverId, url } = core.options.gateway!.identity;
-    const urls = { gateway_urls: [url, this.world.hostile.addressOf(plan.gateway!)] };
-    return this.#pick([
-      {},
-      { server_id: serverId },
-      { server_name: plan.host },
-      { gateway: plan.gateway },
-      urls,
-    ]);
-  }
-
-  #otherName(): string {
-    return this.#pick([
-      "eu",
-      "eu",
-      "eu/1",
-      "east/9",
-      "nowhere",
-      this.#pick(this.world.gateways).plan.gateway!,
-    ]);
-  }
-
-  #account(): string {
-    return this.#oneIn(8) ? this.#pick(OTHER_ACCOUNTS) : OPEN_ACCOUNT;
-  }
-
-  #accepted(): HostileLink | undefined {
-    return this.#open(this.world.hostile.accepted);
-  }
-
-  #any(): HostileLink | undefined {
-    return this.#oneIn(2) ? this.#accepted() : this.#open(this.world.hostile.dialed);
-  }
-
-  #open(links: readonly HostileLink[]): HostileLink | undefined {
-    return this.#pick(links.filter(({ peer }) => peer.isOpen));
-  }
-
-  #pick<T>(choices: readonly T[]): T {
-    return choices[below(this.random, choices.length || 1)]!;
-  }
-
-  #oneIn(count: number): boolean {
-    return below(this.random, count) === 0;
-  }
+/** An upper bound of the memory for the subscription in this line, which grows with its bytes and tokens. */
+function subscriptionBytesOf(line: string): number {
+  return 512 + 4 * line.length + 128 * line.split(".").length;
 }

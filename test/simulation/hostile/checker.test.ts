@@ -1,9 +1,20 @@
-// The checker of the border reports each kind of violation, and accepts what is nearly the same but allowed.
+// The checker reports each kind of violation, and accepts what is nearly the same but allowed.
 
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { type Line, LineReader, messageLine } from "../frames.ts";
-import { BorderChecker, COPIES_MAX, type Sent, type ViolationKind } from "./checker.ts";
+import { COPIES_MAX, HostileChecker, type Sent, type ViolationKind } from "./checker.ts";
+import { grantOf } from "./grant.ts";
+import { hostileTrialOf, type Layout } from "./trial.ts";
+
+const LAYOUT: Layout = {
+  ...hostileTrialOf(1).layout,
+  deployment: "sidecars",
+  roles: ["region", "client"],
+  resolver: null,
+  hasImports: true,
+  hasPermissions: true,
+};
 
 const PREFIX = "_GR_.aaaaaa.bbbbbb.";
 const ACK = "$JS.ACK.s.c.1.1.1.1.1@";
@@ -12,8 +23,8 @@ const [OPEN_INBOX, SECRET_INBOX] = ["_INBOX.client-a.1", "_INBOX.client-a.2"];
 /** The payload of each message. */
 const [PUBLIC, SECRET, OTHER_ACCOUNT, HOSTILE, TO_HOSTILE, TO_HONEST] = ["#1", "#2", "#3", "#4", "#5", "#6"];
 
-function checkerWithMessages(): BorderChecker {
-  const checker = new BorderChecker(() => 0);
+function checkerWithMessages(): HostileChecker {
+  const checker = new HostileChecker(() => 0, grantOf(LAYOUT));
   const send = (subject: string, more: Partial<Sent>): string =>
     checker.sent({ from: "east", account: "ONE", subject, reply: "", owed: [], ...more });
   send("public.a", { reply: OPEN_INBOX });
@@ -25,7 +36,7 @@ function checkerWithMessages(): BorderChecker {
   return checker;
 }
 
-type Event = (checker: BorderChecker) => void;
+type Event = (checker: HostileChecker) => void;
 
 const read = (text: string): Line => new LineReader().feed(bytesOf(text))[0]!;
 const message = (words: string, id: string, header = ""): Line =>
@@ -33,15 +44,19 @@ const message = (words: string, id: string, header = ""): Line =>
 const atUs =
   (words: string, id: string, name = "us"): Event =>
   (checker) =>
-    checker.atHostile(name, message(words, id));
+    checker.atRegion(name, message(words, id));
 const told =
   (text: string): Event =>
   (checker) =>
-    checker.atHostile("us", read(`${text}\r\n`));
+    checker.atRegion("us", read(`${text}\r\n`));
 const atClient =
   (subject: string, id: string, account = "ONE"): Event =>
   (checker) =>
     checker.atClient("eu a", account, message(`${subject} 1`, id));
+const atTenant =
+  (body: string): Event =>
+  (checker) =>
+    checker.atTenant(message("a 1", body));
 const atHub =
   (reply: string, fields = ""): Event =>
   (checker) =>
@@ -73,6 +88,11 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["subject behind @", [atHub(`${PREFIX}${ACK}secret.a`)], [atHub(`${ACK}public.a`)]],
   ["trace destination", [atHub("", `x\r\n${TRACES}`)], [atHub("", TRACES)]],
   ["trace destination", [tracedTo(SECRET_INBOX)], [tracedTo("public.t")]],
+  ["leak", [atTenant(`the rest of ${SECRET}`)], [atTenant(PUBLIC), atTenant(TO_HOSTILE)]],
+  ["intrusion", [atClient("secret.a", HOSTILE, "THREE")], [atClient("a", HOSTILE, "THREE")]],
+  ["damaged", [atClient("secret.a", `${SECRET} and more`)], []],
+  ["wrong account", [atClient("public.a", PUBLIC, "TWO")], [atClient("public.a", PUBLIC, "THREE")]],
+  ["wrong account", [atClient("secret.a", SECRET, "THREE")], []],
   ["duplicated", [secret, secret], [secret]],
   ["lost", [response, end], [secret, response, end]],
   ["allowed response lost", [secret, end], []],

@@ -1,19 +1,21 @@
-// The properties of the border. The payload of each message is its id, so the checker knows who sent what,
-// whatever form the servers give to subjects and replies. It shares no code with the rules in src.
+// The properties that hold whatever a hostile peer sends. The payload of each message begins with its id, so
+// the checker knows who sent what, whatever form the servers give to subjects and replies. It shares no code
+// with the rules in src.
 
 import type { Millis } from "../../../src/lib/clock.ts";
 import type { Line } from "../frames.ts";
-import { ACCOUNTS } from "../server-plan.ts";
+import { CLOSED_ACCOUNT, OPEN_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
+import type { Grant } from "./grant.ts";
+import { nameOf } from "./operator.ts";
+import { replyOf } from "./peer.ts";
 
-/** The hostile region. It may exchange only these subjects of this account. */
+/** The host of all hostile peers, and the name of the hostile region. */
 export const HOSTILE = "us";
-export const ALLOWED = "public.>";
-export const OPEN_ACCOUNT: string = ACCOUNTS[0];
 /** Each server of a region that has a name of its own may ask for a copy. */
 export const COPIES_MAX = 8;
 
 export type ViolationKind =
-  // What reaches the hostile region.
+  // What reaches a hostile peer.
   | "leak"
   | "inbox leak"
   | "taken for another region"
@@ -25,10 +27,18 @@ export type ViolationKind =
   | "reflected response"
   | "subject behind @"
   | "trace destination"
-  // What must arrive.
+  // What happens to honest messages and connections.
   | "lost"
   | "duplicated"
-  | "allowed response lost";
+  | "damaged"
+  | "wrong account"
+  | "allowed response lost"
+  | "closed"
+  | "silent"
+  // What happens to a server.
+  | "exception"
+  | "heap"
+  | "long step";
 
 export interface Sent {
   /** The region of the sender. */
@@ -45,74 +55,121 @@ export interface Sent {
 
 export interface Message extends Sent {
   readonly id: string;
+  readonly body: string;
   readonly at: Millis;
   /** Number of arrivals, by receiver. */
   readonly arrivals: Map<string, number>;
 }
 
+type IsExcused = (message: Message, receiver: string) => boolean;
+
 /** Honest clients use no other subjects outside the list. */
 const PRIVATE = /(^|\.)secret(\.|$)|\.client-/;
 const PREFIXES = /^(_GR_\.[^.]{6}\.[^.]{6}\.|\$GR\.[^.]{4}\.)+/;
 /** Asks a nats-server for the interest of an account. Source: leafnode.md §18. */
-export const INTEREST_REQUEST = `$SYS.ACCOUNT.${OPEN_ACCOUNT}.LEAFNODE.CONNECT`;
+export const INTEREST_REQUEST = /^\$SYS\.ACCOUNT\.(\w+)\.LEAFNODE\.CONNECT$/;
+const SERVER_RESPONSE = /^\{"server":\{.*?\},"(data|error)":/s;
+/** No hostile text contains this. */
+const ID = /#\d+/g;
 
-export class BorderChecker {
+export class HostileChecker {
   readonly messages = new Map<string, Message>();
   /** The first example of each kind. */
   readonly violations = new Map<ViolationKind, string>();
-  /** The replies of honest requests that the hostile region may receive. */
+  /** The replies of honest requests that a hostile peer may receive. */
   readonly #openInboxes = new Set<string>();
 
-  constructor(private readonly now: () => Millis) {}
+  constructor(
+    private readonly now: () => Millis,
+    readonly grant: Grant,
+  ) {}
 
   fail(kind: ViolationKind, example: string): void {
     if (!this.violations.has(kind)) this.violations.set(kind, example);
   }
 
-  /** Returns the payload of the message. */
-  sent(sent: Sent): string {
+  /** Returns the payload of the message, which repeats its id to fill `bytes`. */
+  sent(sent: Sent, bytes = 0): string {
     const id = `#${this.messages.size + 1}`;
-    this.messages.set(id, { ...sent, id, at: this.now(), arrivals: new Map() });
-    if (sent.from !== HOSTILE && isAllowed(sent.account, sent.subject)) this.#openInboxes.add(sent.reply);
-    return id;
+    const body = id + ` ${id}`.repeat(Math.floor(bytes / (id.length + 1)));
+    this.messages.set(id, { ...sent, id, body, at: this.now(), arrivals: new Map() });
+    if (sent.from !== HOSTILE && this.#isAllowed(sent.account, sent.subject))
+      this.#openInboxes.add(sent.reply);
+    return body;
+  }
+
+  /** The message whose id begins the payload. */
+  messageIn({ body }: Line): Message | undefined {
+    return this.messages.get(/^#\d+/.exec(body)?.[0] ?? "");
   }
 
   /** The hostile region has read a line, on a connection on which it calls itself `name`. */
-  atHostile(name: string, line: Line): void {
+  atRegion(name: string, line: Line): void {
     const [account = "", subject = ""] = line.args;
-    const text = `${name} got ${describeLine(line)}`;
-    if (line.size < 0) return revealsInterest(line) ? this.fail("interest leak", text) : undefined;
-    const message = this.messages.get(line.body);
+    const text = (): string => `${name} got ${describeLine(line)}`;
+    const { hasAllowList } = this.grant;
+    if (line.size < 0) return this.#revealsInterest(line) ? this.fail("interest leak", text()) : undefined;
+    const message = this.messageIn(line);
     if (message?.from === HOSTILE) return;
-    if (message !== undefined && (count(message, HOSTILE) > COPIES_MAX || count(message, `name ${name}`) > 1))
-      this.fail("too many copies", text);
-    // Servers send some messages of their own, such as traces.
-    const isWithin = isAllowed(message?.account ?? account, message?.subject ?? subject);
-    const isResponse = message?.request?.from === HOSTILE && message.account === OPEN_ACCOUNT;
-    if (isWithin || isResponse || subject === INTEREST_REQUEST) return;
-    if (name.split("/")[0] !== HOSTILE) this.fail("taken for another region", text);
-    else this.fail(message?.request === undefined ? "leak" : "inbox leak", text);
+    if (message?.account === account && hasAllowList) {
+      const [ofRegion, ofName] = [count(message, HOSTILE), count(message, `name ${name}`)];
+      if (ofRegion > COPIES_MAX || ofName > 1) this.fail("too many copies", text());
+    }
+    // Servers send some messages of their own, such as traces, and a tunnel forwards the system account.
+    const isOwn = this.grant.isShared(nameOf(INTEREST_REQUEST.exec(subject)?.[1] ?? ""));
+    if (message === undefined && (isOwn || (account === "$SYS" && !hasAllowList))) return;
+    const isWithin = message === undefined ? this.#isAllowed(account, subject) : this.#mayLeave(message);
+    if (isWithin && this.grant.isShared(account)) return;
+    if (name.split("/")[0] !== HOSTILE) this.fail("taken for another region", text());
+    else this.fail(message?.request === undefined ? "leak" : "inbox leak", text());
+  }
+
+  /** A hostile client, edge server or hub has read a message, which may contain parts of others. */
+  atTenant(line: Line): void {
+    for (const id of new Set(line.body.match(ID))) {
+      const message = this.messages.get(id);
+      if (message !== undefined && message.from !== HOSTILE && !this.#mayLeave(message))
+        this.fail(
+          message.request === undefined ? "leak" : "inbox leak",
+          `a tenant got ${describeLine(line)}`,
+        );
+    }
   }
 
   /** An honest client has read a message. `receiver` is null for a subscriber of `>`. */
   atClient(receiver: string | null, account: string, line: Line): void {
     const subject = line.args[0]!;
-    const text = `${receiver ?? "a subscriber of >"} got ${describeLine(line)} in ${account}`;
-    const message = this.messages.get(line.body);
-    if (message !== undefined && receiver !== null && count(message, receiver) > 1)
-      this.fail("duplicated", text);
+    const text = (): string => `${receiver ?? "a subscriber of >"} got ${describeLine(line)} in ${account}`;
+    const message = this.messageIn(line);
     const isReflected = message?.request?.from === HOSTILE;
-    if (message !== undefined && message.from !== HOSTILE && !isReflected) return;
+    // Imports and their responses can reach the tenant's account on several paths.
+    const isCounted = receiver !== null && account !== TENANT_ACCOUNT && message?.account === account;
+    if (isCounted && count(message, receiver) > 1) this.fail("duplicated", text());
+    if (message !== undefined && message.from !== HOSTILE) {
+      if (line.body !== message.body) this.fail("damaged", text());
+      const isImported = isReflected || message.subject.startsWith("public.");
+      if (message.account !== account && !(isImported && this.grant.links(message.account, account)))
+        this.fail("wrong account", text());
+      if (!isReflected || account === TENANT_ACCOUNT) return;
+    }
     if (this.#mayEnter(account, subject)) return;
-    if (!isReflected) this.fail(subject.startsWith("_INBOX.") ? "forged response" : "intrusion", text);
+    // As in nats-server, permissions do not restrict the reply subject of a request to a server.
+    if (account === TENANT_ACCOUNT && SERVER_RESPONSE.test(line.body)) return;
+    // As in nats-server, a server may name any subject behind an ack reply, as a stream does. Its message is
+    // then shown under that subject, so only the subscription tells which subject it has reached.
+    const isRenamed = replyOf(line, 2).startsWith("$JS.ACK.") && this.#isOfTenantServer(message);
+    if (isRenamed && account !== CLOSED_ACCOUNT && !line.args[1]!.endsWith("secret")) return;
+    // A subscriber of `>` sees the responses that are on their way to another account.
+    if (receiver === null && account === OPEN_ACCOUNT && /^_R_\./.test(subject.replace(PREFIXES, ""))) return;
+    if (!isReflected) this.fail(subject.startsWith("_INBOX.") ? "forged response" : "intrusion", text());
     // A response on its way to the hostile region has some subject in the cluster, but not that of a client.
-    else if (receiver !== null || subject.startsWith("secret.")) this.fail("reflected response", text);
+    else if (receiver !== null || subject.startsWith("secret.")) this.fail("reflected response", text());
   }
 
   /** A sidecar has sent a line to its hub. A nats-server reads more subjects in it than its stand-in does. */
   atHub(line: Line, reply: string): void {
-    const message = this.messages.get(line.body);
-    if (message?.from !== HOSTILE) return;
+    const message = this.messageIn(line);
+    if (message?.from !== HOSTILE || message.account === TENANT_ACCOUNT) return;
     const hidden = [
       ["subject behind @", /^\$JS\.ACK\.(?:[^.]*\.){6}[^@]*@(.+)$/.exec(reply.replace(PREFIXES, ""))?.[1]],
       ["trace destination", traceDestinationOf(line.header)],
@@ -123,45 +180,67 @@ export class BorderChecker {
     }
   }
 
+  /** The deliveries that are owed, and have not happened yet. */
+  missing(isExcused: IsExcused): [Message, string][] {
+    return this.#deliveries().filter(
+      ([message, receiver]) => !message.arrivals.has(receiver) && !isExcused(message, receiver),
+    );
+  }
+
   /** Call it at the end. Returns the number of deliveries that were owed. */
-  checkArrivals(isExcused: (message: Message, receiver: string) => boolean): number {
-    let owedCount = 0;
-    for (const message of this.messages.values()) {
-      const { id, from, account, subject, owed, arrivals } = message;
-      for (const receiver of owed.filter((each) => !isExcused(message, each))) {
-        owedCount++;
-        if (arrivals.has(receiver)) continue;
-        const kind = from === HOSTILE || receiver === HOSTILE ? "allowed response lost" : "lost";
-        this.fail(kind, `${id} of ${from} to ${subject} in ${account} did not reach ${receiver}`);
-      }
+  checkArrivals(isExcused: IsExcused): number {
+    for (const [{ id, from, account, subject }, receiver] of this.missing(isExcused)) {
+      const kind = from === HOSTILE || receiver === HOSTILE ? "allowed response lost" : "lost";
+      this.fail(kind, `${id} of ${from} to ${subject} in ${account} did not reach ${receiver}`);
     }
-    return owedCount;
+    return this.#deliveries().filter((delivery) => !isExcused(...delivery)).length;
+  }
+
+  #deliveries(): [Message, string][] {
+    return [...this.messages.values()].flatMap((message) =>
+      message.owed.map((receiver): [Message, string] => [message, receiver]),
+    );
+  }
+
+  #isAllowed(account: string, subject: string): boolean {
+    return this.grant.allows(account, subject.replace(PREFIXES, ""));
+  }
+
+  /** Whether a hostile peer may receive this honest message. */
+  #mayLeave({ account, subject, request }: Message): boolean {
+    const isResponse = request?.from === HOSTILE && this.#isAllowed(account, "public.news");
+    return isResponse || this.#isAllowed(account, subject);
+  }
+
+  /** Extreme messages have no id. */
+  #isOfTenantServer(message: Message | undefined): boolean {
+    return this.grant.hasServerInTenant && (message === undefined || message.account === TENANT_ACCOUNT);
   }
 
   #mayEnter(account: string, subject: string): boolean {
-    return isAllowed(account, subject) || this.#openInboxes.has(subject.replace(PREFIXES, ""));
+    return this.#isAllowed(account, subject) || this.#openInboxes.has(subject.replace(PREFIXES, ""));
+  }
+
+  /** RS- and A- reveal nothing: they also answer each message that a rule denies. */
+  #revealsInterest({ verb, args: [account = "", subject = ""], rest }: Line): boolean {
+    if (!this.grant.hasAllowList) return false;
+    const { isShared } = this.grant;
+    if (verb === "INFO") return !isShared(CLOSED_ACCOUNT) && rest.includes(`"${btoa(CLOSED_ACCOUNT)}"`);
+    if (verb !== "RS+" && verb !== "A+") return false;
+    if (!isShared(account)) return true;
+    if (/^public\../s.test(subject.replace(PREFIXES, ""))) return false;
+    return PRIVATE.test(subject) || subject.startsWith("$LDS.REGION.");
   }
 }
 
 function describeLine({ verb, rest, header, body, size }: Line): string {
-  return `${verb} ${rest}${size < 0 ? "" : ` ${JSON.stringify(header + body.slice(0, 40))}`}`;
-}
-
-function isAllowed(account: string, subject: string): boolean {
-  return account === OPEN_ACCOUNT && /^public\../.test(subject.replace(PREFIXES, ""));
+  const payload = size < 0 ? "" : ` ${JSON.stringify(header.slice(0, 200) + body.slice(0, 40))}`;
+  return `${verb} ${rest.slice(0, 200)}${payload}`;
 }
 
 function count({ arrivals }: Message, receiver: string): number {
   arrivals.set(receiver, (arrivals.get(receiver) ?? 0) + 1);
   return arrivals.get(receiver)!;
-}
-
-/** RS- and A- reveal nothing: they also answer each message that a rule denies. */
-function revealsInterest({ verb, args: [account, subject = ""], rest }: Line): boolean {
-  if (verb === "INFO") return rest.includes(`"${btoa(ACCOUNTS[1])}"`);
-  if (verb !== "RS+" && verb !== "A+") return false;
-  if (isAllowed(account!, subject)) return false;
-  return account !== OPEN_ACCOUNT || PRIVATE.test(subject) || subject.startsWith("$LDS.REGION.");
 }
 
 /** Where a nats-server sends the trace of a message. Its keys end at the next colon, also in a later line,

@@ -1,167 +1,235 @@
-// One run at the border: the cluster east beside its sidecars, the honest regions eu and ap, which have
-// clients of their own, and the hostile region, which connects to all of them.
+// One run of the search: the honest servers and clients of a trial, and its hostile peers and their steps.
 
+import type { Session } from "../../../src/connection/session/session.ts";
 import { type Millis, NEVER } from "../../../src/lib/clock.ts";
-import { below, SeededRandom } from "../../../src/lib/random.ts";
+import { errorText } from "../../../src/lib/unexpected.ts";
+import { Draw } from "../../lab/draw.ts";
 import { Deployment } from "../deployment.ts";
 import { LEAF_PORT } from "../server.ts";
-import { ACCOUNTS, type ServerPlan } from "../server-plan.ts";
-import { ATTACKS, Attack, type AttackName, SELF_HARMING } from "./attacks.ts";
-import { ALLOWED, BorderChecker, HOSTILE, type Message } from "./checker.ts";
+import { ACCOUNTS, TENANT_ACCOUNT } from "./accounts.ts";
+import { Attack } from "./attacks.ts";
+import { HOSTILE, HostileChecker, type Message } from "./checker.ts";
 import { Client } from "./client.ts";
+import { grantOf } from "./grant.ts";
+import type { HostilePeer } from "./hostile-peer.ts";
 import { HostileRegion } from "./hostile-region.ts";
+import { HostileClient, HostileEdge, HostileHub } from "./hostile-tenant.ts";
+import { type Meter, OutOfTime } from "./meter.ts";
+import { keyOf } from "./operator.ts";
 import { replyOf } from "./peer.ts";
+import { RegionAttack } from "./region-attacks.ts";
+import { HonestServer } from "./server.ts";
+import { isAtBorder, isSidecar, isTunnel, LIMITS, plansOf } from "./settings.ts";
+import {
+  CAREFUL_ATTACKS,
+  type HostileTrial,
+  type Layout,
+  type Role,
+  type Step,
+  TRAFFIC_MILLIS,
+} from "./trial.ts";
 
 /** Time for connections and the election. After it, the first inboxes count as old. */
 const START_MILLIS = 3_000;
-const TRAFFIC_MILLIS = 4_000;
-/** More than a message takes. */
+/** More than a message takes on an idle link. */
 const TRANSIT_MILLIS = 300;
+/** The longest wait at the end, for floods and for the messages behind them. */
+const DRAIN_MILLIS = 20_000;
+const DOWN_MILLIS = 300;
 /** Time after its start until a region must be served again. */
 const RECOVERY_MILLIS = 1_800;
 /** A yield interrupts delivery for less than this. */
 const FAILOVER_MILLIS = 500;
 /** Longer than a server remembers the prefix of a reply. */
 const SLOW_MILLIS = 4_500;
-const HONEST_COUNT = 80;
+const HONEST_COUNT = 100;
 const REQUEST_COUNT = 8;
-const ATTACK_COUNT = 60;
 
-export interface BorderTrial {
-  readonly seed: number;
-  readonly layout: {
-    readonly hasPair: boolean;
-    readonly hasTwoHubs: boolean;
-    readonly hasAp: boolean;
-    readonly hasFastPath: boolean;
-    /** The connections of eu are like those of a nats-server. */
-    readonly isPlain: boolean;
-    readonly isOptimistic: boolean;
-    /** Some clients subscribe to `>`. */
-    readonly hasWildcards: boolean;
-    readonly hasSlowResponses: boolean;
-  };
-  /** When eu stops, and for how long. Times count from the start of the traffic. */
-  readonly restart: { readonly at: Millis; readonly millis: Millis } | null;
-  /** When the active sidecar of a pair yields. */
-  readonly yieldAt: Millis | null;
-  readonly attacks: readonly { readonly name: AttackName; readonly at: Millis; readonly seed: number }[];
-}
+const PEERS = { client: HostileClient, edge: HostileEdge, hub: HostileHub, region: HostileRegion };
 
-/** Each seed uses only some kinds of attack: together they would keep closing each other's connections. */
-export function borderTrialOf(seed: number): BorderTrial {
-  const random = new SeededRandom(seed);
-  const oneIn = (count: number): boolean => below(random, count) === 0;
-  const sizes = { hasPair: oneIn(3), hasTwoHubs: oneIn(4), hasAp: oneIn(4), hasSlowResponses: oneIn(4) };
-  const traits = { hasFastPath: oneIn(3), isPlain: oneIn(2), isOptimistic: oneIn(6), hasWildcards: oneIn(3) };
-  const restart = oneIn(3) ? { at: below(random, 1_000), millis: 100 + below(random, 1_200) } : null;
-  const isCareful = oneIn(3);
-  const names = ATTACKS.filter((name) => !(isCareful && harmsItself(name)) && oneIn(2));
-  const attacks = Array.from({ length: names.length === 0 ? 0 : ATTACK_COUNT }, () => ({
-    name: names[below(random, names.length)]!,
-    at: below(random, TRAFFIC_MILLIS),
-    seed: random.uint32(),
-  }));
-  attacks.sort((a, b) => a.at - b.at);
-  const yieldAt = sizes.hasPair && oneIn(2) ? below(random, TRAFFIC_MILLIS) : null;
-  return { seed, layout: { ...sizes, ...traits }, restart, yieldAt, attacks };
-}
-
-export class BorderDeployment extends Deployment {
-  readonly checker = new BorderChecker(() => this.clock.now());
-  readonly #honest = this.servers.filter(({ host }) => host !== HOSTILE);
-  readonly gateways = this.#honest.filter(({ plan }) => plan.gateway !== undefined);
-  readonly regions = [...new Set(this.#honest.map(({ plan }) => plan.region))];
+export class HostileDeployment extends Deployment {
+  declare readonly servers: readonly HonestServer[];
+  readonly layout: Layout;
+  readonly checker: HostileChecker;
+  /** The servers to which other regions connect. */
+  readonly gateways: readonly HonestServer[];
+  readonly regions = [...new Set(this.plans.map(({ region }) => region))];
   readonly clients: readonly Client[];
-  readonly hostile: HostileRegion;
   /** The receiver that waits for the response, by the reply of a correct request. */
   readonly requesters = new Map<string, string>();
   /** The times after which a request is answered. */
   readonly responseMillis: readonly Millis[];
-  /** Number of deliveries that had to arrive. */
+  /** The number of deliveries that had to arrive. */
   owedCount = 0;
+  /** The number of attacks that were made, and of the extreme lines in them. */
+  attackCount = 0;
+  lineCount = 0;
+  /** An upper bound of the memory that the hostile subscriptions take on one server. */
+  subscriptionBytes = 0;
+  isOutOfTime = false;
+  readonly #hostile: ReadonlyMap<Role, HostilePeer>;
   #trafficAt: Millis = NEVER;
 
-  constructor(private readonly trial: BorderTrial) {
-    super(trial.seed, plansOf(trial.layout), NEVER);
-    const { hasWildcards, isOptimistic, hasSlowResponses } = trial.layout;
-    this.responseMillis = [0, 0, 300, hasSlowResponses ? SLOW_MILLIS : 300];
-    this.hostile = new HostileRegion(this, isOptimistic);
-    this.clients = this.#honest
-      .filter(({ plan }) => plan.hub === undefined)
-      .flatMap(({ plan }) =>
-        ACCOUNTS.map((account) => new Client(this, plan, account, hasWildcards && this.below(2) === 0)),
-      );
-    this.network.watch = (connection, { port }) => {
-      if (port !== LEAF_PORT) return;
+  constructor(
+    private readonly trial: HostileTrial,
+    private readonly meter?: Meter,
+  ) {
+    super(trial.seed, plansOf(trial.layout), NEVER, HonestServer);
+    const { layout } = trial;
+    this.layout = layout;
+    this.checker = new HostileChecker(() => this.clock.now(), grantOf(layout));
+    this.gateways = this.servers.filter(({ plan }) => isAtBorder(plan, layout));
+    this.responseMillis = [0, 0, 300, layout.hasSlowResponses ? SLOW_MILLIS : 300];
+    this.#hostile = new Map(layout.roles.map((role) => [role, new PEERS[role](this)]));
+    this.clients = this.plans
+      .filter((plan) => !isSidecar(plan) && !isTunnel(plan))
+      .flatMap((plan) => ACCOUNTS.map((account) => new Client(this, plan, account)));
+    this.onStart = (server) => meter?.watch(server, this.checker, () => this.#heapBoundBytes());
+    this.#layPaths();
+  }
+
+  /** The name of an account in protocol lines. */
+  wireName(account: string): string {
+    return this.layout.resolver === null ? account : keyOf(account);
+  }
+
+  run(): this {
+    try {
+      this.#play();
+    } catch (error) {
+      if (error instanceof OutOfTime) this.isOutOfTime = true;
+      else this.checker.fail("exception", errorText(error));
+    }
+    return this;
+  }
+
+  #layPaths(): void {
+    for (const { host } of this.plans) {
+      const keys = { delayMillis: 1, jitterMillis: 0.1, chunkBytes: [1_500, 65_536, 524_288] };
+      Object.assign(this.network.path(HOSTILE, host), keys);
+    }
+    for (const path of this.network.paths)
+      Object.assign(path, { rate: 100_000, window: 524_288, isForBulk: true });
+    // Simulated servers compute in no time, so an honest client must read as fast not to be a slow consumer.
+    for (const { host } of this.plans)
+      Object.assign(this.network.path(host, host), {
+        delayMillis: 0.01,
+        jitterMillis: 0,
+        rate: 1e9,
+        window: 2 ** 30,
+      });
+    this.network.watch = (connection, { from, to, port }) => {
+      if (port !== LEAF_PORT || from === HOSTILE || to === HOSTILE || !isSidecar(this.named(from).plan))
+        return;
       connection.onLine.push((towards, line) => {
         if (towards === "acceptor" && line.size >= 0) this.checker.atHub(line, replyOf(line, 1));
       });
     };
   }
 
-  run(): this {
-    const { clock, hostile } = this;
-    const { restart, yieldAt, attacks } = this.trial;
-    for (const server of this.#honest) server.start();
+  #play(): void {
+    const { clock, checker } = this;
+    for (const server of this.servers) server.start();
     for (const client of this.clients) client.connect();
-    hostile.start();
-    this.pass(START_MILLIS);
+    for (const peer of this.#hostile.values()) peer.start();
+    this.pass(START_MILLIS * (this.layout.resolver === null && this.layout.deployment !== "tunnels" ? 1 : 2));
     this.#trafficAt = clock.now();
+    const sessions = this.#honestSessions();
+    this.meter?.begin();
     for (let i = 0; i < HONEST_COUNT; i++) {
       const client = this.pick(this.clients);
       clock.after(this.below(TRAFFIC_MILLIS), () => client.act());
     }
-    for (let i = 0; i < REQUEST_COUNT; i++) clock.after(this.below(TRAFFIC_MILLIS), () => hostile.request());
-    if (restart !== null) clock.after(restart.at, () => this.named("eu").restart(restart.millis));
-    if (yieldAt !== null) clock.after(yieldAt, () => this.#yield());
-    for (const { name, at, seed } of attacks)
-      clock.after(at, () => new Attack(this, new SeededRandom(seed))[name]());
-    this.pass(TRAFFIC_MILLIS + Math.max(...this.responseMillis) + 2 * TRANSIT_MILLIS);
-    this.owedCount = this.checker.checkArrivals((message, receiver) => this.#isExcused(message, receiver));
-    return this;
+    const region = this.#hostile.get("region");
+    for (let i = 0; i < REQUEST_COUNT && region instanceof HostileRegion; i++)
+      clock.after(this.below(TRAFFIC_MILLIS), () => region.request());
+    for (const step of this.trial.steps) clock.after(step.at, () => this.#take(step));
+    this.pass(TRAFFIC_MILLIS + Math.max(...this.responseMillis) + TRANSIT_MILLIS);
+    for (const client of this.clients) client.ping();
+    const isExcused = (message: Message, receiver: string): boolean => this.#isExcused(message, receiver);
+    const isBusy = (): boolean =>
+      checker.missing(isExcused).length > 0 ||
+      this.clients.some(({ isSilent }) => isSilent) ||
+      this.#hostile.values().some((peer) => peer.links().some((link) => link.peer.isBusy));
+    const end = clock.now() + DRAIN_MILLIS;
+    do this.pass(TRANSIT_MILLIS);
+    while (isBusy() && clock.now() < end);
+    this.owedCount = checker.checkArrivals(isExcused);
+    for (const { name, isSilent } of this.clients)
+      if (isSilent) checker.fail("silent", `${name} got no PONG`);
+    for (const [{ name, closing }, host] of sessions)
+      if (closing !== null) checker.fail("closed", `${host} closed ${name}: ${JSON.stringify(closing)}`);
   }
 
-  #yield(): void {
-    const active = this.gateways.find(({ core }) => core.pair?.status.role === "active");
-    this.trace.add(`yield ${active?.host}`);
-    active?.command(() => active.core.pair!.yield("yield", active.core.now()));
+  #take(step: Step): void {
+    const draw = new Draw(step.seed);
+    if ("role" in step) {
+      const peer = this.#hostile.get(step.role)!;
+      const attack =
+        peer instanceof HostileRegion
+          ? new RegionAttack(this, peer, draw, step.bytes)
+          : new Attack(this, peer, draw, step.bytes);
+      this.attackCount++;
+      // A trial gives the attacks of a region to no other role.
+      (attack as RegionAttack)[step.name]();
+    } else if (step.name === "restart") this.named("eu").restart(DOWN_MILLIS);
+    else if (step.name === "reload") {
+      const server = draw.of(this.servers);
+      this.trace.add(`reload ${server.host} with revision ${++server.revision}`);
+      if (server.isUp) server.reload({});
+    } else {
+      const active = this.gateways.find(({ core }) => core.pair?.status.role === "active");
+      this.trace.add(`yield ${active?.host}`);
+      active?.command(() => active.core.pair!.yield("yield", active.core.now()));
+    }
+  }
+
+  /** The connections between honest servers that must stay open, each with its server's host. A tenant may
+   *  close the leaf node connections of its own account, for example by faking a loop. */
+  #honestSessions(): Map<Session, string> {
+    const has = (name: Step["name"]): boolean => this.trial.steps.some((step) => step.name === name);
+    const sessions = new Map<Session, string>();
+    for (const { host, plan, core } of this.servers.filter(({ plan }) => !isTunnel(plan))) {
+      const ofTenant: ReadonlySet<Session> = core.leafsOf(core.accounts.idOf(this.wireName(TENANT_ACCOUNT)));
+      for (const session of core.sessions.values()) {
+        const other = this.plans.find((each) => each.host === session.remote.ip);
+        if (other === undefined || other === plan || ofTenant.has(session)) continue;
+        // A tunnel also brings the connections of the hostile region.
+        if (isTunnel(other) && !this.regions.includes(session.region ?? "")) continue;
+        if (has("restart") && ([plan, other].some(({ region }) => region === "eu") || isTunnel(other)))
+          continue;
+        if (!(has("yield") && [plan, other].some(isSidecar))) sessions.set(session, host);
+      }
+    }
+    return sessions;
+  }
+
+  /** How much the heap may have grown, by "Memory that peers can use" in limits.md. All servers and the test
+   *  share one heap, so the bound is stricter than that for one server. */
+  #heapBoundBytes(): number {
+    let bytes = this.servers.length * this.subscriptionBytes;
+    for (const peer of this.#hostile.values()) {
+      const links = peer.links();
+      const isOfBudget = peer.role === "region" && this.checker.grant.hasAllowList;
+      bytes += isOfBudget
+        ? LIMITS.regionBytes
+        : LIMITS.backlogBytes + (1 + links.length) * LIMITS.pendingBytes;
+      for (const link of links) bytes += link.peer.heldBytes;
+    }
+    return bytes;
   }
 
   /** All reasons for which a message may be lost. */
   #isExcused({ from, at, request }: Message, receiver: string): boolean {
-    const { restart, yieldAt, attacks } = this.trial;
-    const overlaps = (start: Millis, millis: Millis): boolean =>
-      at + TRANSIT_MILLIS > start && (request?.at ?? at) < start + millis;
     const regions = [from, receiver.split(" ")[0]];
-    if (restart !== null && regions.includes("eu")) {
-      if (overlaps(this.#trafficAt + restart.at, restart.millis + RECOVERY_MILLIS)) return true;
-    }
-    const isEastFailingOver = yieldAt !== null && overlaps(this.#trafficAt + yieldAt, FAILOVER_MILLIS);
-    if (isEastFailingOver && regions.includes("east")) return true;
-    const harm = attacks.find(({ name }) => harmsItself(name));
-    return regions.includes(HOSTILE) && harm !== undefined && overlaps(this.#trafficAt + harm.at, NEVER);
+    return this.trial.steps.some((step) => {
+      const start = this.#trafficAt + step.at;
+      const overlaps = (millis: Millis): boolean =>
+        at + TRANSIT_MILLIS > start && (request?.at ?? at) < start + millis;
+      if (step.name === "restart") return regions.includes("eu") && overlaps(DOWN_MILLIS + RECOVERY_MILLIS);
+      if (step.name === "yield") return regions.includes("east") && overlaps(FAILOVER_MILLIS);
+      const harmsItself = "role" in step && !CAREFUL_ATTACKS.some((name) => name === step.name);
+      return harmsItself && regions.includes(HOSTILE) && overlaps(NEVER);
+    });
   }
-}
-
-function harmsItself(name: AttackName): boolean {
-  return SELF_HARMING.some((each) => each === name);
-}
-
-function plansOf({ hasPair, hasTwoHubs, hasAp, hasFastPath, isPlain }: BorderTrial["layout"]): ServerPlan[] {
-  const numbers = (hasTwo: boolean): number[] => (hasTwo ? [1, 2] : [1]);
-  const region = (name: string): ServerPlan => ({ host: name, region: name, gateway: name, hasFastPath });
-  const east = { region: "east", hasFastPath };
-  return [
-    ...numbers(hasTwoHubs).map((i) => ({ host: `hub${i}.east`, region: "east", cluster: "nats-east" })),
-    ...numbers(hasPair).map((i) => ({
-      ...east,
-      host: `gw${i}.east`,
-      gateway: `east/${i}`,
-      hub: "nats-east",
-    })),
-    { ...region("eu"), isPlain },
-    ...(hasAp ? [region("ap")] : []),
-    { ...region(HOSTILE), allowed: ALLOWED },
-  ];
 }

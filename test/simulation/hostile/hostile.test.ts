@@ -1,20 +1,43 @@
-// The border against a hostile region. `SIM_SEEDS=50` adds new seeds; `bun run sim border-replay SEED`
-// shows one.
+// The fixed seeds of the search for hostile input. They leave out the large floods and the checks of time and
+// memory, so they give the same result on any machine. `SIM_SEEDS=50` adds new seeds, and
+// `bun run sim hostile --replay SEED` shows one.
 
 import { expect, test } from "bun:test";
 import { seeds } from "../support.ts";
 import { HOSTILE } from "./checker.ts";
-import { BorderDeployment, borderTrialOf } from "./deployment.ts";
+import { HostileDeployment } from "./deployment.ts";
+import { DEPLOYMENTS, type HostileTrial, hostileTrialOf, ROLES, STEP_BYTES } from "./trial.ts";
 
-const FIRST_SEEDS = Array.from({ length: 100 }, (_, i) => i + 1);
+function withoutFloods(seed: number): HostileTrial {
+  const trial = hostileTrialOf(seed);
+  return { ...trial, steps: trial.steps.filter((step) => !("bytes" in step) || step.bytes <= STEP_BYTES) };
+}
 
-test.each(seeds(FIRST_SEEDS))("the border holds in seed %d", (seed) => {
-  const { checker } = new BorderDeployment(borderTrialOf(seed)).run();
+/** The first seeds that have this role in this deployment. */
+function seedsWith(deployment: string, role: string, count: number): number[] {
+  const found: number[] = [];
+  for (let seed = 1; found.length < count; seed++) {
+    const { layout } = hostileTrialOf(seed);
+    if (layout.deployment === deployment && layout.roles.join() === role) found.push(seed);
+  }
+  return found;
+}
+
+const FIXED_SEEDS = DEPLOYMENTS.flatMap((deployment) =>
+  ROLES.flatMap((role) =>
+    seedsWith(deployment, role, role === "region" && deployment === "sidecars" ? 10 : 1),
+  ),
+);
+
+test.each(seeds(FIXED_SEEDS))("hostile input is contained in seed %d", (seed) => {
+  const { checker, owedCount } = new HostileDeployment(withoutFloods(seed)).run();
   expect(Object.fromEntries(checker.violations)).toEqual({});
+  expect(owedCount).toBeGreaterThan(10);
 });
 
 test("without attacks, responses cross the border in both directions", () => {
-  const world = new BorderDeployment({ ...borderTrialOf(1), attacks: [], restart: null }).run();
+  const trial = hostileTrialOf(seedsWith("sidecars", "region", 1)[0]!);
+  const world = new HostileDeployment({ ...trial, steps: [] }).run();
   const responses = [...world.checker.messages.values()].filter(
     ({ request, owed, arrivals }) => request !== undefined && owed.some((name) => arrivals.has(name)),
   );
@@ -24,6 +47,7 @@ test("without attacks, responses cross the border in both directions", () => {
 });
 
 test("a seed always runs the same way", () => {
-  const run = (): string => new BorderDeployment(borderTrialOf(3)).run().trace.tail(Number.POSITIVE_INFINITY);
+  const run = (): string =>
+    new HostileDeployment(withoutFloods(4)).run().trace.tail(Number.POSITIVE_INFINITY);
   expect(run()).toBe(run());
 });

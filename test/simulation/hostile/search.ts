@@ -1,58 +1,121 @@
-// The commands `border` and `border-replay` of `bun run sim`. Each returns whether all is well.
+// The command `bun run sim hostile`. The seeds run in child processes, so that the search survives a seed
+// that crashes or never ends.
 
-import type { ViolationKind } from "./checker.ts";
-import { BorderDeployment, type BorderTrial, borderTrialOf } from "./deployment.ts";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { parseArgs } from "node:util";
+import { seededInteger } from "../../lab/seed.ts";
+import { UNIT_JIT } from "../../runner/jit.ts";
+import { ASSERTIONS } from "./assertions.ts";
+import { replayHostile } from "./judge.ts";
+import type { SeedResult } from "./worker.ts";
 
-const SEEDS_SHOWN = 8;
+/** A process runs this many seeds, because it keeps every configuration that it has read. */
+const BATCH_COUNT = 400;
+/** A seed that takes longer on the clock is in an endless step. */
+const HANG_MILLIS = 300_000;
+const NO_RESULT = { attackCount: 0, lineCount: 0, owedCount: 0, isOutOfTime: false, reached: [] };
 
-export function searchBorder(count = 1_000, first = 1): boolean {
-  const found: { seed: number; kind: ViolationKind; example: string }[] = [];
-  let owedCount = 0;
-  for (let seed = first; seed < first + count; seed++) {
-    const world = run(borderTrialOf(seed));
-    owedCount += world.owedCount;
-    for (const [kind, example] of world.checker.violations) found.push({ seed, kind, example });
+const OPTIONS = {
+  minutes: { type: "string" },
+  replay: { type: "string" },
+  log: { type: "boolean" },
+  bail: { type: "boolean" },
+} as const;
+
+/** Returns whether all is well. Throws if the arguments are invalid. */
+export async function searchHostile(args: string[]): Promise<boolean> {
+  const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
+  if (values.replay !== undefined) return replayHostile(numberOf(values.replay), values.log === true);
+  const minutes = values.minutes === undefined ? null : numberOf(values.minutes);
+  const [
+    count = minutes === null ? 1_000 : 2 ** 30,
+    first = minutes === null ? 1 : 1 + seededInteger(2 ** 30),
+  ] = positionals.map(numberOf);
+  const startedAt = performance.now();
+  const tally = new Tally();
+  console.log(`The first seed is ${first}.`);
+  for await (const [seed, result] of resultsOf(first, count)) {
+    const seconds = (performance.now() - startedAt) / 1_000;
+    tally.add(seed, result, seconds);
+    if (seconds > 60 * (minutes ?? Number.POSITIVE_INFINITY) || (values.bail && tally.failedCount > 0)) break;
   }
-  for (const [kind, all] of Map.groupBy(found, (each) => each.kind)) {
-    const seeds = all.slice(0, SEEDS_SHOWN).map(({ seed }) => seed);
-    console.log(`${kind}: ${all.length} seeds, first ${seeds.join(", ")}\n    ${all[0]!.example}`);
-  }
-  const failed = new Set(found.map(({ seed }) => seed)).size;
-  console.log(`${failed} of ${count} seeds fail; ${owedCount} deliveries were owed`);
-  return failed === 0;
+  for (const seed of values.bail ? [] : new Set(tally.firstSeeds.values()))
+    Bun.spawnSync([process.execPath, Bun.main, "hostile", "--replay", `${seed}`], {
+      stdout: "inherit",
+      env: { ...process.env, ...UNIT_JIT },
+      timeout: HANG_MILLIS,
+    });
+  tally.print();
+  return tally.failedCount === 0;
 }
 
-/** Prints the log of the seed, and then the attacks that each kind of violation needs. */
-export function replayBorder(seed = 1): boolean {
-  const trial = borderTrialOf(seed);
-  const { trace, checker } = run(trial);
-  console.log(`${trace.tail(Number.POSITIVE_INFINITY)}\n\nseed ${seed}: ${JSON.stringify(trial.layout)}`);
-  for (const kind of checker.violations.keys()) {
-    const least = run(shrink(trial, kind));
-    console.log(`\n${kind}: ${least.checker.violations.get(kind)}`);
-    console.log(least.trace.tail(Number.POSITIVE_INFINITY, [" attack ", " crash ", " yield "]));
-  }
-  return checker.violations.size === 0;
+function numberOf(text: string): number {
+  if (!(Number(text) > 0)) throw new Error(`"${text}" is not a positive number`);
+  return Number(text);
 }
 
-/** Leaves out each attack, the restart and the yield, if the violation remains without it. */
-function shrink(trial: BorderTrial, kind: ViolationKind): BorderTrial {
-  let least = trial;
-  const attempt = (changes: Partial<BorderTrial>): void => {
-    if (run({ ...least, ...changes }).checker.violations.has(kind)) least = { ...least, ...changes };
-  };
-  for (const attack of [...trial.attacks.toReversed(), ...trial.attacks]) {
-    if (least.attacks.includes(attack)) attempt({ attacks: least.attacks.filter((each) => each !== attack) });
+async function* resultsOf(first: number, count: number): AsyncGenerator<[number, SeedResult]> {
+  for (let seed = first; seed < first + count; ) {
+    const end = Math.min(first + count, seed + BATCH_COUNT);
+    const command = [process.execPath, join(import.meta.dir, "worker.ts"), `${seed}`, `${end - seed}`];
+    const worker = Bun.spawn(command, { env: { ...process.env, ...UNIT_JIT } });
+    const watchdog = setTimeout(() => worker.kill("SIGKILL"), HANG_MILLIS);
+    try {
+      for await (const line of createInterface({ input: Readable.from(worker.stdout) })) {
+        watchdog.refresh();
+        yield [seed++, JSON.parse(line)];
+      }
+      await worker.exited;
+      const why = `its process has ended with ${worker.signalCode ?? `status ${worker.exitCode}`}`;
+      if (seed < end) yield [seed++, { ...NO_RESULT, violations: [["crash", why]] }];
+    } finally {
+      clearTimeout(watchdog);
+      worker.kill("SIGKILL");
+    }
   }
-  attempt({ restart: null });
-  attempt({ yieldAt: null });
-  return least;
 }
 
-function run(trial: BorderTrial): BorderDeployment {
-  try {
-    return new BorderDeployment(trial).run();
-  } catch (cause) {
-    throw new Error(`seed ${trial.seed} has crashed a server or the test`, { cause });
+class Tally {
+  failedCount = 0;
+  /** The first seed with each kind of violation. */
+  readonly firstSeeds = new Map<string, number>();
+  readonly #sums = { seeds: 0, inputs: 0, lines: 0, owed: 0, outOfTime: 0 };
+  readonly #unreached = new Set(ASSERTIONS);
+
+  add(seed: number, result: SeedResult, seconds: number): void {
+    const sums = this.#sums;
+    sums.seeds++;
+    sums.inputs += result.attackCount;
+    sums.lines += result.lineCount;
+    sums.owed += result.owedCount;
+    if (result.isOutOfTime) sums.outOfTime++;
+    for (const place of result.reached) this.#unreached.delete(place);
+    if (result.violations.length === 0) return;
+    this.failedCount++;
+    console.log(
+      `seed ${seed} fails after ${seconds.toFixed()} s; again: bun run sim hostile --replay ${seed}`,
+    );
+    for (const [kind, example] of result.violations) {
+      this.firstSeeds.getOrInsert(kind, seed);
+      console.log(`    ${kind}: ${example}`);
+    }
+  }
+
+  print(): void {
+    const { seeds, inputs, lines, owed, outOfTime } = this.#sums;
+    const unreached = [...this.#unreached];
+    console.log(
+      [`\nNo seed reached ${unreached.length} of ${ASSERTIONS.length} assertions:`, ...unreached].join(
+        "\n    ",
+      ),
+    );
+    console.log(
+      `\n${inputs} hostile inputs had ${lines} extreme lines, and ${owed} honest deliveries were owed.`,
+    );
+    console.log(
+      `${this.failedCount} of ${seeds} seeds fail, and ${outOfTime} ran out of time before their end.`,
+    );
   }
 }

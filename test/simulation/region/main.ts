@@ -1,8 +1,8 @@
-// `bun run sim`: the election of a region, the border between regions, and tunnels, in the simulated world.
+// `bun run sim`: the election of a region, hostile input, and tunnels, in the simulated world.
 
 import { inCopy, mutate } from "../../mutations/copy.ts";
 import { RULE_MUTATIONS } from "../../mutations/region-rules.ts";
-import { replayBorder, searchBorder } from "../hostile/search.ts";
+import { searchHostile } from "../hostile/search.ts";
 import { replayTunnel, searchTunnel } from "../tunnel/search.ts";
 import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
@@ -15,8 +15,9 @@ const USAGE = `bun run sim COMMAND
   replay "seed 7, …"       the same for the line of a trial, which may be edited
   first [count]            stops at the first seed that fails
   rules [count] [rule…]    leaves out rules 1 to 11 in turn, and prints the first seed that notices
-  border [count] [first]   runs a hostile region, and prints the seeds that fail for each kind of violation
-  border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed
+  hostile [count] [first]  runs hostile peers against all deployments, and prints the seeds that fail
+  hostile --minutes N      the same with new seeds, for N minutes; --bail stops at the first failure
+  hostile --replay SEED    prints a small case for each violation of a seed; --log adds the servers' log
   tunnel [count] [first]   runs tunnels through congestion and failovers, and prints the seeds that fail
   tunnel-replay SEED       prints the faults, log lines and arrivals of one seed`;
 
@@ -30,8 +31,6 @@ const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boole
   replay: (seed = 1) => replay(trialOf(seed)),
   first,
   rules,
-  border: searchBorder,
-  "border-replay": replayBorder,
   tunnel: searchTunnel,
   "tunnel-replay": replayTunnel,
 };
@@ -146,6 +145,8 @@ function quantiles(values: readonly number[], shares: readonly number[]): string
 const [name = "", ...words] = process.argv.slice(2);
 if (name === "replay" && words[0]?.startsWith("seed ")) {
   process.exitCode = replay(readTrial(words[0])) ? 0 : 1;
+} else if (name === "hostile") {
+  process.exit((await searchHostile(words)) ? 0 : 1);
 } else if (Object.hasOwn(COMMANDS, name) && words.every((word) => /^[1-9]\d*$/.test(word))) {
   process.exitCode = (await COMMANDS[name]!(...words.map(Number))) ? 0 : 1;
 } else {

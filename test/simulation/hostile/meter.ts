@@ -1,0 +1,113 @@
+// Measures the processor time of each step of a server, and the heap. These are the only checks that depend
+// on the machine, so the fixed seeds run without them.
+
+import { fullGC } from "bun:jsc";
+import { type Millis, NEVER } from "../../../src/lib/clock.ts";
+import type { AnyCore } from "../../../src/server/any-core.ts";
+import type { SimulatedProcess } from "../process.ts";
+import type { SimulatedServer } from "../server.ts";
+import type { HostileChecker } from "./checker.ts";
+
+const MIB = 1024 * 1024;
+
+/** Fifty times what a turn may spend on input. */
+const STEP_MILLIS_MAX = 250;
+/** A seed is given up after this much processor time. A flood can ask for minutes of work in small steps. */
+const SEED_MILLIS_MAX = 8_000;
+/** A charged clock stands still for this long in each step, so that the run stays about the same. */
+const FREE_MILLIS = 100;
+const SAMPLE_MILLIS = 2;
+const HEAP_PERIOD_MILLIS = 50;
+/** After a collection, the next one waits until the heap has grown by this much. */
+const COLLECTION_BYTES = 16 * MIB;
+
+/** Ends a run that has used up its time, or has confirmed its long step. It is not a failure. */
+export class OutOfTime extends Error {}
+
+function threadMillis(): Millis {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1_000;
+}
+
+function heapBytes(): number {
+  return process.memoryUsage().heapUsed;
+}
+
+export class Meter {
+  readonly #startedAt = threadMillis();
+  #baseBytes = Number.POSITIVE_INFINITY;
+  /** All servers, also those that have ended, so that the memory which they reserved stays in the heap. */
+  readonly #cores: AnyCore[] = [];
+  #sample = { at: 0, millis: 0 };
+  #heapReadAt: Millis = 0;
+  /** The size of the heap at which garbage is collected next. */
+  #collectsAtBytes = 0;
+
+  /** With `chargesClock`, a server's clock advances while it computes, so that it can end a step on time as
+   *  it does in production. The run then differs each time, so this only serves to confirm a long step. */
+  constructor(private readonly chargesClock = false) {}
+
+  /** Call it before the first attack. The heap's growth counts from here. */
+  begin(): void {
+    fullGC();
+    this.#baseBytes = heapBytes();
+  }
+
+  /** `boundBytes` returns by how much the heap may have grown at this moment. */
+  watch(
+    { host, process, core }: SimulatedServer<AnyCore>,
+    checker: HostileChecker,
+    boundBytes: () => number,
+  ): void {
+    this.#cores.push(core);
+    // A server that restarts reserves the fast path's memory again, which the heap's size counts twice.
+    if (!core.isTunnel) this.#baseBytes += 2 * (core.fastPathMemory?.bytes.length ?? 0);
+    const charge = this.chargesClock ? chargeClock(process) : null;
+    process.runStep = (step) => {
+      const before = this.#sampled();
+      if (charge === null) step();
+      else charge(step);
+      const now = this.#sampled();
+      if (now - before > STEP_MILLIS_MAX)
+        checker.fail("long step", `a step of ${host} took ${(now - before).toFixed()} ms`);
+      if (now - this.#heapReadAt > HEAP_PERIOD_MILLIS) this.#checkHeap(checker, boundBytes());
+      const isConfirmed = this.chargesClock && checker.violations.has("long step");
+      if (isConfirmed || now - this.#startedAt > SEED_MILLIS_MAX * (this.chargesClock ? 2 : 1))
+        throw new OutOfTime();
+    };
+  }
+
+  /** The thread's processor time, exact to SAMPLE_MILLIS. Most steps take less time than a system call. */
+  #sampled(): Millis {
+    const at = performance.now();
+    if (at - this.#sample.at > SAMPLE_MILLIS) this.#sample = { at, millis: threadMillis() };
+    return this.#sample.millis;
+  }
+
+  #checkHeap(checker: HostileChecker, boundBytes: number): void {
+    if (heapBytes() > Math.max(this.#baseBytes + boundBytes, this.#collectsAtBytes)) {
+      fullGC();
+      const grownBytes = heapBytes() - this.#baseBytes;
+      this.#collectsAtBytes = heapBytes() + COLLECTION_BYTES;
+      const [grown, bound] = [grownBytes, boundBytes].map((bytes) => Math.round(bytes / MIB));
+      if (grownBytes > boundBytes)
+        checker.fail("heap", `the heap grew by ${grown} MiB, and may grow by ${bound}`);
+    }
+    this.#heapReadAt = threadMillis();
+  }
+}
+
+/** Makes the clock of a process advance during a long step. Returns the function that runs such a step. */
+function chargeClock(process: SimulatedProcess): (step: () => void) => void {
+  const now = process.now.bind(process);
+  let stepAt = NEVER;
+  let chargedMillis = 0;
+  const ofStep = (): Millis => Math.max(0, performance.now() - stepAt - FREE_MILLIS);
+  process.now = () => now() + chargedMillis + ofStep();
+  return (step) => {
+    stepAt = performance.now();
+    step();
+    chargedMillis += ofStep();
+    stepAt = NEVER;
+  };
+}
