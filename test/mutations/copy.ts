@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import type { Mutation } from "./mutations.ts";
+import type { Edit, Mutation } from "./mutations.ts";
 
 const COPIED = [
   "src",
@@ -29,7 +29,11 @@ export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
   }
 }
 
-export async function mutate(copy: string, { file, from, to }: Mutation): Promise<void> {
+export async function mutate(
+  copy: string,
+  { file, from, to, also }: Edit & Pick<Mutation, "also">,
+): Promise<void> {
+  if (also !== undefined) await mutate(copy, also);
   const path = join(copy, file);
   writeFileSync(
     path,

@@ -3,12 +3,15 @@
 //   bun run mutations [seconds] [number…]   those of mutations.ts
 //   bun run mutations soak [number…]        those of soak.ts
 
+import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { inCopy, mutate } from "./copy.ts";
 import { MUTATIONS, type Mutation, placesOf } from "./mutations.ts";
 import { SOAK_MUTATIONS, type SoakMutation } from "./soak.ts";
 
 /** How long the simulation searches for each mutation. */
 const SEARCH_SECONDS = 60;
+/** The search for hostile input ends at its first finding, or after this time. */
+const HOSTILE_MINUTES = 10;
 
 /** The verdict of `attempt` begins with "found" if the mutation was found. */
 async function countMissed<M extends Mutation>(
@@ -37,6 +40,18 @@ async function search(copy: string, mutation: Mutation, seconds: number): Promis
   return `${stdout}${stderr}`.trim();
 }
 
+/** The seed must pass without the mutation, or its failure would prove nothing. */
+async function searchHostile(copy: string, mutation: Mutation): Promise<string> {
+  await mutate(copy, mutation);
+  const run = (cwd: string, ...args: string[]) =>
+    Bun.spawnSync([process.execPath, "test/simulation/region/main.ts", "hostile", ...args], { cwd });
+  const output = `${run(copy, "--minutes", `${HOSTILE_MINUTES}`, "--bail").stdout}`;
+  const [, seed, seconds, violation] = /^seed (\d+) fails after (\d+) s.*\n *(.*)/m.exec(output) ?? [];
+  if (seed === undefined) return `missed:\n${output}`;
+  if (!run(REPO_ROOT, "1", seed, "--bail").success) return `seed ${seed} also fails without it: ${violation}`;
+  return `found by seed ${seed} after ${seconds} s: ${violation}`;
+}
+
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
   const flags = ["--only-failures", "--path-ignore-patterns=", "-t", names];
@@ -60,9 +75,10 @@ async function runSoak(copy: string, mutation: SoakMutation): Promise<string> {
 const [first = SEARCH_SECONDS, ...only] = process.argv.slice(2);
 if (first === "soak") process.exit(await countMissed(SOAK_MUTATIONS, only, runSoak));
 process.exit(
-  await countMissed(MUTATIONS, only, (copy, mutation) =>
-    mutation.tests === undefined
-      ? search(copy, mutation, Number(first))
-      : runTests(copy, mutation, ...mutation.tests),
-  ),
+  await countMissed(MUTATIONS, only, (copy, mutation) => {
+    if (mutation.tests !== undefined) return runTests(copy, mutation, ...mutation.tests);
+    return mutation.scenario === "hostile"
+      ? searchHostile(copy, mutation)
+      : search(copy, mutation, Number(first));
+  }),
 );

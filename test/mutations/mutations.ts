@@ -4,15 +4,21 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 
-export interface Mutation {
-  readonly what: string;
+export interface Edit {
   readonly file: string;
   /** Text that stands in the file once, and what takes its place. */
   readonly from: string;
   readonly to: string;
+}
+
+export interface Mutation extends Edit {
+  readonly what: string;
+  /** A second edit, for a bug against which the source has two defenses. */
+  readonly also?: Edit;
   /** The tests that must find it; absent: a search of the simulation must. */
   readonly tests?: readonly [file: string, namePattern: string];
-  /** The simulation searches only this scenario; absent: all. */
+  /** The simulation searches only this scenario; absent: all. With "hostile", new seeds of the search for
+   *  hostile input must find it. */
   readonly scenario?: string;
 }
 
@@ -264,9 +270,53 @@ export const MUTATIONS: readonly Mutation[] = [
     },
     "with 2 tunnels",
   ),
+  {
+    what: "a login that waited for its account is read inside the read that brings the account",
+    file: "src/connection/link/link-input.ts",
+    from: "this.#continuation = continuation;",
+    to: "return this.session!.read(continuation(this.clock.now()), this.clock.now());",
+    scenario: "hostile",
+  },
+  {
+    what: "the input behind a handshake is read while the driver flushes",
+    file: "src/connection/link/link-input.ts",
+    from: "if (this.isGateClosed) {",
+    to: "if (false) {",
+    scenario: "hostile",
+  },
+  {
+    what: "a subscription that is not UTF-8 grows in an import, and fails an assertion",
+    file: "src/router/routing/imports/imports.ts",
+    from: "intersection(textOf(buf, from, to),",
+    to: "intersection(new TextDecoder().decode(buf.subarray(from, to)),",
+    also: { file: "src/router/routing/propagate.ts", from: "to - from > PATTERN_BYTES_MAX", to: "false" },
+    scenario: "hostile",
+  },
+  {
+    what: "each unread PONG has a record that no limit counts",
+    file: "src/wan/queueing/flow-queue.ts",
+    from: "#addLine(size: number): WaitingLines {",
+    to: "#records = new WaitingMessages(); #addLine(size: number) { this.#records.note(size, 0, 0);",
+    scenario: "hostile",
+  },
+  {
+    what: "a snapshot writes all queue groups of a subject in one step",
+    file: "src/router/inter-server/interest-sender.ts",
+    from: "if (queue !== undefined) this.writeGroup(snapshot, node, queue);",
+    to: "for (let q = queue; q !== undefined; q = this.#dueQueues.pop()) this.writeGroup(snapshot, node, q);",
+    scenario: "hostile",
+  },
+  {
+    what: "a trace repeats a client's name for each of its subscriptions, without a limit",
+    file: "src/router/routing/trace/trace.ts",
+    from: "#roomBytes = TRACED_RECEIVERS_BYTES_MAX;",
+    to: "#roomBytes = Infinity;",
+    scenario: "hostile",
+  },
 ];
 
 /** How often the mutation's text stands in its file: it can be applied if that is once. */
-export function placesOf({ file, from }: Mutation): number {
+export function placesOf({ file, from, also }: Edit & Pick<Mutation, "also">): number {
+  if (also !== undefined && placesOf(also) !== 1) return 0;
   return readFileSync(join(REPO_ROOT, file), "utf8").split(from).length - 1;
 }
