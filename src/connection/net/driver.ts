@@ -282,9 +282,11 @@ export class Driver implements SocketHost, TickerHost {
     let kept = 0;
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
-      if (egress.sendableBytes < leastBytes) list[kept++] = egress;
+      const isSmall = egress.sendableBytes < leastBytes;
+      const link = isSmall ? undefined : this.#links.get(egress);
+      // A link with deferred input is busy in both directions. Flushing it only once per turn saves CPU time.
+      if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
       else {
-        const link = this.#links.get(egress);
         egress.dirty = false;
         link?.flush();
         if (link?.isOutputQueued && egress.pendingBytes >= LARGE_OUTPUT_BYTES) this.#stallSenderTo(link);
