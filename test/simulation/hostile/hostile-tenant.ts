@@ -19,6 +19,8 @@ import { WEBSOCKET_PORT } from "./server.ts";
 import { EDGE, isTunnel } from "./settings.ts";
 
 const SERVER = { version: "2.15.2", headers: true, protocol: 3, proto: 3 };
+/** More than the fields that greet() adds to the identity. */
+const HANDSHAKE_FIELDS_BYTES = 128;
 const S2 = { compression: "s2_fast" };
 
 abstract class HostileTenant extends HostilePeer {
@@ -61,7 +63,7 @@ abstract class DialingTenant extends HostileTenant {
     const usesWebSocket = this.world.layout.hasWebSocket && draw.chance(66);
     const isClient = this.role === "client";
     // Logs, traces and events repeat a connection's name.
-    const named = draw.chance(66) ? { name: new Extremes(draw, UNKNOWN_LINE_BYTES / 2).text() } : {};
+    const named = draw.chance(85) ? { name: this.#extremeName(draw) } : {};
     const opened = (end: End): void => {
       const place = { server, name: `${HOSTILE}-${++this.#count}`, purpose: "any" } as const;
       const { peer } = this.open(end, place, (link, _, info) => {
@@ -74,6 +76,13 @@ abstract class DialingTenant extends HostileTenant {
     };
     const port = usesWebSocket ? WEBSOCKET_PORT : isClient ? CLIENT_PORT : LEAF_PORT;
     this.world.network.dial({ from: HOSTILE, to: server.host, port, opened, failed() {} });
+  }
+
+  /** Half of the names take all the room that the CONNECT line has left. */
+  #extremeName(draw: Draw): string {
+    const lineBytes = Math.min(this.dialect.lineBytes, UNKNOWN_LINE_BYTES);
+    const room = lineBytes - documentLine("CONNECT", this.identity).length - HANDSHAKE_FIELDS_BYTES;
+    return draw.chance(50) ? "n".repeat(room) : new Extremes(draw, room).text();
   }
 
   /** Sends the handshake in answer to the server's INFO. Returns false if it waits for another INFO. */

@@ -22,6 +22,12 @@ const KIB = 1024;
 export const STEP_BYTES = 16 * KIB;
 const FLOOD_BYTES = [2_048 * KIB, 32_768 * KIB] as const;
 
+/** A large flood takes as long as all other steps of a seed together. To get the most out of it, its seed has
+ *  more of the features that make a server work, and more rarely an attack that closes the flooded
+ *  connection. */
+const PERCENT_WITH_FLOODS = 85;
+const COSTLY_FEATURES: ReadonlySet<string> = new Set<keyof typeof FEATURES>(["hasImports", "hasRules"]);
+
 /** The percentage of the seeds that have each feature, where the deployment allows it. */
 const FEATURES = {
   hasPair: 33,
@@ -76,19 +82,20 @@ export interface HostileTrial {
 
 export function hostileTrialOf(seed: number): HostileTrial {
   const draw = new Draw(seed);
-  const layout = layoutOf(draw);
+  // Some seeds begin with large floods, so that all other steps meet the state that those have left. They
+  // have fewer steps, each of which then takes longer.
+  const hasFloods = draw.chance(50);
+  const layout = layoutOf(draw, hasFloods);
   const between = (from: Millis, to: Millis) => ({
     at: from + draw.below(to - from),
     seed: draw.below(2 ** 32),
   });
-  // Some seeds begin with large floods, so that all other steps meet the state that those have left. They
-  // have fewer steps, each of which then takes longer.
-  const hasFloods = draw.chance(40);
   const stepCount = (hasFloods ? STEP_COUNT / 8 : STEP_COUNT) / layout.roles.length;
   const later = () => between(hasFloods ? FLOODS_MILLIS : 0, TRAFFIC_MILLIS);
   const steps: Step[] = [];
   for (const role of layout.roles) {
-    const names = attacksOf(role, draw.chance(hasFloods ? 60 : role === "region" ? 25 : 0), draw);
+    const isCareful = draw.chance(hasFloods ? PERCENT_WITH_FLOODS : role === "region" ? 25 : 0);
+    const names = attacksOf(role, isCareful, draw);
     for (let i = 0; i < stepCount; i++)
       steps.push({ name: draw.of(names), role, bytes: STEP_BYTES, ...later() });
     const flood = (): Step => ({
@@ -99,23 +106,27 @@ export function hostileTrialOf(seed: number): HostileTrial {
     });
     if (hasFloods) steps.push(...draw.some(4, flood));
   }
-  const percent = hasFloods ? 75 : 33;
+  const percent = hasFloods ? PERCENT_WITH_FLOODS : 33;
   if (draw.chance(percent)) steps.push(...draw.some<Step>(4, () => ({ name: "reload", ...later() })));
   if (draw.chance(percent)) steps.push({ name: "restart", ...later() });
   if (layout.hasPair && draw.chance(50)) steps.push({ name: "yield", ...later() });
   return { seed, layout, steps: steps.sort((a, b) => a.at - b.at) };
 }
 
-function layoutOf(draw: Draw): Layout {
-  const entries = Object.entries(FEATURES).map(([name, percent]) => [name, draw.chance(percent)]);
+function layoutOf(draw: Draw, hasFloods: boolean): Layout {
+  const entries = Object.entries(FEATURES).map(([name, percent]) => [
+    name,
+    draw.chance(hasFloods && COSTLY_FEATURES.has(name) ? PERCENT_WITH_FLOODS : percent),
+  ]);
   const features: Record<keyof typeof FEATURES, boolean> = Object.fromEntries(entries);
   const deployment = draw.of(DEPLOYMENTS);
   // Only a region reaches a tunnel directly, and the border of sidecars has the most promises to keep.
   const isForRegion = (deployment === "tunnels" || deployment === "sidecars") && draw.chance(50);
-  const first = isForRegion ? "region" : draw.of(ROLES);
+  // Clients are the most numerous peers, and the only ones that can repeat a subscription.
+  const first = isForRegion ? "region" : draw.of([...ROLES, "client"] as const);
   const roles = [...new Set(draw.chance(25) ? [first, draw.of(ROLES)] : [first])];
   const isSidecars = deployment === "sidecars";
-  const hasOperator = deployment !== "tunnels" && draw.chance(35);
+  const hasOperator = deployment !== "tunnels" && draw.chance(hasFloods ? 100 - PERCENT_WITH_FLOODS : 40);
   return {
     deployment,
     roles,
@@ -135,7 +146,7 @@ function attacksOf(role: Role, isCareful: boolean, draw: Draw): AttackName[] {
     (name) => role === "region" || !REGION_ATTACKS.some((each) => each === name),
   );
   const names = possible.filter((name) =>
-    draw.chance(isCareful || name === "extreme" || name === "flood" ? 70 : 45),
+    draw.chance(isCareful ? 85 : name === "extreme" || name === "flood" ? 70 : 45),
   );
   // Extreme lines are the most varied attack, and cost little.
   if (names.includes("extreme")) names.push("extreme", "extreme", "extreme");
