@@ -1,5 +1,6 @@
-// Remembers the routing prefixes that were removed from reply subjects before requests went to a client, hub
-// or route. The responses need these prefixes to go back the way the request came. Source: gateway.md §4.4.
+// Remembers the routing prefixes that were removed from reply subjects before requests went to a client, leaf
+// node or route. The responses need these prefixes to go back the way the request came. Source:
+// gateway.md §4.4.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -20,6 +21,8 @@ export interface ReplyPath {
   readonly leaf: number;
   /** True if the request came through a stream import, so that the requester is in another account. */
   readonly isImported?: boolean;
+  /** True if no leaf node may see the prefix; see ReplyRouter.guarded(). */
+  readonly isGuarded?: boolean;
   readonly now: Millis;
 }
 

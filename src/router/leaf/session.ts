@@ -319,7 +319,7 @@ export abstract class LeafSession extends CompressibleSession {
     );
   }
 
-  /** Call it before sending the hub a request that crossed a gateway. The hub gets the reply subject without
+  /** Call it before sending the peer a request that crossed a gateway, if it gets the reply subject without
    *  its routing prefix. This method remembers the prefix, and advertises interest in the reply subject so
    *  that responses come here. */
   expectResponse(replyPath: ReplyPath): void {

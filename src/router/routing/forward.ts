@@ -218,6 +218,7 @@ export class Forwarder {
     const { forServers } = views;
     const leaf = from?.kind === Kind.Leaf ? from.id : 0;
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, leaf, this.host, now);
+    if (views.replyPath !== null) views.replyPath = this.replyRouter.guarded(views.replyPath);
     countOmitted(set, 1);
     meterWithheld(this.host.meter, set, frame.account, frame);
     const gateways =

@@ -59,6 +59,26 @@ test("a leaf node cannot divert a subject by naming it as a routed reply", () =>
   expect(messages(toC)).toEqual(["RMSG $G orders.new 0"]);
 });
 
+test.each(["connected", "not connected"])(
+  "a region under an allow list that is %s cannot divert the messages of an edge server",
+  (state) => {
+    const allow = [{ name: "rule", permission: { allow: ["public.>"], deny: [] } }];
+    const others = { in: allow, out: allow, accounts: null, accountsName: "" };
+    const server = new TestServer({ gateway: { rules: { others, remotes: new Map() } }, fastPath: true });
+    const toB = state === "connected" ? server.outbound("B") : null;
+    toB?.send(start("B", "$G"), complete("B", "$G"));
+    const [edge, watcher] = [server.spoke("edge"), server.client()];
+    edge.send("LS+ public.svc");
+    watcher.send("SUB public.news 1");
+    server.inbound("B").send(`RMSG $G public.svc ${prefixOf("B")}public.news 0\r\n`);
+    // An edge server would publish its client's next message on `public.news` under this reply.
+    expect(messages(edge)).toEqual(["LMSG public.svc public.news 0"]);
+    edge.send("LMSG public.news 0\r\n");
+    expect(messages(watcher)).toEqual(["MSG public.news 1 0"]);
+    if (toB !== null) expect(messages(toB)).toEqual([`RMSG $G ${prefixOf("B")}public.news 0`]);
+  },
+);
+
 test("a route cannot divert a subject by naming it as a routed reply", () => {
   const server = new TestServer({ route: {} });
   const [service, watcher] = [server.client(), server.client()];

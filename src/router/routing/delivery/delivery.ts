@@ -236,7 +236,7 @@ export class Deliverer {
       if (!isOmitted && !isRefused(target.session, frame)) {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
-        const isUnprefixed = replyPath !== null && !target.session.isHub;
+        const isUnprefixed = replyPath !== null && (!target.session.isHub || replyPath.isGuarded === true);
         const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
         const sent = this.#requestInfo.sent(frame, seen, target.session);
         this.writer.toLeaf(sent, sent === frame ? seen : viewOf(newView(), sent, sent.subjectFrom), target);
@@ -340,11 +340,11 @@ function unprefixed(
   return { ...view, replyFrom: view.replyFrom + replyPath.prefixBytes };
 }
 
-/** True if the message is an echo: a response that came from this hub, and that the requester's cluster has
- *  now sent back. The hub has already delivered it to its own subscribers. */
+/** True if the message is an echo: a response that came from this leaf node, and that the requester's
+ *  cluster has now sent back. The leaf node has already delivered it to its own subscribers. */
 function isEcho(frame: Frame, view: MessageView, session: LeafSession, now: Millis): boolean {
   const { prefixed } = session;
-  if (prefixed.count === 0 || session.isHub) return false;
+  if (prefixed.count === 0) return false;
   return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now, view.gateway);
 }
 

@@ -4,7 +4,7 @@
 
 import { Crossing } from "../../../access/border/traffic-meter.ts";
 import { Kind, Source } from "../../../connection/session/kind.ts";
-import type { RoutedReply } from "../../../connection/session/routed-replies.ts";
+import type { ReplyPath, RoutedReply } from "../../../connection/session/routed-replies.ts";
 import type { Session } from "../../../connection/session/session.ts";
 import { bytesOf, rangeEquals } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
@@ -13,6 +13,7 @@ import { regionOf } from "../../../lib/region-name.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import {
   afterPrefixes,
+  inboxPrefixBytes,
   ROUTING_PREFIX_BYTES,
   routingPrefixBytes,
 } from "../../../protocol/subject/reserved.ts";
@@ -83,6 +84,16 @@ export class ReplyRouter {
     const start = replyFrom + routingPrefixBytes(buf, replyFrom, replyTo);
     if (start === replyFrom || routingPrefixBytes(buf, start, replyTo) > 0) return false;
     return namesCluster(this.#prefixesOf(from), buf, replyFrom, replyTo);
+  }
+
+  /** Marks the path if its reply is not an inbox, and its region has an allow list or is not connected. A
+   *  spoke would put the prefix before its clients' next messages on that subject, and so divert them from
+   *  all other subscribers. */
+  guarded(path: ReplyPath): ReplyPath {
+    const { account, buf, from, to, prefixBytes, leaf } = path;
+    if (leaf !== 0 || inboxPrefixBytes(buf, from + prefixBytes, to) > 0) return path;
+    const isTrusted = this.#regionOf(account, buf, from, to)?.state.out.tag === null;
+    return isTrusted ? path : { ...path, isGuarded: true };
   }
 
   /** Returns where a response goes whose request had its routing prefix removed here: to the region that the
