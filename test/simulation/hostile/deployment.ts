@@ -1,5 +1,6 @@
 // One run of the search: the honest servers and clients of a trial, and its hostile peers and their steps.
 
+import { Kind } from "../../../src/connection/session/kind.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { type Millis, NEVER } from "../../../src/lib/clock.ts";
 import { errorText } from "../../../src/lib/unexpected.ts";
@@ -42,6 +43,8 @@ const RECOVERY_MILLIS = 1_800;
 const FAILOVER_MILLIS = 500;
 /** Longer than a server remembers the prefix of a reply. */
 const SLOW_MILLIS = 4_500;
+/** What the broken leaf node connections that wait to be resumed may hold, apart from the largest. */
+const DISCONNECTED_BYTES = 128 * 1024 * 1024;
 const HONEST_COUNT = 100;
 const REQUEST_COUNT = 8;
 
@@ -215,6 +218,13 @@ export class HostileDeployment extends Deployment {
         ? LIMITS.regionBytes
         : LIMITS.backlogBytes + (1 + links.length) * LIMITS.pendingBytes;
       for (const link of links) bytes += link.peer.heldBytes;
+    }
+    for (const { core } of this.servers) {
+      const waiting = [...core.sessions.values()].filter(
+        ({ kind, remote, disconnectedAt }) =>
+          kind === Kind.Leaf && remote.ip === HOSTILE && disconnectedAt !== NEVER,
+      );
+      bytes += Math.min(waiting.length * LIMITS.pendingBytes, DISCONNECTED_BYTES + LIMITS.pendingBytes);
     }
     return bytes;
   }
