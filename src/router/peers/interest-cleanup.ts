@@ -15,7 +15,7 @@ const TURN_WORK = 6_000;
 const TURN_MILLIS = 2;
 /** How many rows inBackground() may change at once in one turn, and for how long. */
 const AT_ONCE_ROWS = 10_000;
-const AT_ONCE_MILLIS = 100;
+const AT_ONCE_MILLIS = 50;
 /** The work units for removing one row, and for visiting one entry. */
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
