@@ -75,6 +75,12 @@ export class SubjectFilter {
     return this.#deny?.covers(buf, from, to) ?? false;
   }
 
+  /** Reports whether a deny entry and this subject or pattern have a subject in common. */
+  deniesAny(buf: Uint8Array, from: number, to: number): boolean {
+    if (this.#deny === null) return false;
+    return hasWildcard(buf, from, to) ? this.#deny.overlaps(buf, from, to) : this.#deny.has(buf, from, to);
+  }
+
   /** Reports whether the literal subject is denied. It ignores the allow list. */
   denies(buf: Uint8Array, from: number, to: number): boolean {
     return this.#deny?.has(buf, from, to) ?? false;

@@ -176,15 +176,25 @@ export class SubjectList {
 
   /** Returns the first stem that is not less than these bytes. */
   #firstFrom(buf: Uint8Array, from: number, to: number): number {
-    const wanted = buf.subarray(from, to);
     let low = 0;
     let high = this.#stemLengths.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compare(this.#stem(middle), wanted) < 0) low = middle + 1;
+      if (this.#stemPrecedes(middle, buf, from, to)) low = middle + 1;
       else high = middle;
     }
     return low;
+  }
+
+  /** Reports whether the stem sorts before these bytes, in the order of compare(). */
+  #stemPrecedes(stem: number, buf: Uint8Array, from: number, to: number): boolean {
+    const start = this.#starts[this.#stemEntries[stem]!]!;
+    const length = this.#stemLengths[stem]!;
+    for (let i = 0; i < Math.min(length, to - from); i++) {
+      const difference = this.#bytes[start + i]! - buf[from + i]!;
+      if (difference !== 0) return difference < 0;
+    }
+    return length < to - from;
   }
 
   #stem(stem: number): Uint8Array {

@@ -45,6 +45,14 @@ export class SubscribeFilter {
     return queue === null || !named(this.#deny.filter(covering(buf, from, to)), queue);
   }
 
+  /** Reports whether an entry with a queue group covers the subject. If none does, allowsSubscription()
+   *  gives the same answer for every group as without one. */
+  dependsOnQueue(buf: Uint8Array, from: number, to: number): boolean {
+    if (this.#allow.length + this.#deny.length === 0) return false;
+    const coversSubject = covering(buf, from, to);
+    return this.#allow.some(coversSubject) || this.#deny.some(coversSubject);
+  }
+
   /** Reports whether a permitted subscription may receive a message with this literal subject. */
   allowsMessage(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
     if (this.isOpen) return true;
@@ -54,10 +62,9 @@ export class SubscribeFilter {
   /** Call it for each permitted subscription. */
   subscribed(buf: Uint8Array, from: number, to: number, hasQueue: boolean): void {
     if (!hasQueue && !hasWildcard(buf, from, to)) return;
-    this.#hasOverlap ||= this.permission.deny.some((entry) => {
-      const subject = bytesOf(subjectAndQueue(entry)[0]!);
-      return collides(subject, 0, subject.length, buf, from, to);
-    });
+    this.#hasOverlap ||=
+      this.plain.deniesAny(buf, from, to) ||
+      this.#deny.some(({ subject }) => collides(subject, 0, subject.length, buf, from, to));
   }
 
   /** Reports whether a consumer may deliver a message that was stored on this subject. As in nats-server, the

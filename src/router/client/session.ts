@@ -1,6 +1,7 @@
 // A client connection. It handles the client's login, messages and subscriptions, and enforces its
 // permissions and limits. Source: client-and-auth.md §1.
 
+import { isDeepStrictEqual } from "node:util";
 import {
   ACCOUNT_FULL,
   type ConnectionLimits,
@@ -25,7 +26,7 @@ import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { parseDecimal } from "../../lib/decimal.ts";
-import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { PATTERN_BYTES_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
 import { errorLine, FAULTS } from "../../protocol/fault.ts";
@@ -47,6 +48,8 @@ import { inQueue, type Subscription, type SubscriptionTable } from "./subscripti
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
+/** Holds the subject that removeDenied() is checking. */
+const SUBJECT = new Uint8Array(PATTERN_BYTES_MAX);
 
 /** What client sessions need from the server in addition to SessionCore, and the events they report to it. */
 export interface ClientHost {
@@ -344,8 +347,11 @@ export class ClientSession extends ProtocolSession {
   changePermissions(granted: ConnectionLimits | null, permissions: EffectivePermissions | null): void {
     this.#limit(granted);
     if (permissions !== null) {
+      const { out } = this;
       this.#grant(permissions);
-      removeDenied(this);
+      // Every update of an account's JWT comes here, even if it leaves the permissions as they are.
+      if (isDeepStrictEqual(out.toPermission(), permissions.subscribe)) this.out = out;
+      else removeDenied(this);
     }
     if (this.subscriptions.size > this.limits.subscriptionsMax)
       this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
@@ -484,16 +490,22 @@ function unsubscribe(session: ClientSession): void {
   session.acknowledge();
 }
 
-/** Removes subscriptions that are no longer allowed, and sends an -ERR for each. */
+/** Removes subscriptions that are no longer allowed, and sends an -ERR for each. All are checked in one step,
+ *  so that no message reaches a denied one. That is why the check avoids an array for each subscription. */
 function removeDenied(session: ClientSession): void {
-  for (const subscription of session.subscriptions.values()) {
-    const subject = session.host.subscriptions.subject(subscription);
-    const queue = subscription.queue === 0 ? null : session.core.queues.bytes(subscription.queue);
-    if (session.out.allowsSubscription(subject, 0, subject.length, queue)) {
-      session.out.subscribed(subject, 0, subject.length, queue !== null);
-      continue;
+  const { out, core } = session;
+  if (out.isOpen) return;
+  const { store, queues } = core;
+  session.subscriptions.forEach((subscription) => {
+    const { row, queue } = subscription;
+    const length = store.copySubject(store.groupNode(store.rowGroup(row)), SUBJECT, 0);
+    const name = queue !== 0 && out.dependsOnQueue(SUBJECT, 0, length) ? queues.bytes(queue) : null;
+    if (out.allowsSubscription(SUBJECT, 0, length, name)) {
+      out.subscribed(SUBJECT, 0, length, queue !== 0);
+      return;
     }
-    session.denied("Subscription to", textOf(subject), `${inQueue(queue)} (sid "${subscription.name}")`);
+    const detail = `${inQueue(queue === 0 ? null : queues.bytes(queue))} (sid "${subscription.name}")`;
+    session.denied("Subscription to", textOf(SUBJECT, 0, length), detail);
     session.expire(subscription);
-  }
+  });
 }

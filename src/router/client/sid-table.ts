@@ -94,6 +94,16 @@ export class SidTable {
     }
   }
 
+  /** Calls `visit` for each subscription, in the order of their ids. That is roughly their order in memory,
+   *  so it is much faster than values() for a large table. `visit` may remove subscriptions. */
+  forEach(visit: (subscription: Subscription) => void): void {
+    const ids = this.#ids().sort();
+    for (let i = 0; i < ids.length; i++) {
+      const subscription = this.all.get(ids[i]!);
+      if (subscription !== undefined) visit(subscription);
+    }
+  }
+
   #ids(): Int32Array {
     const slots = this.#slots;
     const ids = new Int32Array(this.size);

@@ -78,3 +78,22 @@ describe("an invalid entry", () => {
     expect(may({ allow: [entry], deny: [] })).toBe(false);
   });
 });
+
+test.each([
+  ["a.*", false, true],
+  ["*.b", false, true],
+  ["c.*", false, true],
+  ["c.d", true, true],
+  ["e.f", true, true],
+  ["e.*.g", false, true],
+  ["a.*.c", false, false],
+  ["a.c", true, false],
+  ["x.>", false, false],
+])(
+  "after a subscription to %s (queue: %p), stored subjects are checked: %p",
+  (subject, hasQueue, isChecked) => {
+    const filter = new SubscribeFilter({ allow: null, deny: ["a.b", "c.d q", "e.>"] });
+    filter.subscribed(bytesOf(subject), 0, subject.length, hasQueue);
+    expect(filter.allowsStored(bytesOf("a.b"), 0, 3, null)).toBe(!isChecked);
+  },
+);

@@ -1,9 +1,10 @@
 // Operator mode in virtual time: logins with a JWT, their expiry, and changes while a user is connected.
 
-import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, setSystemTime, spyOn, test } from "bun:test";
 import { createAccount, createOperator } from "@nats-io/nkeys";
 import { signNonce } from "../../../src/access/jwt/nkey.ts";
 import { operatorOf } from "../../../src/access/jwt/trust.ts";
+import { SubscribeFilter } from "../../../src/access/permissions/subscribe-filter.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
@@ -294,6 +295,28 @@ describe("an updated account JWT", () => {
     peer.send("PUB b 2", "hi");
     expect(peer.received()).toEqual([]);
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
+  });
+
+  test("checks subscriptions without copying them, and only if the permissions have changed", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.send(...Array.from({ length: 100 }, (_, sid) => `SUB a.${sid} q${sid} ${sid}`), "SUB b q last");
+    peer.received();
+    const default_permissions = { sub: { deny: ["b q", "c.>"] } };
+    const first = await renewed(red, { default_permissions });
+    const second = await renewed(red, { default_permissions, limits: { conn: 5 } }, 120);
+    using subjects = spyOn(server.core.subscriptions, "subject");
+    using checks = spyOn(SubscribeFilter.prototype, "allowsSubscription");
+    update(server, first);
+    expect(peer.received()).toEqual([
+      `-ERR 'Permissions Violation for Subscription to "b" using queue "q" (sid "last")'`,
+    ]);
+    expect([checks.mock.calls.length, subjects.mock.calls.length]).toEqual([101, 0]);
+    expect(checks.mock.calls.filter(([, , , queue]) => queue !== null)).toHaveLength(1);
+    using changes = spyOn(peer.session, "changePermissions");
+    update(server, second);
+    expect([changes.mock.calls.length, checks.mock.calls.length]).toEqual([1, 101]);
   });
 
   test("still allows clients to respond to the requests that they have already received", async () => {
