@@ -1,12 +1,19 @@
-// A region with its own login and narrow rules lies to a sidecar about names and addresses.
+// A region with its own login and narrow rules lies to a sidecar or a box about names and addresses.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { hash6 } from "../../../src/lib/digest.ts";
 import { REGION_NAMES_MAX } from "../../../src/lib/limits.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { dialAsGateway, infoLine, RawAcceptor } from "../../lab/raw/raw-gateway.ts";
+import {
+  dialAsGateway,
+  infoLine,
+  RawAcceptor,
+  receivesInterest,
+  wholeInterest,
+} from "../../lab/raw/raw-gateway.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { allReach } from "../../lab/traffic/messages.ts";
+import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -72,5 +79,39 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
     await expectEuReached();
     expect(world.member("sidecar").log.match(/region "us" already has/g)).toHaveLength(1);
     for (const link of links) link.close();
+  });
+});
+
+describeWith("a box with a hostile region", ["2.15"], () => {
+  const world = useWorld("all");
+  let us: RawAcceptor;
+  afterAll(() => us.close());
+
+  test("lets it divert no message of an edge server by naming the subject as its reply", async () => {
+    us = new RawAcceptor({ gateway: "us" });
+    const [gateway, leaf] = [freePort(), at(freePort())];
+    const login = { user: "us", password: "us" };
+    const entry = { name: "us", urls: [`nats://${at(us.port)}`], authorization: login, allow: ["public.>"] };
+    await world.run("box", "isthmus", {
+      gateway: { name: "east", listen: at(gateway), reject_unknown: true, gateways: [entry] },
+      leafnodes: { listen: leaf },
+    });
+    await world.run("edge", "2.15", { leafnodes: { remotes: [{ urls: [`nats-leaf://${leaf}`] }] } });
+    const toUs = await us.dialed();
+    toUs.send(wholeInterest("us", "$G", []));
+    await toUs.barrier();
+    const fromUs = await dialAsGateway(gateway, { gateway: "us", user: "us", pass: "us" });
+    const [service, watcher] = [await world.client("edge"), await world.client("box")];
+    const [requests, news] = [await collect(service, "public.svc"), await collect(watcher, "public.news")];
+    await reaches(service, watcher);
+    await receivesInterest(fromUs, "$G", "public.svc");
+
+    const reply = `_GR_.${hash6("us")}.${hash6("IDus")}.public.news`;
+    fromUs.send(`RMSG $G public.svc ${reply} 0\r\n\r\n`);
+    await requests.has(1);
+    service.publish("public.news", "headline");
+    await toUs.next(({ line }) => line.startsWith(`RMSG $G ${reply} `));
+    await reaches(service, watcher);
+    expect(news.texts).toEqual(["headline"]);
   });
 });
