@@ -79,6 +79,31 @@ test.each(["connected", "not connected"])(
   },
 );
 
+test("a region under an allow list cannot divert the messages of an edge server through a stream import", () => {
+  const allow = [{ name: "rule", permission: { allow: ["public.>"], deny: [] } }];
+  const others = { in: allow, out: allow, accounts: null, accountsName: "" };
+  const streams = [{ account: "$G", subject: "public.svc", to: "public.svc" }];
+  const server = new TestServer({
+    gateway: { rules: { others, remotes: new Map() } },
+    traffic: [{ account: "ACC", streams, services: [], mappings: [] }],
+    fastPath: true,
+  });
+  const toB = server.outbound("B");
+  toB.send(start("B", "ACC"), complete("B", "ACC"));
+  const login = { user: "a", pass: "a" };
+  const [edge, watcher] = [server.spoke("edge", login), server.client(login)];
+  edge.send("LS+ public.svc");
+  watcher.send("SUB public.news 1");
+  server.inbound("B").send(`RMSG $G public.svc ${prefixOf("B")}public.news 0\r\n`);
+  expect(messages(edge)).toEqual(["LMSG public.svc public.news 0"]);
+  edge.send("LMSG public.news 0\r\n");
+  expect(messages(watcher)).toEqual(["MSG public.news 1 0"]);
+  // As with an importing client, a response follows the prefix only if nobody else wants it.
+  watcher.send("UNSUB 1");
+  edge.send("LMSG public.news 0\r\n");
+  expect(messages(toB)).toEqual([`RMSG ACC ${prefixOf("B")}public.news 0`]);
+});
+
 test("a route cannot divert a subject by naming it as a routed reply", () => {
   const server = new TestServer({ route: {} });
   const [service, watcher] = [server.client(), server.client()];

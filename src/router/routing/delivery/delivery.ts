@@ -128,8 +128,12 @@ export class Deliverer {
       this.#toImportingClient(frame, views, client);
       reached++;
     }
-    for (const { target, subject } of leafs)
-      reached += this.toLeafs(frame, viewAs(views.forServers, subject), [target], from, now);
+    const { forServers, replyPath } = views;
+    for (const { target, subject } of leafs) {
+      const { account, core } = target.session;
+      const guarded = replyPath?.isGuarded === true ? replyPathForImporter(replyPath, account, core) : null;
+      reached += this.toLeafs(frame, viewAs(forServers, subject), [target], from, now, guarded);
+    }
     return reached;
   }
 
