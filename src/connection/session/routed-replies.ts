@@ -21,7 +21,7 @@ export interface ReplyPath {
   readonly leaf: number;
   /** True if the request came through a stream import, so that the requester is in another account. */
   readonly isImported?: boolean;
-  /** True if no leaf node may see the prefix; see ReplyRouter.guarded(). */
+  /** True if no leaf node or nats-server may see the prefix; see ReplyRouter.guarded(). */
   readonly isGuarded?: boolean;
   readonly now: Millis;
 }

@@ -213,7 +213,7 @@ export class RouteSession extends CompressibleSession {
     if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
-  /** Call it before sending the other server a request from one of our leaf nodes. That server gets the reply
+  /** Call it before sending the other server a request that crossed a gateway, if it gets the reply
    *  subject without its routing prefix. This method remembers the prefix, and advertises interest in the
    *  reply subject so that responses come here. */
   expectResponse(replyPath: ReplyPath): void {

@@ -1,6 +1,6 @@
 // A region with its own login and narrow rules lies to a sidecar or a box about names and addresses.
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { REGION_NAMES_MAX } from "../../../src/lib/limits.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";
@@ -83,35 +83,46 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
 });
 
 describeWith("a box with a hostile region", ["2.15"], () => {
-  const world = useWorld("all");
+  const world = useWorld("each");
   let us: RawAcceptor;
-  afterAll(() => us.close());
+  afterEach(() => us.close());
 
-  test("lets it divert no message of an edge server by naming the subject as its reply", async () => {
-    us = new RawAcceptor({ gateway: "us" });
-    const [gateway, leaf] = [freePort(), at(freePort())];
-    const login = { user: "us", password: "us" };
-    const entry = { name: "us", urls: [`nats://${at(us.port)}`], authorization: login, allow: ["public.>"] };
-    await world.run("box", "isthmus", {
-      gateway: { name: "east", listen: at(gateway), reject_unknown: true, gateways: [entry] },
-      leafnodes: { listen: leaf },
-    });
-    await world.run("edge", "2.15", { leafnodes: { remotes: [{ urls: [`nats-leaf://${leaf}`] }] } });
-    const toUs = await us.dialed();
-    toUs.send(wholeInterest("us", "$G", []));
-    await toUs.barrier();
-    const fromUs = await dialAsGateway(gateway, { gateway: "us", user: "us", pass: "us" });
-    const [service, watcher] = [await world.client("edge"), await world.client("box")];
-    const [requests, news] = [await collect(service, "public.svc"), await collect(watcher, "public.news")];
-    await reaches(service, watcher);
-    await receivesInterest(fromUs, "$G", "public.svc");
+  test.each(["leaf node", "route"])(
+    "lets no reply divert the messages of a nats-server on a %s",
+    async (link) => {
+      us = new RawAcceptor({ gateway: "us" });
+      const [gateway, leaf, route] = [freePort(), at(freePort()), at(freePort())];
+      const login = { user: "us", password: "us" };
+      const entry = {
+        name: "us",
+        urls: [`nats://${at(us.port)}`],
+        authorization: login,
+        allow: ["public.>"],
+      };
+      await world.run("box", "isthmus", {
+        gateway: { name: "east", listen: at(gateway), reject_unknown: true, gateways: [entry] },
+        leafnodes: { listen: leaf },
+        cluster: { name: "east", listen: route },
+      });
+      const cluster = { name: "east", listen: at(freePort()), routes: [`nats-route://${route}`] };
+      const leafnodes = { remotes: [{ urls: [`nats-leaf://${leaf}`] }] };
+      await world.run("edge", "2.15", link === "route" ? { cluster } : { leafnodes });
+      const toUs = await us.dialed();
+      toUs.send(wholeInterest("us", "$G", []));
+      await toUs.barrier();
+      const fromUs = await dialAsGateway(gateway, { gateway: "us", user: "us", pass: "us" });
+      const [service, watcher] = [await world.client("edge"), await world.client("box")];
+      const [requests, news] = [await collect(service, "public.svc"), await collect(watcher, "public.news")];
+      await reaches(service, watcher);
+      await receivesInterest(fromUs, "$G", "public.svc");
 
-    const reply = `_GR_.${hash6("us")}.${hash6("IDus")}.public.news`;
-    fromUs.send(`RMSG $G public.svc ${reply} 0\r\n\r\n`);
-    await requests.has(1);
-    service.publish("public.news", "headline");
-    await toUs.next(({ line }) => line.startsWith(`RMSG $G ${reply} `));
-    await reaches(service, watcher);
-    expect(news.texts).toEqual(["headline"]);
-  });
+      const reply = `_GR_.${hash6("us")}.${hash6("IDus")}.public.news`;
+      fromUs.send(`RMSG $G public.svc ${reply} 0\r\n\r\n`);
+      await requests.has(1);
+      service.publish("public.news", "headline");
+      await reaches(service, watcher);
+      expect(news.texts).toEqual(["headline"]);
+      await toUs.next(({ line }) => line.startsWith(`RMSG $G ${reply} `));
+    },
+  );
 });

@@ -209,8 +209,11 @@ export class Deliverer {
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
       if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
         // The other server cannot use a routing prefix to reach one of our leaf nodes. So if the request came
-        // from a leaf node, the route gets the reply without the prefix.
-        const isUnprefixed = replyPath !== null && replyPath.leaf !== 0;
+        // from a leaf node, the route gets the reply without the prefix. Nor does a nats-server get a guarded
+        // prefix, whereas an Isthmus server guards it again.
+        const isUnprefixed =
+          replyPath !== null &&
+          (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.isIsthmus));
         this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target, origin);
         count++;
       }
