@@ -13,7 +13,7 @@ export interface Edit {
 
 export interface Mutation extends Edit {
   readonly what: string;
-  /** A second edit, for a bug against which the source has two defenses. */
+  /** A second edit, for a bug that has two parts, or against which the source has two defenses. */
   readonly also?: Edit;
   /** The tests that must find it; absent: a search of the simulation must. */
   readonly tests?: readonly [file: string, namePattern: string];
@@ -300,10 +300,11 @@ export const MUTATIONS: readonly Mutation[] = [
     scenario: "hostile",
   },
   {
-    what: "a snapshot writes all queue groups of a subject in one step",
+    what: "a snapshot writes all queue groups of a subject in one step, and keeps a record of each part",
     file: "src/router/inter-server/interest-sender.ts",
     from: "if (queue !== undefined) this.writeGroup(snapshot, node, queue);",
     to: "for (let q = queue; q !== undefined; q = this.#dueQueues.pop()) this.writeGroup(snapshot, node, q);",
+    also: { file: "src/access/border/advertised-parts.ts", from: "MASKS_MAX = 64", to: "MASKS_MAX = 0" },
     scenario: "hostile",
   },
   {
