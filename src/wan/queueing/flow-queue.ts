@@ -362,7 +362,9 @@ export class FlowQueue {
   next(): Uint8Array | null {
     if (!this.isHeld) this.noteProgress();
     let to = this.linesLast ? 0 : this.#takeLines(0);
-    if (!this.isHeld) to = this.#takeMessages(to);
+    // A short message must not overtake a line that did not fit, such as the interest in its reply.
+    const areLinesWaiting = !this.linesLast && this.#lines.bytes > 0;
+    if (!this.isHeld && !areLinesWaiting) to = this.#takeMessages(to);
     if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
     this.#out.followRate(to, this.#progressAt);
     return to === 0 ? null : this.#out.buf.subarray(0, to);
