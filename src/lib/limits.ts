@@ -199,6 +199,10 @@ export const TRACED_RECEIVERS_BYTES_MAX = 512 * KIB;
  *  take them. That is two thousand lines, which delay messages by about 0.2 ms. */
 export const SNAPSHOT_SLICE_BYTES = 64 * KIB;
 
+/** Bytes of lines in the output of a gateway or route, above which the changes of an account that keeps
+ *  changing its interest are deferred. A small `max_pending` lowers it. */
+export const PENDING_INTEREST_BYTES = 4 * MIB;
+
 /** Maximum number of subjects scanned for an interest snapshot in one turn of the event loop. The scan takes
  *  a few milliseconds, even if none of the subjects is sent to the peer. */
 export const SNAPSHOT_SLICE_SUBJECTS = 1_024;

@@ -17,6 +17,7 @@ const ACCOUNT_BYTES = 400;
 /** What InboundMemory needs from GatewayInbound. */
 type InboundSession = ProtocolSession & {
   readonly accounts: InboundAccounts;
+  readonly interestSender: { readonly heldBytes: number };
   onMessage(now: Millis): void;
 };
 
@@ -38,14 +39,15 @@ export class InboundMemory {
   }
 
   /** Bytes that the connection holds in addition to those already charged to the budget. An inbound
-   *  connection sends no messages, so its pending output consists of control lines. */
+   *  connection sends no messages, so its pending output consists of control lines and of the
+   *  changes of interest that are deferred. */
   get heldBytes(): number {
-    const { reader, egress, resumable, accounts } = this.session;
+    const { reader, egress, resumable, accounts, interestSender } = this.session;
     // While a message waits for room, count only the bytes received: the unused rest of its buffer takes no
     // memory yet.
     const buffered = this.message.awaitsRoom ? reader.to - reader.from : reader.heldBytes;
     const input = Math.max(0, buffered - this.message.reservedBytes);
-    const output = egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
+    const output = egress.pendingBytes + interestSender.heldBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
     return SESSION_BYTES + accounts.size * ACCOUNT_BYTES + input + output + this.session.link.heldBytes;
   }
 

@@ -75,7 +75,8 @@ export class GatewayInbound extends GatewaySession {
     this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
     const finished = (account: number) => this.#snapshotSent(account);
     const rulesNow = (account: number) => this.accounts.state(account).in;
-    this.interestSender = new GatewayInterestSender(core, egress, finished, rulesNow);
+    const sendChange = this.#applyChange.bind(this);
+    this.interestSender = new GatewayInterestSender(core, egress, finished, rulesNow, sendChange);
     this.#handshake = new InboundHandshake(this);
   }
 
@@ -175,6 +176,22 @@ export class GatewayInbound extends GatewaySession {
     queue: number,
   ): void {
     if (!this.#isOpen) return;
+    const { mode } = this.accounts.state(account);
+    // In optimistic mode, plain interest only cancels an RS-. It is never deferred, because a message can
+    // cause that RS- between two changes that would cancel each other.
+    if (queue === 0 && (mode === "Unknown" || mode === "Optimistic"))
+      this.#applyChange(added, account, subject, from, to, queue);
+    else this.interestSender.change(account, subject, from, to, queue, null, !added, added ? 1 : 0);
+  }
+
+  #applyChange(
+    added: boolean,
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+  ) {
     this.interestSender.reviewChange(added, account, subject, from, to, queue);
     const rules = this.accounts.state(account).in;
     if (rules.isOpen || rules.allowsInterest(subject, from, to))
@@ -266,8 +283,9 @@ export class GatewayInbound extends GatewaySession {
 
   #addQueueGroups(account: number): void {
     const { in: rules } = this.accounts.state(account);
-    if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
-      this.interestSender.add(account, "queues");
+    // A group whose end is deferred is not in the store, but it is not sent as a change if it begins again.
+    const mayHaveGroups = this.core.store.queueGroups(account) > 0 || this.interestSender.isDeferred(account);
+    if (mayHaveGroups && !rules.isClosed) this.interestSender.add(account, "queues");
   }
 
   override get isSnapshotSent(): boolean {

@@ -13,7 +13,8 @@ import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
 import { hasRoutingPrefix } from "../../protocol/subject/reserved.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
-import { InterestSender } from "../inter-server/interest-sender.ts";
+import type { ChangedInterest } from "../inter-server/deferred-changes.ts";
+import { PacedInterestSender } from "../inter-server/paced-interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
 
 /** - queues: the queue groups, which are sent when a connection is registered.
@@ -42,7 +43,18 @@ const ENTRIES_PER_SUBJECT = 8;
 /** A longer pattern counts once for each this many bytes, because each entry makes a copy of it. */
 const PATTERN_BYTES = 32;
 
-export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
+/** Handles the beginning or the end of the interest in subject[from, to). */
+type ChangeHandler = (
+  added: boolean,
+  account: number,
+  subject: Uint8Array,
+  from: number,
+  to: number,
+  queue: number,
+) => void;
+
+export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> {
+  protected readonly hasWeights = false;
   /** One line object is reused, because each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
   readonly #parts = new AdvertisedParts();
@@ -57,6 +69,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     private readonly onSnapshotSent: (account: number) => void,
     /** Returns the current rules for messages from the region. */
     private readonly rulesOf: (account: number) => SubjectRules,
+    /** Sends a change according to the account's current rules and mode. */
+    private readonly sendChange: ChangeHandler,
   ) {
     super(core, egress, HOLDERS);
   }
@@ -74,6 +88,22 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     this.#reviews.set(account, review);
     for (const content of ["allowed", "denied"] as const) this.enqueue({ account, content, review });
     this.continueSlice();
+  }
+
+  protected writeChange(
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+    _origin: string | null,
+    weight: number,
+  ): void {
+    this.sendChange(weight > 0, account, subject, from, to, queue);
+  }
+
+  protected override costOf(account: number, { pattern }: ChangedInterest): number {
+    return 1 + narrowingCost(this.#reviews.get(account) ?? this.rulesOf(account), pattern.length);
   }
 
   /** Passes a change of interest to the account's review, if one is in progress. Call it for every change,
@@ -149,8 +179,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   protected writeGroup(snapshot: GatewaySnapshot, node: number, queue: number): void {
     const { account, content, review } = snapshot;
     const rules = this.rulesOf(account);
-    const comparisons = (review ?? rules).allowEntries * Math.ceil(this.subjectLength / PATTERN_BYTES);
-    if (this.core.store.nodeWild(node)) this.subjectsLeft -= comparisons / ENTRIES_PER_SUBJECT;
+    if (this.core.store.nodeWild(node))
+      this.subjectsLeft -= narrowingCost(review ?? rules, this.subjectLength);
     if (review !== undefined) return this.#reviewGroup(snapshot, review, queue);
     if ((queue === 0) !== (content === "plain")) return;
     const { subject, subjectLength: length } = this;
@@ -212,8 +242,10 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     if (parts !== undefined) return parts.has(part);
     const bytes = Buffer.from(pattern, "latin1");
     const node = this.core.store.node(account, bytes, 0, bytes.length);
-    if (node === 0 || !this.isSubscribed(node, queue) || hasRoutingPrefix(bytes, 0, bytes.length))
-      return false;
+    const exists =
+      this.existsForPeer(account, { pattern, queue, origin: null }) ??
+      (node !== 0 && this.isSubscribed(node, queue));
+    if (!exists || hasRoutingPrefix(bytes, 0, bytes.length)) return false;
     const rules = this.rulesOf(account);
     const review = this.#reviews.get(account);
     const isNeeded = rules.advertisesPart(bytes, Buffer.from(part, "latin1"));
@@ -309,6 +341,11 @@ class InterestReview {
     if (queue === 0 && !this.hasPlain) return [];
     return this.#earlier.slice(this.#newer.get(`${queue} ${pattern}`) ?? 0);
   }
+}
+
+/** Returns the work of comparing a pattern with an allow list, in subjects of a slice. */
+function narrowingCost({ allowEntries }: { readonly allowEntries: number }, patternBytes: number): number {
+  return (allowEntries * Math.ceil(patternBytes / PATTERN_BYTES)) / ENTRIES_PER_SUBJECT;
 }
 
 /** Returns the patterns that a region gets for a subscription under these rules. */

@@ -87,7 +87,26 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
 
   /** Whether all snapshots are written. */
   get isIdle(): boolean {
-    return this.#at === this.#snapshots.length;
+    return !this.#hasSnapshots;
+  }
+
+  get #hasSnapshots(): boolean {
+    return this.#at < this.#snapshots.length;
+  }
+
+  /** Whether the output is short enough for a slice to go on. */
+  protected get hasRoom(): boolean {
+    return this.egress.bytesBeforeLines < SNAPSHOT_SLICE_BYTES;
+  }
+
+  /** Whether a snapshot of the account has begun and is not finished. */
+  protected isWalking(account: number): boolean {
+    return this.#cursor !== null && this.#snapshots[this.#at]!.account === account;
+  }
+
+  /** Whether changes of the account's interest are waiting to be written. Its snapshots wait for them. */
+  isDeferred(_account: number): boolean {
+    return false;
   }
 
   /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
@@ -100,10 +119,11 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Like pump(), but continues the current slice instead of starting a new one. This bounds the work of a
    *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
-    const { egress } = this;
-    while (!this.isIdle && egress.bytesBeforeLines < SNAPSHOT_SLICE_BYTES) {
+    while (this.#hasSnapshots && this.hasRoom) {
+      const snapshot = this.#snapshots[this.#at]!;
+      if (this.isDeferred(snapshot.account)) return;
       // mark() schedules a flush, which calls pump() again even if this call has written nothing.
-      if (this.subjectsLeft-- <= 0 || !this.#step(this.#snapshots[this.#at]!)) return egress.mark();
+      if (this.subjectsLeft-- <= 0 || !this.#step(snapshot)) return this.egress.mark();
     }
     if (this.isIdle) this.close();
   }
@@ -162,7 +182,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     to: number,
     weight: number,
   ): boolean {
-    if (this.isIdle || (this.#isInSnapshot && this.#ahead.size === 0)) return false;
+    if (!this.#hasSnapshots || (this.#isInSnapshot && this.#ahead.size === 0)) return false;
     const key = `${scope} ${latin1TextOf(subject, from, to)}`;
     if (weight === 0) this.#ahead.delete(key);
     else if (this.#ahead.has(key)) return true;

@@ -7,7 +7,7 @@ import type { Session } from "../../connection/session/session.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
 import type { OriginSupport } from "../../protocol/route-documents.ts";
-import { InterestSender } from "../inter-server/interest-sender.ts";
+import { PacedInterestSender } from "../inter-server/paced-interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
 import type { PoolShare } from "./pool.ts";
 
@@ -22,7 +22,9 @@ interface AdvertisingRoute extends Session {
   readonly origins: OriginSupport;
 }
 
-export class RouteInterestSender extends InterestSender<RouteSnapshot> {
+export class RouteInterestSender extends PacedInterestSender<RouteSnapshot> {
+  protected readonly hasWeights = true;
+
   constructor(
     core: SessionCore,
     private readonly session: AdvertisingRoute,
@@ -38,24 +40,25 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
 
   protected writeGroup({ account }: RouteSnapshot, node: number, queue: number): void {
     const advertise = (origin: string | null, weight: number): void =>
-      this.write(account, this.subject, this.subjectLength, queue, origin, weight);
+      this.writeChange(account, this.subject, 0, this.subjectLength, queue, origin, weight);
     this.core.interest.advertiseToRoute(this.session, node, queue, advertise);
   }
 
-  /** Writes one line for subject[0, length). A weight of 0 withdraws the interest. `origin` is the leaf
+  /** Writes one line for subject[from, to). A weight of 0 withdraws the interest. `origin` is the leaf
    *  nodes' cluster, or null for clients. Nothing is written if another connection carries the account, or if
    *  the permissions deny the subject. */
-  write(
+  protected writeChange(
     account: number,
     subject: Uint8Array,
-    length: number,
+    from: number,
+    to: number,
     queue: number,
     origin: string | null,
     weight: number,
   ): void {
     const { share, origins, in: allowed } = this.session;
-    if (!share.has(account) || !allowed.allowsInterest(subject, 0, length)) return;
-    if (queue === 0 && this.isRepeated(`${account} ${origin ?? ""}`, subject, 0, length, weight)) return;
+    if (!share.has(account) || !allowed.allowsInterest(subject, from, to)) return;
+    if (queue === 0 && this.isRepeated(`${account} ${origin ?? ""}`, subject, from, to, weight)) return;
     const line: InterestLine = {
       verb: origin === null ? "RS" : "LS",
       origin: origin !== null && (weight > 0 || origins.removes) ? bytesOf(origin) : null,
@@ -63,6 +66,6 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
       queue: this.queueName(queue),
       weight,
     };
-    this.line(line, subject, 0, length);
+    this.line(line, subject, from, to);
   }
 }

@@ -139,7 +139,7 @@ export class RouteSession extends CompressibleSession {
       (node) => this.#weightAt(node),
       (account, reply, weight) => {
         if (!this.ready || this.closing !== null || this.#replyInterest.isSubscribed(account, reply)) return;
-        this.interestSender.write(account, reply, reply.length, 0, null, weight);
+        this.interestSender.change(account, reply, 0, reply.length, 0, null, weight === 0, weight);
         this.enforcePendingMax();
       },
     );
@@ -245,19 +245,20 @@ export class RouteSession extends CompressibleSession {
   }
 
   /** Advertises the new weight of our interest in subject[0, length). A weight of 0 withdraws the
-   *  interest. */
+   *  interest. `didExist` says whether the weight was above 0 before. */
   interestChanged(
     account: number,
     subject: Uint8Array,
     length: number,
     queue: number,
     origin: string | null,
+    didExist: boolean,
     weight: number,
   ): void {
     if (!this.ready || this.closing !== null) return;
     const isPlain = queue === 0 && origin === null;
     if (isPlain && !this.#replyInterest.shouldSend(account, subject, 0, length, weight > 0)) return;
-    this.interestSender.write(account, subject, length, queue, origin, weight);
+    this.interestSender.change(account, subject, 0, length, queue, origin, didExist, weight);
     this.enforcePendingMax();
   }
 

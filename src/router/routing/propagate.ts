@@ -254,8 +254,9 @@ export class Propagator implements SharedInterest {
     for (const session of this.host.routes.ready) {
       const cluster = origin === "" ? null : session.originFor(origin);
       const weight = this.#subscribers.weightsForRoute(session).get(cluster) ?? 0;
+      const didExist = weight - change > 0;
       if (queue !== 0 || beginsOrEnds(weight, change))
-        session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, weight);
+        session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, didExist, weight);
     }
   }
 

@@ -238,7 +238,7 @@ test("a burst of our subscriptions that waits for each server of a region closes
     .client({ user: "a", pass: "a" })
     .send(...times(10_000, (at) => `SUB ${"x".repeat(3_000)}.${at} ${at}`));
   server.core.tick(server.now);
-  expect(peers[0]!.session.egress.pendingBytes).toBeGreaterThan(28 * MIB);
+  expect(peers[0]!.session.memory.heldBytes).toBeGreaterThan(28 * MIB);
   expect(peers.map(({ session }) => session.closing)).toEqual([null, null, null]);
 });
 

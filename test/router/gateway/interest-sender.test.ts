@@ -150,15 +150,17 @@ test("the snapshot that follows the interest-only threshold is sent in slices", 
   expect(heard.at(-1)).toBe("complete $G");
 });
 
-test("a remote that does not read interest changes is disconnected, because they cannot be dropped", () => {
+test("a remote that does not read interest changes is disconnected at the write deadline, and not for their volume", () => {
   const server = new TestServer({ gateway: { pendingMax: 2 * SNAPSHOT_SLICE_BYTES } });
   const remote = server.inbound("B");
   remote.received();
   remote.readableBytes = 0;
   const client = server.client();
   for (let i = 0; i < 80_000 && remote.ended === null; i++) client.send(`SUB c.${i} ${i}`, `UNSUB ${i}`);
-  expect(remote.ended).toBe("Slow Consumer (Pending Bytes)");
-  expect(server.core.past.slowConsumers.gateways).toBe(1);
+  expect(remote.session.closing).toBeNull();
+  expect(remote.session.egress.pendingBytes).toBeLessThan(2 * SNAPSHOT_SLICE_BYTES);
+  server.wait(60_000);
+  expect(remote.session.closing).toBe("Slow Consumer (Write Deadline)");
 });
 
 test("a connection that is lost during a snapshot leaves no cursor in the interest store", () => {

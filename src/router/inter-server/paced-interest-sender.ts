@@ -1,0 +1,157 @@
+// Sends changes of interest on a connection that all accounts share: a gateway or a route. If one account
+// changes its interest faster than the peer reads, its lines would fill the output until the connection is
+// closed. So that account's changes are *deferred*, and written in slices as the peer reads. See
+// docs/develop/decisions/0073-changes-of-interest-are-paced.md.
+//
+// A deferred change is written as if it happened at that later time. Until then the interest store is ahead
+// of the peer, so the account's snapshots wait.
+
+import { latin1TextOf } from "../../lib/bytes.ts";
+import { PENDING_INTEREST_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
+import { type ChangedInterest, type DeferredChange, DeferredChanges } from "./deferred-changes.ts";
+import { InterestSender } from "./interest-sender.ts";
+
+export abstract class PacedInterestSender<
+  Snapshot extends { readonly account: number },
+> extends InterestSender<Snapshot> {
+  /** The accounts whose changes are deferred, in the order of their turns. Their ids are held. */
+  readonly #deferred = new Map<number, DeferredChanges>();
+  /** The bytes that each account's changes have added to the output since it became congested. */
+  readonly #addedBytes = new Map<number, number>();
+  /** Snapshots and deferred changes take turns at beginning a slice, so that neither starves. */
+  #areSnapshotsFirst = false;
+
+  /** Whether the peer is sent the number of members of a queue group. */
+  protected abstract readonly hasWeights: boolean;
+
+  /** Writes the lines for a change of the interest in subject[from, to). A weight of 0 withdraws it. */
+  protected abstract writeChange(
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+    origin: string | null,
+    weight: number,
+  ): void;
+
+  /** Returns the work of writing a deferred change, in subjects of a slice. */
+  protected costOf(_account: number, _change: ChangedInterest): number {
+    return 1;
+  }
+
+  /** Writes or defers a change of the interest in subject[from, to). `didExist` says whether the weight was
+   *  above 0 before. */
+  change(
+    account: number,
+    subject: Uint8Array,
+    from: number,
+    to: number,
+    queue: number,
+    origin: string | null,
+    didExist: boolean,
+    weight: number,
+  ): void {
+    const { egress } = this;
+    const pendingBytes = egress.bytesBeforeLines;
+    const congestedBytes = Math.min(PENDING_INTEREST_BYTES, SNAPSHOT_SLICE_BYTES + egress.pendingMax / 4);
+    if (pendingBytes <= congestedBytes && this.#deferred.size === 0) {
+      if (this.#addedBytes.size > 0) this.#addedBytes.clear();
+      return this.writeChange(account, subject, from, to, queue, origin, weight);
+    }
+    // An account with few changes is not deferred. On a route, its requests would otherwise overtake the
+    // interest in their replies.
+    const isHalfFull = pendingBytes > 2 * SNAPSHOT_SLICE_BYTES + egress.pendingMax / 2;
+    const addedBytes = this.#addedBytes.get(account) ?? 0;
+    if (this.isDeferred(account) || addedBytes > (isHalfFull ? 0 : congestedBytes / 4)) {
+      const pattern = latin1TextOf(subject, from, to);
+      return this.#changesOf(account).add({ pattern, queue, origin }, didExist, weight);
+    }
+    this.writeChange(account, subject, from, to, queue, origin, weight);
+    this.#addedBytes.set(account, addedBytes + egress.bytesBeforeLines - pendingBytes);
+  }
+
+  #changesOf(account: number): DeferredChanges {
+    let changes = this.#deferred.get(account);
+    if (changes === undefined) {
+      changes = new DeferredChanges(this.core.queues);
+      this.#deferred.set(account, changes);
+      this.core.accounts.hold(account);
+      // The flush calls pump(), even if the output is empty.
+      this.egress.mark();
+    }
+    return changes;
+  }
+
+  override isDeferred(account: number): boolean {
+    return this.#deferred.has(account);
+  }
+
+  /** Whether the interest exists according to the changes written so far. Returns undefined if none of its
+   *  changes are deferred, in which case the interest store has the answer. */
+  protected existsForPeer(account: number, interest: ChangedInterest): boolean | undefined {
+    return this.#deferred.get(account)?.didExist(interest);
+  }
+
+  /** Estimated memory of the deferred changes in bytes. */
+  get heldBytes(): number {
+    let sum = 0;
+    for (const changes of this.#deferred.values()) sum += changes.heldBytes;
+    return sum;
+  }
+
+  /** Whether all snapshots and all changes are written. */
+  override get isIdle(): boolean {
+    return super.isIdle && this.#deferred.size === 0;
+  }
+
+  /** Only this method writes deferred changes. continueSlice() must not, because it is also called while an
+   *  account's rules are being replaced. */
+  override pump(): void {
+    if (this.#deferred.size === 0 || !this.hasRoom) return super.pump();
+    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    this.#addedBytes.clear();
+    this.#areSnapshotsFirst = !this.#areSnapshotsFirst;
+    if (this.#areSnapshotsFirst) this.continueSlice();
+    this.#writeDeferred();
+    this.continueSlice();
+  }
+
+  /** Writes one change of each account in turn, until the slice is full. */
+  #writeDeferred(): void {
+    for (const [account, changes] of this.#deferred) {
+      if (!this.hasRoom) return;
+      if (this.subjectsLeft <= 0) return this.egress.mark();
+      // An entry that is set again moves to the end of the map, where this loop reaches it again.
+      this.#deferred.delete(account);
+      this.#deferred.set(account, changes);
+      if (changes.take((change) => this.#write(account, change))) continue;
+      this.#deferred.delete(account);
+      this.core.accounts.release(account);
+    }
+  }
+
+  #write(account: number, change: DeferredChange): void {
+    const { pattern, queue, origin, didExist, didEnd, weight } = change;
+    this.subjectsLeft -= this.costOf(account, change);
+    const subject = Buffer.from(pattern, "latin1");
+    if (didExist && weight > 0) {
+      // Interest that has ended and begun again may have moved behind the cursor of a snapshot, which would
+      // then miss it. In that case, the two changes must not cancel each other.
+      if (didEnd && this.isWalking(account))
+        this.writeChange(account, subject, 0, subject.length, queue, origin, 0);
+      else if (queue === 0 || !this.hasWeights) return;
+    }
+    this.writeChange(account, subject, 0, subject.length, queue, origin, weight);
+  }
+
+  /** Also drops the deferred changes. */
+  override close(): void {
+    super.close();
+    for (const [account, changes] of this.#deferred) {
+      changes.clear();
+      this.core.accounts.release(account);
+    }
+    this.#deferred.clear();
+  }
+}
