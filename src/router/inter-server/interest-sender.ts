@@ -32,6 +32,8 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** The queue groups of that subject that are still to be written, last first. 0 stands for plain
    *  interest. */
   readonly #dueQueues: number[] = [];
+  /** The walks that were set aside because their accounts are deferred, by account. */
+  readonly #paused = new Map<number, { cursor: Cursor; subject: Uint8Array; dueQueues: number[] }>();
   /** Plain lines that were sent as changes while snapshots were pending. A snapshot may reach the same
    *  subjects later, and must not repeat these lines. */
   readonly #ahead = new Set<string>();
@@ -101,6 +103,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
 
   /** Whether a snapshot of the account has begun and is not finished. */
   protected isWalking(account: number): boolean {
+    if (this.#paused.has(account)) return true;
     return this.#cursor !== null && this.#snapshots[this.#at]!.account === account;
   }
 
@@ -120,17 +123,48 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
    *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
     while (this.#hasSnapshots && this.hasRoom) {
+      if (this.isDeferred(this.#snapshots[this.#at]!.account) && !this.#overtake()) return;
       const snapshot = this.#snapshots[this.#at]!;
-      if (this.isDeferred(snapshot.account)) return;
       // mark() schedules a flush, which calls pump() again even if this call has written nothing.
       if (this.subjectsLeft-- <= 0 || !this.#step(snapshot)) return this.egress.mark();
     }
     if (this.isIdle) this.close();
   }
 
+  /** Moves the first snapshot whose account is not deferred to the front, which keeps each account's
+   *  snapshots in order. Returns false if there is none. */
+  #overtake(): boolean {
+    const snapshots = this.#snapshots;
+    let at = this.#at;
+    while (at < snapshots.length && this.isDeferred(snapshots[at]!.account)) at++;
+    const next = snapshots[at];
+    if (next === undefined) return false;
+    this.subjectsLeft -= (at - this.#at) / GROUPS_PER_SUBJECT;
+    if (this.#cursor !== null) {
+      const subject = this.subject.slice(0, this.subjectLength);
+      const walk = { cursor: this.#cursor, subject, dueQueues: this.#dueQueues.splice(0) };
+      this.#paused.set(snapshots[this.#at]!.account, walk);
+      this.#cursor = null;
+    }
+    snapshots.copyWithin(this.#at + 1, this.#at, at);
+    snapshots[this.#at] = next;
+    return true;
+  }
+
+  /** Resumes the account's paused walk, or begins a new one. */
+  #walk(account: number): Cursor {
+    const walk = this.#paused.get(account);
+    if (walk === undefined) return this.core.store.cursor(account);
+    this.#paused.delete(account);
+    this.subject.set(walk.subject);
+    this.subjectLength = walk.subject.length;
+    for (const queue of walk.dueQueues) this.#dueQueues.push(queue);
+    return walk.cursor;
+  }
+
   /** Advances the snapshot by one step. Returns false if the slice ends here. */
   #step(snapshot: Snapshot): boolean {
-    this.#cursor ??= this.core.store.cursor(snapshot.account);
+    this.#cursor ??= this.#walk(snapshot.account);
     const cursor = this.#cursor;
     this.#isInSnapshot = true;
     let goesOn = true;
@@ -149,6 +183,8 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   close(): void {
     this.#cursor?.close();
     this.#cursor = null;
+    for (const { cursor } of this.#paused.values()) cursor.close();
+    this.#paused.clear();
     this.#snapshots.length = this.#dueQueues.length = this.#at = 0;
     this.#ahead.clear();
   }

@@ -194,6 +194,21 @@ test.each([
   expect(grownBytes).toBeLessThan(changes.heldBytes + 1024 * KIB);
 });
 
+test.each(KINDS)("a flooding account does not hold up the snapshots of others for a new %s", (kind) => {
+  const server = new TestServer({ gateway: TINY, route: TINY });
+  const tenant = server.client();
+  tenant.send(...times(100, (at) => `SUB a.${at}.${LONG} q a${at}`));
+  server.client(OTHER_ACCOUNT).send("SUB news 1");
+  const peer: Peer<Session> = kind === "route" ? server.rawRoute() : server.rawInbound();
+  peer.readableBytes = 0;
+  if (kind === "route") peer.send('CONNECT {"name":"NB","cluster":"A"}', routeInfoOf("B"));
+  else peer.send('CONNECT {"gateway":"B"}', infoOf("B", { gateway_iom: true }));
+  tenant.send(...times(1_000, (at) => `SUB b.${at}.${LONG} ${at}`));
+  const learned = new Learned(peer);
+  expect(learned.read(1024 * KIB).interest.has("ACC news")).toBe(true);
+  expect([...learned.read().interest.keys()].filter((key) => key.includes(LONG))).toHaveLength(1_100);
+});
+
 const PATTERNS = ["a.a", "a.b", "b.a", "a.*", "*.a", "*.*", "a.>", ">"];
 const SEEDS = Number(process.env["SEEDS"] ?? 16);
 
