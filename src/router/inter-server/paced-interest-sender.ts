@@ -105,6 +105,11 @@ export abstract class PacedInterestSender<
     return super.isIdle && this.#deferred.size === 0;
   }
 
+  /** Lines are sent before queued messages, so a slice also waits until the messages have had their turn. */
+  protected override get hasRoom(): boolean {
+    return super.hasRoom && (this.#deferred.size === 0 || this.egress.queue?.areMessagesDue !== true);
+  }
+
   /** Only this method writes deferred changes. continueSlice() must not, because it is also called while an
    *  account's rules are being replaced. */
   override pump(): void {

@@ -82,6 +82,8 @@ export class FlowQueue {
   readonly #out = new DequeueBuffer();
   #drainRate = new DrainRate();
   #lastNumber = 0;
+  /** By how many bytes the lines that overtook waiting messages exceed the messages sent since. */
+  #overtakenBytes = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
   #progressAt: Millis = 0;
   #stallEndedAt: Millis = 0;
@@ -124,6 +126,12 @@ export class FlowQueue {
   /** Bytes of the control lines that wait here. */
   get lineBytes(): number {
     return this.#lines.bytes;
+  }
+
+  /** Whether the waiting messages have had less of the link than the lines that overtook them. Lines that can
+   *  wait must not be added meanwhile, or the messages would starve. */
+  get areMessagesDue(): boolean {
+    return this.#overtakenBytes > 0 && this.#messages > 0 && !this.isHeld;
   }
 
   /** Messages that wait here, or were dropped or denied. */
@@ -364,10 +372,17 @@ export class FlowQueue {
     let to = this.linesLast ? 0 : this.#takeLines(0);
     // A short message must not overtake a line that did not fit, such as the interest in its reply.
     const areLinesWaiting = !this.linesLast && this.#lines.bytes > 0;
+    const lineBytes = to;
     if (!this.isHeld && !areLinesWaiting) to = this.#takeMessages(to);
+    this.#noteShares(lineBytes, to - lineBytes);
     if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
     this.#out.followRate(to, this.#progressAt);
     return to === 0 ? null : this.#out.buf.subarray(0, to);
+  }
+
+  #noteShares(lineBytes: number, messageBytes: number): void {
+    const areWaiting = this.#messages > 0 && !this.isHeld;
+    this.#overtakenBytes = areWaiting ? Math.max(0, this.#overtakenBytes + lineBytes - messageBytes) : 0;
   }
 
   get #hasSorted(): boolean {
@@ -416,6 +431,7 @@ export class FlowQueue {
     transport.writeFragment!({ channel, message, from, to });
     inFlight.sentBytes = to;
     this.noteProgress(to - from);
+    this.#noteShares(0, to - from);
     this.#out.followRate(to - from, this.#progressAt);
     this.bytes -= to - from;
     if (!isLeftOver) this.#sorted.scheduler.sent(to - from);

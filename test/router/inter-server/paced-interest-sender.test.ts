@@ -209,6 +209,23 @@ test.each(KINDS)("a flooding account does not hold up the snapshots of others fo
   expect([...learned.read().interest.keys()].filter((key) => key.includes(LONG))).toHaveLength(1_100);
 });
 
+test("deferred changes do not hold up another account's messages on a slow route", () => {
+  const { server, peer, tenant } = blocked("route", { pendingMax: 1024 * KIB });
+  peer.send("RS+ ACC news");
+  tenant.send(...times(1_000, (at) => `SUB b.${at}.${LONG} ${at}`));
+  server.client(OTHER_ACCOUNT).send("PUB news 2", "hi");
+  let received = "";
+  // This is a third of the tenant's lines.
+  for (let reads = 0; reads < 128; reads++) {
+    server.wait(10);
+    peer.resumeReading(8 * KIB);
+    received += peer.receivedRaw();
+  }
+  expect(received.includes("RMSG ACC news 2")).toBe(true);
+  peer.resumeReading();
+  expect(peer.session.isSnapshotSent).toBe(true);
+});
+
 const PATTERNS = ["a.a", "a.b", "b.a", "a.*", "*.a", "*.*", "a.>", ">"];
 const SEEDS = Number(process.env["SEEDS"] ?? 16);
 
