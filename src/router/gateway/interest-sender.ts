@@ -55,6 +55,7 @@ type ChangeHandler = (
 
 export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> {
   protected readonly hasWeights = false;
+  protected override readonly hasBudget = true;
   /** One line object is reused, because each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
   readonly #parts = new AdvertisedParts();

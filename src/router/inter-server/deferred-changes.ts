@@ -33,6 +33,10 @@ class Batch {
   readonly additions = new Map<string, DeferredChange>();
   readonly withdrawals = new Map<string, DeferredChange>();
 
+  get size(): number {
+    return this.additions.size + this.withdrawals.size;
+  }
+
   get(key: string): DeferredChange | undefined {
     return this.additions.get(key) ?? this.withdrawals.get(key);
   }
@@ -57,6 +61,11 @@ export class DeferredChanges {
 
   /** Each change holds the id of its queue group in `queues`, so that no other name gets that id. */
   constructor(private readonly queues: Pick<NameTable, "hold" | "release">) {}
+
+  /** The part of `heldBytes` that writing the changes as lines would save. */
+  get overheadBytes(): number {
+    return (this.#current.size + this.#next.size) * CHANGE_BYTES;
+  }
 
   /** Records a new weight. `didExist` says whether the weight was above 0 before. */
   add(interest: ChangedInterest, didExist: boolean, weight: number): void {

@@ -11,6 +11,9 @@ import { PENDING_INTEREST_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS }
 import { type ChangedInterest, type DeferredChange, DeferredChanges } from "./deferred-changes.ts";
 import { InterestSender } from "./interest-sender.ts";
 
+/** The fraction of `max_pending` that deferred changes may fill if they are written early. */
+const EARLY_SHARE = 3 / 4;
+
 export abstract class PacedInterestSender<
   Snapshot extends { readonly account: number },
 > extends InterestSender<Snapshot> {
@@ -18,11 +21,16 @@ export abstract class PacedInterestSender<
   readonly #deferred = new Map<number, DeferredChanges>();
   /** The bytes that each account's changes have added to the output since it became congested. */
   readonly #addedBytes = new Map<number, number>();
+  /** The bytes of deferred changes that were written early, since the last time that none were deferred. */
+  #earlyBytes = 0;
   /** Snapshots and deferred changes take turns at beginning a slice, so that neither starves. */
   #areSnapshotsFirst = false;
 
   /** Whether the peer is sent the number of members of a queue group. */
   protected abstract readonly hasWeights: boolean;
+
+  /** Whether the memory of the deferred changes counts towards the peer's budget. */
+  protected readonly hasBudget: boolean = false;
 
   /** Writes the lines for a change of the interest in subject[from, to). A weight of 0 withdraws it. */
   protected abstract writeChange(
@@ -65,13 +73,28 @@ export abstract class PacedInterestSender<
     const addedBytes = this.#addedBytes.get(account) ?? 0;
     if (this.isDeferred(account) || addedBytes > (isHalfFull ? 0 : congestedBytes / 4)) {
       const pattern = latin1TextOf(subject, from, to);
-      return this.#changesOf(account).add({ pattern, queue, origin }, didExist, weight);
+      const changes = this.#changesOf(account);
+      changes.add({ pattern, queue, origin }, didExist, weight);
+      if (this.hasBudget && changes.overheadBytes > congestedBytes) this.#writeEarly(account, changes);
+      return;
     }
     this.writeChange(account, subject, from, to, queue, origin, weight);
     this.#addedBytes.set(account, addedBytes + egress.bytesBeforeLines - pendingBytes);
   }
 
+  /** Writes one deferred change although the output is congested. Changes that do not cancel each other take
+   *  several times as much memory as their lines, and would exceed a budget that the lines fit into.
+   *  The total is limited, so that a lasting flood cannot keep the output full. */
+  #writeEarly(account: number, changes: DeferredChanges): void {
+    const { egress } = this;
+    const pendingBytes = egress.bytesBeforeLines;
+    if (Math.max(pendingBytes, this.#earlyBytes) > egress.pendingMax * EARLY_SHARE) return;
+    changes.take((change) => this.#write(account, change));
+    this.#earlyBytes += egress.bytesBeforeLines - pendingBytes;
+  }
+
   #changesOf(account: number): DeferredChanges {
+    if (this.#deferred.size === 0) this.#earlyBytes = 0;
     let changes = this.#deferred.get(account);
     if (changes === undefined) {
       changes = new DeferredChanges(this.core.queues);
@@ -110,8 +133,8 @@ export abstract class PacedInterestSender<
     return super.hasRoom && (this.#deferred.size === 0 || this.egress.queue?.areMessagesDue !== true);
   }
 
-  /** Only this method writes deferred changes. continueSlice() must not, because it is also called while an
-   *  account's rules are being replaced. */
+  /** Only this method writes slices of deferred changes. continueSlice() must not, because it is also called
+   *  while an account's rules are being replaced. */
   override pump(): void {
     if (this.#deferred.size === 0 || !this.hasRoom) return super.pump();
     this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;

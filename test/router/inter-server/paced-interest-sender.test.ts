@@ -226,6 +226,22 @@ test("deferred changes do not hold up another account's messages on a slow route
   expect(peer.session.isSnapshotSent).toBe(true);
 });
 
+test("a slow region whose budget holds the lines of many new subscriptions stays connected", () => {
+  // Both limits are 1/32 of their defaults, so this stands for a million subscriptions.
+  const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 32 * 1024 * KIB }, remotes: new Map() };
+  const server = new TestServer({ gateway: { pendingMax: 2 * 1024 * KIB, budgets } });
+  const servers = times(5, (at) => {
+    const peer = server.rawInbound();
+    peer.send('CONNECT {"gateway":"B"}', infoOf("B", { gateway_iom: true, server_id: `NB${at}` }));
+    return new Learned(peer).read().read(0);
+  });
+  server.client().send(...times(32_000, (at) => `SUB devices.${at}.commands.configuration ${at}`));
+  server.wait(2_000);
+  expect(servers.map(({ peer }) => peer.session.closing)).toEqual(times(5, () => null));
+  const learned = [...servers[0]!.read().interest.keys()];
+  expect(learned.filter((key) => key.startsWith("$G devices."))).toHaveLength(32_000);
+});
+
 const PATTERNS = ["a.a", "a.b", "b.a", "a.*", "*.a", "*.*", "a.>", ">"];
 const SEEDS = Number(process.env["SEEDS"] ?? 16);
 
