@@ -290,6 +290,7 @@ export const OPEN_RULES = new SubjectRules([], null);
 export class RemoteRules {
   /** The compiled rules for messages to the remote, by account. */
   readonly #known = new Map<number, SubjectRules>();
+  #isRestricted: boolean | undefined;
 
   constructor(
     private readonly options: RemoteRuleOptions | null,
@@ -300,6 +301,13 @@ export class RemoteRules {
   /** Whether the remote has no rules at all. */
   get isEmpty(): boolean {
     return this.options === null;
+  }
+
+  /** Whether the remote is limited to a list of accounts, or has an allow list in any account. */
+  get isRestricted(): boolean {
+    const { options } = this;
+    this.#isRestricted ??= options !== null && (options.accounts !== null || hasAnyAllowList(options));
+    return this.#isRestricted;
   }
 
   /** Returns the rules for messages to the remote. */

@@ -232,6 +232,10 @@ export class GatewayOutbound extends GatewaySession {
     this.#unfinished.push(work);
   }
 
+  get rules(): RemoteRules {
+    return this.#interest.rules;
+  }
+
   override get isUntrusted(): boolean {
     return this.memory.budget.isUntrusted;
   }

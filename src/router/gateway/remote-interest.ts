@@ -66,7 +66,7 @@ export class RemoteInterest {
   constructor(
     private readonly core: SessionCore,
     private readonly session: OutboundSession,
-    private rules: RemoteRules,
+    public rules: RemoteRules,
     readonly rows: RemoteRows,
   ) {}
 

@@ -1,6 +1,7 @@
 // A peer may name any subject as its reply, behind any routing prefix. That takes no message from others.
 
 import { expect, test } from "bun:test";
+import type { DirectionRules } from "../../../src/access/border/rules.ts";
 import { hash4, hash6 } from "../../../src/lib/digest.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
@@ -103,6 +104,27 @@ test("a region under an allow list cannot divert the messages of an edge server 
   edge.send("LMSG public.news 0\r\n");
   expect(messages(toB)).toEqual([`RMSG ACC ${prefixOf("B")}public.news 0`]);
 });
+
+test.each(["under an allow list", "denied"])(
+  "a region cannot divert the messages of an edge server in an importing account that is %s",
+  (state) => {
+    const allow = [{ name: "rule", permission: { allow: ["public.>"], deny: [] } }];
+    const accounts = new Map<string, DirectionRules>([["$G", { in: [], out: [] }]]);
+    if (state !== "denied") accounts.set("ACC", { in: allow, out: allow });
+    const others = { in: [], out: [], accounts, accountsName: "accounts" };
+    const streams = [{ account: "$G", subject: "public.svc", to: "public.svc" }];
+    const server = new TestServer({
+      gateway: { rules: { others, remotes: new Map() } },
+      traffic: [{ account: "ACC", streams, services: [], mappings: [] }],
+      fastPath: true,
+    });
+    server.outbound("B");
+    const edge = server.spoke("edge", { user: "a", pass: "a" });
+    edge.send("LS+ public.svc");
+    server.inbound("B").send(`RMSG $G public.svc ${prefixOf("B")}public.news 0\r\n`);
+    expect(messages(edge)).toEqual(["LMSG public.svc public.news 0"]);
+  },
+);
 
 test("a route cannot divert a subject by naming it as a routed reply", () => {
   const server = new TestServer({ route: {} });

@@ -86,13 +86,13 @@ export class ReplyRouter {
     return namesCluster(this.#prefixesOf(from), buf, replyFrom, replyTo);
   }
 
-  /** Marks the path if its reply is not an inbox, and its region has an allow list or is not connected. A
+  /** Marks the path if its reply is not an inbox, and its region is restricted or is not connected. A
    *  spoke would put the prefix before its clients' next messages on that subject, and so divert them from
-   *  all other subscribers. */
+   *  all other subscribers. The rules of all accounts count, because any of them may import the request. */
   guarded(path: ReplyPath): ReplyPath {
     const { account, buf, from, to, prefixBytes, leaf } = path;
     if (leaf !== 0 || inboxPrefixBytes(buf, from + prefixBytes, to) > 0) return path;
-    const isTrusted = this.#regionOf(account, buf, from, to)?.state.out.tag === null;
+    const isTrusted = this.#regionOf(account, buf, from, to)?.session.rules.isRestricted === false;
     return isTrusted ? path : { ...path, isGuarded: true };
   }
 
