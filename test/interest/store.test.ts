@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { InterestStore, MatchList } from "../../src/interest/store.ts";
+import { TEXT_BYTES } from "../../src/interest/wasm/interest-layout.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../src/lib/random.ts";
 import { rowOf } from "../support/interest-row.ts";
@@ -212,4 +213,12 @@ test("thousands of pattern shapes that do not match cost a subject little time",
       .join(".")}.*`;
   // With a separate search for each of the 4,096 shapes, this ratio would be in the thousands.
   expect(cost(shaped) / cost(alike)).toBeLessThan(150);
+});
+
+test("the longest subjects and patterns with a * token are not damaged while they are parsed", () => {
+  const store = new InterestStore(1);
+  const dense = `start${".a".repeat((TEXT_BYTES - 8) / 2)}.*`;
+  for (const pattern of ["start.>", dense]) add(store, pattern);
+  expect(matched(store, `start.*.${"x".repeat(TEXT_BYTES - 8)}`)).toEqual(["start.>"]);
+  expect(matched(store, `${dense.slice(0, -1)}b`)).toEqual(["start.>", dense]);
 });

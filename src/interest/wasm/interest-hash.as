@@ -180,7 +180,8 @@ function finished(account: u32, sum: u64): u32 {
 function noteStar(token: u32, length: u32): void {
   if (!starred) {
     starred = true;
-    memory.fill(STARS, 0, ((length >> 5) + 1) << 2);
+    // A token and its dot take at least two bytes. A bit for each byte would reach into TEXT.
+    memory.fill(STARS, 0, ((length >> 6) + 2) << 2);
   }
   const at = STARS + ((token >> 5) << 2);
   store<u32>(at, load<u32>(at) | (1 << (token & 31)));
