@@ -1,7 +1,6 @@
 // A core without sockets that gets its input as bytes, and the data that the monitoring reads from its
 // surroundings.
 
-import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
 import type { Running } from "../../src/config/running.ts";
 import type { DialRequest } from "../../src/connection/gateway/dial-request.ts";
 import type { Session } from "../../src/connection/session/session.ts";
@@ -25,148 +24,65 @@ import type { LeafSession } from "../../src/router/leaf/session.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import { Core } from "../../src/server/router-core.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
-import { ONE_TRAFFIC_CLASS } from "../../src/wan/queueing/options.ts";
 import { configuration } from "../config/support.ts";
+import {
+  DEFAULT_CORE,
+  DEFAULT_GATEWAY,
+  DEFAULT_LEAF,
+  DEFAULT_LEAF_LISTEN,
+  DEFAULT_LEAF_REMOTE,
+} from "../support/default-options.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
-const SERVER_ID = "NTESTSERVER";
-
-const CLIENT_OPTIONS = {
-  serverId: SERVER_ID,
-  serverName: "isthmus",
-  version: "2.15.2",
-  cluster: "HOME",
-  host: "127.0.0.1",
-  port: 4222,
-  maxPayload: 1_048_576,
-  maxControlLine: 4_096,
-  maxSubscriptions: 0,
-  maxSubjectTokens: 0,
-  authTimeoutMillis: 2_000,
-  pingMillis: 120_000,
-  pingMax: 2,
-  pendingMax: 67_108_864,
-};
-
-const IDENTITY = {
-  serverId: SERVER_ID,
-  serverName: "isthmus",
-  version: "2.15.2",
-  gateway: "HOME",
-  host: "127.0.0.1",
-  port: 7222,
-  url: "127.0.0.1:7222",
-  maxPayload: 1_048_576,
-  authRequired: false,
-  tlsRequired: false,
-};
+const SELF = { serverId: "NTESTSERVER", serverName: "isthmus", version: "2.15.2", cluster: "HOME" };
 
 const remote = (name: string, port: number) => ({
   name,
   urls: [{ host: "127.0.0.1", port, user: null, password: null }],
 });
 
-const COMPRESSION = { mode: "accept", rttThresholdsMillis: [10, 50, 100] } as const;
-
 const LISTEN: LeafListenOptions = {
-  host: "127.0.0.1",
-  port: 7422,
-  urls: ["127.0.0.1:7422"],
-  webSocketUrls: [],
-  authTimeoutMillis: 2_000,
-  compression: COMPRESSION,
-  minVersion: null,
-  isolate: false,
-  tlsRequired: false,
-  tlsVerify: false,
-  handshakeFirst: false,
-  verifyAndMap: false,
-  authorization: null,
+  ...DEFAULT_LEAF_LISTEN,
+  compression: { ...DEFAULT_LEAF_LISTEN.compression, mode: "accept" },
 };
 
 const LEAF: NonNullable<CoreOptions["leaf"]> = {
-  writeDeadlineMillis: 10_000,
-  identity: {
-    serverId: SERVER_ID,
-    serverName: "isthmus",
-    version: "2.15.2",
-    cluster: "HOME",
-    maxPayload: 1_048_576,
-  },
-  limits: {
-    pingMillis: 120_000,
-    pingMax: 2,
-    pendingMax: 67_108_864,
-    link: ONE_TRAFFIC_CLASS,
-    maxControlLine: 65_536,
-  },
+  ...DEFAULT_LEAF,
+  identity: { ...SELF, maxPayload: DEFAULT_LEAF.identity.maxPayload },
   clusterHasNoImports: true,
   resumable: PLAIN_LINK,
   listen: LISTEN,
-  remotes: [],
 };
 
 /** A hub to dial; no response may show the user and password of its URL. */
 const HUB: LeafRemoteOptions = {
-  index: 0,
+  ...DEFAULT_LEAF_REMOTE,
   urls: [{ scheme: "nats", host: "hub.example", port: 7422, path: "", user: "u", password: "secret" }],
-  account: "$G",
-  credentials: null,
-  nkeySeed: null,
-  denyImports: [],
-  denyExports: [],
-  hub: false,
-  isolate: false,
-  requestIsolation: false,
-  disabled: false,
   noRandomize: true,
-  ignoreDiscovered: false,
-  firstInfoTimeoutMillis: 1_000,
-  dialTimeoutMillis: 1_000,
-  reconnectMillis: 1_000,
-  compression: { ...COMPRESSION, mode: "off" },
-  tlsRequired: false,
-  handshakeFirst: false,
-  webSocketCompression: false,
-  proxy: null,
+  compression: { ...DEFAULT_LEAF_REMOTE.compression, mode: "off" },
 };
 
 export const OPTIONS: CoreOptions = {
+  ...DEFAULT_CORE,
   accounts: {
+    ...DEFAULT_CORE.accounts,
     names: ["$G", "SHOP", "$SYS"],
-    systemAccount: "$SYS",
     users: [
       { user: "ann", password: "a", account: "$G" },
       { user: "sam", password: "s", account: "SHOP" },
     ],
-    token: null,
-    noAuthUser: null,
   },
-  client: { ...CLIENT_OPTIONS, maxConnections: 65_536, writeDeadlineMillis: 10_000 },
+  traffic: [],
+  client: { ...DEFAULT_CORE.client, ...SELF },
   gateway: {
-    identity: IDENTITY,
-    user: null,
-    password: null,
+    ...DEFAULT_GATEWAY,
+    identity: { ...DEFAULT_GATEWAY.identity, ...SELF, gateway: "HOME" },
     remotes: [remote("EAST", 7001), remote("WEST", 7002)],
-    rejectUnknown: false,
-    rules: { others: null, remotes: new Map() },
-    verifyAndMap: false,
-    logins: new Map(),
-    knownHosts: null,
-    authTimeoutMillis: 2_000,
     interestOnlyThreshold: 1_000,
-    pingMillis: 15_000,
-    pingMax: 2,
-    connectRetries: 0,
     resumable: { others: PLAIN_LINK, remotes: new Map() },
-    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
-    connectBackoff: false,
-    pendingMax: 67_108_864,
-    links: { others: ONE_TRAFFIC_CLASS, remotes: new Map() },
-    writeDeadlineMillis: 10_000,
   },
   leaf: LEAF,
-  matchCostMax: 32_768,
+  fastPath: false,
   cacheSlots: 64,
   arenaBytes: 8 * 1024 * 1024,
 };

@@ -4,22 +4,20 @@ import type { CompressionMode } from "../../src/router/inter-server/compression.
 import type { LeafOptions, LeafRemoteOptions } from "../../src/router/leaf/options.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
 import { DEFAULT_TRAFFIC_CLASS, type LinkOptions } from "../../src/wan/queueing/options.ts";
+import { DEFAULT_LEAF, DEFAULT_LEAF_LISTEN, DEFAULT_LEAF_REMOTE } from "../support/default-options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";
 
 /** Subjects of the workload in traffic classes of their own. Messages wait for however long, so that each
  *  loss is one of a fault. */
 export const SIMULATED_LINK: LinkOptions = {
+  ...DEFAULT_LEAF.limits.link,
   trafficClasses: [
     { ...DEFAULT_TRAFFIC_CLASS, name: "first", subjects: ["a.*", "_INBOX.>"], priority: 1 },
     { ...DEFAULT_TRAFFIC_CLASS, name: "last", subjects: ["b.x", "c"], priority: -1 },
     DEFAULT_TRAFFIC_CLASS,
   ],
-  weights: new Map(),
-  pricePerGb: 0,
 };
-
-const RTT_THRESHOLDS_MILLIS = [10, 50, 100] as const;
 
 export interface ApplianceLeafOptions {
   /** The leaf node links in which it takes part, at either end. */
@@ -45,7 +43,7 @@ export function leafOptions(
   pendingMax: number,
 ): LeafOptions | null {
   if (links.length === 0) return null;
-  const compression = { mode, rttThresholdsMillis: RTT_THRESHOLDS_MILLIS };
+  const compression = { ...DEFAULT_LEAF_LISTEN.compression, mode };
   const remotes: LeafRemoteOptions[] = [];
   for (const link of links) {
     if (dialerOf(link) !== place) continue;
@@ -55,23 +53,16 @@ export function leafOptions(
     }
   }
   const listen = {
+    ...DEFAULT_LEAF_LISTEN,
     host: place,
     port: LEAF_PORT,
     urls: [`${place}:${LEAF_PORT}`],
-    webSocketUrls: [],
-    authTimeoutMillis: 2_000,
     compression,
-    minVersion: null,
-    isolate: false,
-    tlsRequired: false,
-    tlsVerify: false,
-    handshakeFirst: false,
-    verifyAndMap: false,
-    authorization: null,
   };
   return {
+    ...DEFAULT_LEAF,
     identity,
-    limits: { pingMillis, pingMax: 2, pendingMax, link: SIMULATED_LINK, maxControlLine: 65_536 },
+    limits: { ...DEFAULT_LEAF.limits, pingMillis, pendingMax, link: SIMULATED_LINK },
     resumable: PLAIN_LINK,
     listen: links.some((link) => dialerOf(link) !== place) ? listen : null,
     remotes,
@@ -88,27 +79,15 @@ function remote(
   { spoke, hub, dialer, isolated }: LinkPlan,
   account: string,
   index: number,
-): Omit<LeafRemoteOptions, "reconnectMillis" | "compression"> {
+): LeafRemoteOptions {
   const host = dialer === "hub" ? spoke : hub;
   return {
+    ...DEFAULT_LEAF_REMOTE,
     index,
     urls: [{ scheme: "nats", host, port: LEAF_PORT, path: "", user: account, password: account }],
     account,
-    credentials: null,
-    nkeySeed: null,
-    denyImports: [],
-    denyExports: [],
     hub: dialer === "hub",
     isolate: isolated === "dialer",
     requestIsolation: isolated === "acceptor",
-    disabled: false,
-    noRandomize: false,
-    ignoreDiscovered: false,
-    firstInfoTimeoutMillis: 1_000,
-    dialTimeoutMillis: 1_000,
-    tlsRequired: false,
-    handshakeFirst: false,
-    webSocketCompression: false,
-    proxy: null,
   };
 }

@@ -1,11 +1,11 @@
 // An Isthmus server of a plan, with checks of its output buffers at each turn.
 
-import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
 import type { GatewayOptions } from "../../src/connection/gateway/options.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ResumableOptions } from "../../src/wan/options.ts";
 import { WINDOW_MILLIS_MAX } from "../../src/wan/queueing/constants.ts";
+import { DEFAULT_CORE, DEFAULT_GATEWAY } from "../support/default-options.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";
 import { READS_MILLIS } from "./process.ts";
@@ -90,32 +90,27 @@ function coreOptions(options: ApplianceOptions, serverId: string): CoreOptions {
   const identity = { serverId, serverName: serverName(region), version: "2.15.2" };
   const leafs = leafOptions(region, leaf, { ...identity, cluster, maxPayload: MAX_PAYLOAD }, pendingMax);
   return {
+    ...DEFAULT_CORE,
     accounts: {
+      ...DEFAULT_CORE.accounts,
       names: ["$G", ...accounts],
-      systemAccount: "$SYS",
       users: accounts.map((account) => ({ user: account, password: account, account })),
-      token: null,
-      noAuthUser: null,
     },
+    traffic: [],
     client: {
+      ...DEFAULT_CORE.client,
       ...identity,
       cluster,
       host: region,
       port: CLIENT_PORT,
       maxPayload: MAX_PAYLOAD,
-      maxControlLine: 4_096,
-      maxSubscriptions: 0,
-      maxSubjectTokens: 0,
-      authTimeoutMillis: 2_000,
       pingMillis: 20_000,
-      pingMax: 2,
       pendingMax,
       maxConnections: 1_000,
       writeDeadlineMillis,
     },
     gateway: options.gateway ? { ...gatewayOptions(options, identity), writeDeadlineMillis } : null,
     leaf: leafs && { ...leafs, writeDeadlineMillis },
-    matchCostMax: 32_768,
     cacheSlots: 64, // Small, so that cache entries are evicted often.
     fastPath: options.fastPath,
     arenaBytes: ARENA_BYTES[options.hasLittleMemory ? 0 : 1],
@@ -125,6 +120,7 @@ function coreOptions(options: ApplianceOptions, serverId: string): CoreOptions {
 function gatewayOptions(options: ApplianceOptions, identity: Identity): GatewayOptions {
   const { region, remotes, pendingMax, interestOnlyThreshold } = options;
   return {
+    ...DEFAULT_GATEWAY,
     identity: {
       ...identity,
       gateway: region,
@@ -135,26 +131,14 @@ function gatewayOptions(options: ApplianceOptions, identity: Identity): GatewayO
       authRequired: false,
       tlsRequired: false,
     },
-    user: null,
-    password: null,
     remotes: remotes.map((name) => ({
       name,
       urls: [{ host: name, port: GATEWAY_PORT, user: null, password: null }],
     })),
-    rejectUnknown: false,
-    rules: { others: null, remotes: new Map() },
-    verifyAndMap: false,
-    logins: new Map(),
-    knownHosts: null,
-    authTimeoutMillis: 2_000,
     interestOnlyThreshold,
-    pingMillis: 15_000,
-    pingMax: 2,
     // Enough for all faults of a run: regions that know each other by gossip would give up.
     connectRetries: 20,
     resumable: { others: options.resumable, remotes: new Map() },
-    budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
-    connectBackoff: false,
     pendingMax,
     links: { others: SIMULATED_LINK, remotes: new Map() },
   };

@@ -1,6 +1,5 @@
 // A server without sockets, driven by text in virtual time, for the session tests.
 
-import { DEFAULT_BUDGET } from "../../src/access/budgets/region-budget.ts";
 import type { DialRequest } from "../../src/connection/gateway/dial-request.ts";
 import type { GatewayOptions } from "../../src/connection/gateway/options.ts";
 import type { Session } from "../../src/connection/session/session.ts";
@@ -18,7 +17,12 @@ import type { ClientSession } from "../../src/router/client/session.ts";
 import type { GatewayInbound } from "../../src/router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../src/router/gateway/outbound.ts";
 import type { LeafDialRequest } from "../../src/router/leaf/hub-session.ts";
-import type { LeafListenOptions, LeafOptions, LeafRemoteOptions } from "../../src/router/leaf/options.ts";
+import type {
+  LeafLimits,
+  LeafListenOptions,
+  LeafOptions,
+  LeafRemoteOptions,
+} from "../../src/router/leaf/options.ts";
 import type { LeafSession } from "../../src/router/leaf/session.ts";
 import type { RouteOptions } from "../../src/router/route/options.ts";
 import type { RouteRemote } from "../../src/router/route/remotes.ts";
@@ -28,7 +32,14 @@ import type { CoreOptions } from "../../src/server/options.ts";
 import { Core } from "../../src/server/router-core.ts";
 import { PLAIN_LINK } from "../../src/wan/options.ts";
 import type { Egress } from "../../src/wan/queueing/egress.ts";
-import { ONE_TRAFFIC_CLASS } from "../../src/wan/queueing/options.ts";
+import {
+  DEFAULT_CORE,
+  DEFAULT_GATEWAY,
+  DEFAULT_LEAF,
+  DEFAULT_LEAF_LISTEN,
+  DEFAULT_LEAF_REMOTE,
+  DEFAULT_ROUTE,
+} from "./default-options.ts";
 import { REFUSED_DIAL } from "./dial-failure.ts";
 import { Peer } from "./peer.ts";
 
@@ -41,7 +52,8 @@ export interface TestServerOptions {
   >;
   /** null: gateways are not configured. */
   readonly gateway?: Partial<GatewayOptions> | null;
-  readonly leaf?: Partial<Omit<LeafOptions, "listen" | "remotes">> & {
+  readonly leaf?: Partial<Omit<LeafOptions, "limits" | "listen" | "remotes">> & {
+    readonly limits?: Partial<LeafLimits>;
     readonly listen?: Partial<LeafListenOptions>;
     readonly remotes?: readonly Partial<LeafRemoteOptions>[];
   };
@@ -66,165 +78,52 @@ export const MAPPED = "_GR_.NUmM6c.";
 export const OLD_MAPPED = "$GR.559a.";
 
 const ACCOUNTS: AccountsOptions = {
+  ...DEFAULT_CORE.accounts,
   names: ["$G", "ACC", "ACC2"],
-  systemAccount: "$SYS",
   users: [
     { user: "g", password: "g", account: "$G" },
     { user: "a", password: "a", account: "ACC" },
     { user: "b", password: "b", account: "ACC2" },
     { user: "s", password: "s", account: "$SYS" },
   ],
-  token: null,
   noAuthUser: "g",
 };
 
-const CLIENT: Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls"> = {
-  serverId: SERVER_ID,
-  serverName: SERVER_NAME,
-  version: "2.15.2",
-  cluster: "A",
-  host: "127.0.0.1",
-  port: 4222,
-  maxPayload: 1_048_576,
-  maxControlLine: 4_096,
-  maxSubscriptions: 0,
-  maxSubjectTokens: 0,
-  authTimeoutMillis: 2_000,
-  pingMillis: 120_000,
-  pingMax: 2,
-  pendingMax: 64 * 1024 * 1024,
-};
+const SELF = { serverId: SERVER_ID, serverName: SERVER_NAME, version: "2.15.2" };
 
+/** Links are plain and uncompressed, so that a test can read and write them as text. */
 const GATEWAY: GatewayOptions = {
-  identity: {
-    serverId: SERVER_ID,
-    serverName: SERVER_NAME,
-    version: "2.15.2",
-    gateway: "A",
-    host: "127.0.0.1",
-    port: 7222,
-    url: "127.0.0.1:7222",
-    maxPayload: 1_048_576,
-    authRequired: false,
-    tlsRequired: false,
-  },
-  user: null,
-  password: null,
-  verifyAndMap: false,
-  logins: new Map(),
-  knownHosts: null,
-  remotes: [],
-  rejectUnknown: false,
-  rules: { others: null, remotes: new Map() },
-  authTimeoutMillis: 2_000,
+  ...DEFAULT_GATEWAY,
+  identity: { ...DEFAULT_GATEWAY.identity, ...SELF },
   interestOnlyThreshold: 1_000,
-  pingMillis: 15_000,
-  pingMax: 2,
-  connectRetries: 0,
   resumable: { others: PLAIN_LINK, remotes: new Map() },
-  budgets: { others: DEFAULT_BUDGET, remotes: new Map() },
-  connectBackoff: false,
-  pendingMax: 64 * 1024 * 1024,
-  links: { others: ONE_TRAFFIC_CLASS, remotes: new Map() },
 };
 
-const EVERYTHING = { allow: null, deny: [] };
-const COMPRESSION = { mode: "off", rttThresholdsMillis: [10, 50, 100] } as const;
+const COMPRESSION = { ...DEFAULT_LEAF_LISTEN.compression, mode: "off" } as const;
 
 const ROUTE: RouteOptions = {
-  identity: {
-    serverId: SERVER_ID,
-    serverName: SERVER_NAME,
-    version: "2.15.2",
-    cluster: "A",
-    host: "127.0.0.1",
-    port: 6222,
-    isAdvertised: false,
-    maxPayload: 1_048_576,
-    authRequired: false,
-    tlsRequired: false,
-    addresses: NO_ADDRESSES,
-    import: EVERYTHING,
-    export: EVERYTHING,
-  },
-  urls: [],
+  ...DEFAULT_ROUTE,
+  identity: { ...DEFAULT_ROUTE.identity, ...SELF, addresses: NO_ADDRESSES },
   poolSize: 0,
   dedicated: new Set(),
-  import: EVERYTHING,
-  export: EVERYTHING,
   compression: COMPRESSION,
-  user: null,
-  password: null,
-  authTimeoutMillis: 2_000,
-  pingMillis: 30_000,
-  pingMax: 2,
-  connectRetries: 0,
-  connectBackoff: false,
-  pendingMax: 64 * 1024 * 1024,
-  writeDeadlineMillis: 10_000,
-  noAdvertise: false,
-};
-
-const LEAF_LISTEN: LeafListenOptions = {
-  host: "127.0.0.1",
-  port: 7422,
-  urls: ["127.0.0.1:7422"],
-  webSocketUrls: [],
-  authTimeoutMillis: 2_000,
-  compression: COMPRESSION,
-  minVersion: null,
-  isolate: false,
-  tlsRequired: false,
-  tlsVerify: false,
-  handshakeFirst: false,
-  verifyAndMap: false,
-  authorization: null,
 };
 
 const LEAF_REMOTE: LeafRemoteOptions = {
-  index: 0,
-  urls: [{ scheme: "nats", host: "hub", port: 7422, path: "", user: null, password: null }],
-  account: "$G",
-  credentials: null,
-  nkeySeed: null,
-  denyImports: [],
-  denyExports: [],
-  hub: false,
-  isolate: false,
-  requestIsolation: false,
-  disabled: false,
+  ...DEFAULT_LEAF_REMOTE,
   noRandomize: true,
-  ignoreDiscovered: false,
-  firstInfoTimeoutMillis: 1_000,
-  dialTimeoutMillis: 1_000,
-  reconnectMillis: 1_000,
   compression: COMPRESSION,
-  tlsRequired: false,
-  handshakeFirst: false,
-  webSocketCompression: false,
-  proxy: null,
 };
 
-function leafOptions(given: TestServerOptions["leaf"] = {}): LeafOptions {
+function leafOptions(given: TestServerOptions["leaf"] = {}): CoreOptions["leaf"] {
   return {
-    identity: {
-      serverId: SERVER_ID,
-      serverName: SERVER_NAME,
-      version: "2.15.2",
-      cluster: "A",
-      maxPayload: 1_048_576,
-    },
-    limits: {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: 64 * 1024 * 1024,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    },
+    ...DEFAULT_LEAF,
+    identity: { ...SELF, cluster: "A", maxPayload: DEFAULT_LEAF.identity.maxPayload },
     resumable: PLAIN_LINK,
     clusterHasNoImports: true,
     ...given,
-    listen: { ...LEAF_LISTEN, ...given.listen },
+    limits: { ...DEFAULT_LEAF.limits, ...given.limits },
+    listen: { ...DEFAULT_LEAF_LISTEN, compression: COMPRESSION, ...given.listen },
     remotes: (given.remotes ?? []).map((remote, index) => ({ ...LEAF_REMOTE, index, ...remote })),
   };
 }
@@ -263,15 +162,16 @@ export class TestServer {
     const clock = { now: () => this.now, ahead: () => this.dateAhead };
     const {
       maxConnections = 100,
-      clientWriteDeadlineMillis = 10_000,
-      gatewayWriteDeadlineMillis = 10_000,
+      clientWriteDeadlineMillis = DEFAULT_CORE.client.writeDeadlineMillis,
+      gatewayWriteDeadlineMillis = DEFAULT_GATEWAY.writeDeadlineMillis,
     } = options;
-    const leaf = leafOptions(options.leaf);
     const all: CoreOptions = {
+      ...DEFAULT_CORE,
       accounts: { ...ACCOUNTS, ...options.accounts },
       traffic: options.traffic ?? [],
       client: {
-        ...CLIENT,
+        ...DEFAULT_CORE.client,
+        ...SELF,
         ...options.client,
         maxConnections,
         writeDeadlineMillis: clientWriteDeadlineMillis,
@@ -280,10 +180,10 @@ export class TestServer {
         options.gateway === null
           ? null
           : { ...GATEWAY, ...options.gateway, writeDeadlineMillis: gatewayWriteDeadlineMillis },
-      leaf: leaf && { ...leaf, writeDeadlineMillis: 10_000 },
+      leaf: leafOptions(options.leaf),
       route: options.route === undefined ? null : { ...ROUTE, ...options.route },
       backlogBytesMax: options.backlogBytesMax ?? BACKLOG_BYTES_MAX,
-      matchCostMax: options.matchCostMax ?? 32_768,
+      matchCostMax: options.matchCostMax ?? DEFAULT_CORE.matchCostMax,
       cacheSlots: 1_024,
       fastPath: options.fastPath ?? false,
       arenaBytes: 4 * 1024 * 1024,

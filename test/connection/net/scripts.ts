@@ -5,6 +5,7 @@ import { Outage } from "../../../src/connection/dialing/outage.ts";
 import type { LeafDialTarget, LeafProxy, LeafUrl } from "../../../src/connection/dialing/targets.ts";
 import type { TlsOptions } from "../../../src/connection/tls/options.ts";
 import type { LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
+import { DEFAULT_LEAF_REMOTE } from "../../support/default-options.ts";
 import type { FakeSession } from "./fake-core.ts";
 
 const HUB = {
@@ -58,27 +59,11 @@ export function actAsSpoke(session: FakeSession, interest?: string): void {
 }
 
 const REMOTE: LeafRemoteOptions = {
-  index: 0,
+  ...DEFAULT_LEAF_REMOTE,
   urls: [],
-  account: "$G",
-  credentials: null,
-  nkeySeed: null,
-  denyImports: [],
-  denyExports: [],
-  hub: false,
-  isolate: false,
-  requestIsolation: false,
-  disabled: false,
   noRandomize: true,
-  ignoreDiscovered: false,
-  firstInfoTimeoutMillis: 1_000,
   dialTimeoutMillis: 10_000,
-  reconnectMillis: 1_000,
-  compression: { mode: "off", rttThresholdsMillis: [10, 50, 100] },
-  tlsRequired: false,
-  handshakeFirst: false,
-  webSocketCompression: false,
-  proxy: null,
+  compression: { ...DEFAULT_LEAF_REMOTE.compression, mode: "off" },
 };
 
 export const proxyAt = (port: number, more: Partial<LeafProxy> = {}): LeafProxy => ({

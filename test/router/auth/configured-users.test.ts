@@ -10,13 +10,12 @@ import { connect } from "../../../src/protocol/connect.ts";
 import { readObject } from "../../../src/protocol/documents.ts";
 import { ConfiguredUsers } from "../../../src/router/auth/configured-users.ts";
 import type { AccountsOptions } from "../../../src/router/auth/options.ts";
+import { DEFAULT_CORE } from "../../support/default-options.ts";
 
 const OPTIONS: AccountsOptions = {
+  ...DEFAULT_CORE.accounts,
   names: ["$G", "ACC"],
-  systemAccount: "$SYS",
   users: [{ user: "a", password: "pa", account: "ACC" }],
-  token: null,
-  noAuthUser: null,
 };
 
 /** `account user` for these credentials, "" if they are refused, and the passwords that were compared. */

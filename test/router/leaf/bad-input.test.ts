@@ -5,7 +5,6 @@ import { describe, expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 
@@ -126,13 +125,7 @@ describe("sizes", () => {
   });
 
   test("a leaf node that sends PING and never reads is closed at the pending limit", () => {
-    const limits = {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: 512 * 1024,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pendingMax: 512 * 1024 };
     const server = new TestServer({ leaf: { limits } });
     const leaf = server.spoke("one");
     leaf.readableBytes = 0;
@@ -304,13 +297,7 @@ test("pending bytes of a lost connection are logged and counted", () => {
 });
 
 test("a subject over the fixed length limit is refused even if max_control_line allows it", () => {
-  const limits = {
-    pingMillis: 120_000,
-    pingMax: 2,
-    pendingMax: 1e6,
-    link: ONE_TRAFFIC_CLASS,
-    maxControlLine: 1_000_000,
-  };
+  const limits = { pendingMax: 1e6, maxControlLine: 1_000_000 };
   const server = new TestServer({ leaf: { limits } });
   const spoke = server.spoke("edge");
   spoke.send(`LS+ ${"x".repeat(200_000)}`, "PING");

@@ -1,7 +1,6 @@
 // The accepting end of a leaf node handshake, from the first byte: leafnode.md §2, §7, §19.
 
 import { describe, expect, test } from "bun:test";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   connectOf,
@@ -363,13 +362,7 @@ describe("timeouts", () => {
   });
 
   test("a leaf node is pinged within 1.2 s after login, and disconnected after two unanswered PINGs", () => {
-    const limits = {
-      pingMillis: 10_000,
-      pingMax: 2,
-      pendingMax: 1e6,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pingMillis: 10_000, pingMax: 2, pendingMax: 1e6 };
     const server = new TestServer({ leaf: { limits } });
     const leaf = server.spoke("one");
     leaf.answersPings = false;

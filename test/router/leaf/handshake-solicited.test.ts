@@ -5,7 +5,6 @@ import { createUser } from "@nats-io/nkeys";
 import type { LeafUrl } from "../../../src/connection/dialing/targets.ts";
 import type { LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
 import { PLAIN_LINK } from "../../../src/wan/options.ts";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   leafInfoOf,
@@ -332,13 +331,7 @@ describe("timeouts", () => {
   });
 
   test("a hub is pinged within 1.2 s after login, and disconnected after two unanswered PINGs", () => {
-    const limits = {
-      pingMillis: 10_000,
-      pingMax: 2,
-      pendingMax: 1e6,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pingMillis: 10_000, pingMax: 2, pendingMax: 1e6 };
     const server = serverOf({}, { leaf: { limits } });
     const hub = server.hub("east");
     hub.answersPings = false;

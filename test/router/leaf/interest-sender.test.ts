@@ -6,7 +6,6 @@ import { bytesOf } from "../../../src/lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import type { LeafSession } from "../../../src/router/leaf/session.ts";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, TestServer } from "../../support/test-server.ts";
@@ -169,13 +168,7 @@ test("a connection that is lost during a snapshot leaves no cursor in the intere
 });
 
 test("a leaf node that does not read interest changes is disconnected; they cannot be dropped", () => {
-  const limits = {
-    pingMillis: 120_000,
-    pingMax: 2,
-    pendingMax: 2 * SNAPSHOT_SLICE_BYTES,
-    link: ONE_TRAFFIC_CLASS,
-    maxControlLine: 65_536,
-  };
+  const limits = { pendingMax: 2 * SNAPSHOT_SLICE_BYTES };
   const server = new TestServer({ leaf: { limits } });
   const leaf = server.spoke("one");
   leaf.readableBytes = 0;

@@ -10,6 +10,7 @@ import type { LeafRemoteOptions } from "../../../src/router/leaf/options.ts";
 import { LeafRemotes } from "../../../src/router/leaf/remotes.ts";
 import type { LeafSolicited } from "../../../src/router/leaf/solicited.ts";
 import { LinkProgress } from "../../../src/wan/link-progress.ts";
+import { DEFAULT_LEAF_REMOTE } from "../../support/default-options.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 
 function optionsOf(
@@ -18,27 +19,10 @@ function optionsOf(
   index = 0,
 ): LeafRemoteOptions {
   return {
+    ...DEFAULT_LEAF_REMOTE,
     index,
     urls: urls.map((text) => parseLeafUrl(text)!),
-    account: "$G",
-    credentials: null,
-    nkeySeed: null,
-    denyImports: [],
-    denyExports: [],
-    hub: false,
-    isolate: false,
-    requestIsolation: false,
-    disabled: false,
     noRandomize: true,
-    ignoreDiscovered: false,
-    firstInfoTimeoutMillis: 1_000,
-    dialTimeoutMillis: 1_000,
-    reconnectMillis: 1_000,
-    compression: { mode: "off", rttThresholdsMillis: [10, 50, 100] },
-    tlsRequired: false,
-    handshakeFirst: false,
-    webSocketCompression: false,
-    proxy: null,
     ...more,
   };
 }

@@ -337,7 +337,7 @@ describe("connections", () => {
         ...ONE_TRAFFIC_CLASS,
         trafficClasses: [{ ...DEFAULT_TRAFFIC_CLASS, maxAgeMillis: 5_000 }],
       };
-      const limits = { pingMillis: 120_000, pingMax: 2, pendingMax: 1 << 20, maxControlLine: 4_096, link };
+      const limits = { pendingMax: 1 << 20, maxControlLine: 4_096, link };
       const server = new TestServer({ leaf: { limits } });
       const spoke = server.spoke("one");
       spoke.send("LS+ a");

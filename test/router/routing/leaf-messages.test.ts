@@ -3,7 +3,6 @@
 
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../../src/lib/counters.ts";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 /** A subscriber of each kind to foo, and a publisher of each kind. */
@@ -234,13 +233,7 @@ describe("limits", () => {
   });
 
   test("messages that a slow leaf node misses are counted, and it receives later ones", () => {
-    const limits = {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: 500_000,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pendingMax: 500_000 };
     const server = new TestServer({ leaf: { limits }, backlogBytesMax: 800_000 });
     const [slow, quick] = [server.spoke("slow"), server.spoke("quick")];
     for (const leaf of [slow, quick]) leaf.send("LS+ foo");
@@ -266,13 +259,7 @@ describe("limits", () => {
   });
 
   test("a slow leaf node stays connected, however much waits for it", () => {
-    const limits = {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: 8_000_000,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pendingMax: 8_000_000 };
     const server = new TestServer({ leaf: { limits } });
     const slow = server.spoke("slow");
     slow.send("LS+ foo");

@@ -4,7 +4,6 @@
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../../src/lib/counters.ts";
 import type { LeafSession } from "../../../src/router/leaf/session.ts";
-import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
@@ -129,13 +128,7 @@ describe("a client's message to a queue group", () => {
   });
 
   test("skips a leaf node that is slow, and one without permission for the subject", () => {
-    const limits = {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: 300_000,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pendingMax: 300_000 };
     const server = new TestServer({ leaf: { limits } });
     const [slow, quick] = [spokeOf(server, "slow", "foo q 1000"), spokeOf(server, "quick", "foo q 1")];
     const denied = server.spoke("denied", { deny_pub: ["foo"] });

@@ -305,13 +305,7 @@ test("events and requests of one sender arrive in their order", () => {
 });
 
 test("max_backlog bounds all links together, and a congested link leaves room to the others", () => {
-  const limits = {
-    pingMillis: 120_000,
-    pingMax: 2,
-    pendingMax: LIMIT,
-    link: ONE_TRAFFIC_CLASS,
-    maxControlLine: 65_536,
-  };
+  const limits = { pendingMax: LIMIT };
   const { server, us, client, drain } = congestedLink([], { backlogBytesMax: LIMIT, leaf: { limits } });
   us.send("RS- ACC2 >");
   const leaf = server.spoke("edge", LOGINS.ACC2);
@@ -496,13 +490,7 @@ test("a region under an allow list pauses nobody, and what it does not take is d
 describe("a congested link to a leaf node", () => {
   function fullLeaf(isUntrusted = false) {
     const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted }, remotes: new Map() };
-    const limits = {
-      pingMillis: 120_000,
-      pingMax: 2,
-      pendingMax: LIMIT,
-      link: ONE_TRAFFIC_CLASS,
-      maxControlLine: 65_536,
-    };
+    const limits = { pendingMax: LIMIT };
     const all = congestedLink([], { leaf: { limits }, gateway: { budgets } });
     const leaf = all.server.spoke("edge", LOGINS.ACC);
     leaf.send("LS+ edge", "LS+ jobs workers 1");

@@ -14,6 +14,7 @@ import {
 } from "../../../src/wan/queueing/options.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { joined, latin } from "../../support/bytes.ts";
+import { DEFAULT_LEAF } from "../../support/default-options.ts";
 import { ACCOUNTS, blocked, cameOf, LATE, Link } from "./slow-link.ts";
 
 const HEAD_BYTES = 4;
@@ -46,6 +47,7 @@ const trafficClass = (name: string, more: Partial<TrafficClassOptions>): Traffic
 });
 
 const TRAFFIC_CLASSES: LinkOptions = {
+  ...DEFAULT_LEAF.limits.link,
   trafficClasses: [
     trafficClass("alarms", { subjects: ["alarms.>"], priority: 10, maxAgeMillis: 2_000 }),
     trafficClass("logs", {
@@ -58,7 +60,6 @@ const TRAFFIC_CLASSES: LinkOptions = {
     trafficClass("default", { maxAgeMillis: 5_000 }),
   ],
   weights: new Map([["TWO", 3]]),
-  pricePerGb: 0,
 };
 
 type Step =
