@@ -1,9 +1,9 @@
-// Checks the style rules that a program can check: sizes, mutable state, unused exports and forbidden words.
+// Checks the style rules that Biome cannot check: long comments, mutable state, unused exports and forbidden
+// words.
 
 import { expect, test } from "bun:test";
-import { filesOf, type Source, sourcesOf } from "./sources.ts";
+import { type Source, sourcesOf } from "./sources.ts";
 
-const FUNCTION_LINES_MAX = 70;
 const COLUMNS_MAX = 110;
 
 const src = sourcesOf("src");
@@ -39,33 +39,6 @@ test("a line has at most 110 columns, save those of a long string", () => {
     });
   });
   expect(long).toEqual([]);
-});
-
-/** The first line of a function, a method or a closure with a body, in the formatter's layout. */
-const FUNCTION =
-  /^\s*(?:export )?(?:default )?(?:async )?function\b|^\s+(?:(?:private|protected|public|override|static|async|get|set) )*#?\w+(?:<.*>)?\([^;]*$|=> \{$/;
-const NO_FUNCTION = /^\s*(?:if|for|while|switch|return|catch|else|do|super|expect)\b/;
-
-/** The length of each function in lines, up to the closing brace with the same indent. */
-function functionLengths({ path, code }: Source): { at: string; length: number }[] {
-  const lines = code.split("\n");
-  return lines.flatMap((line, i) => {
-    if (!FUNCTION.test(line) || NO_FUNCTION.test(line)) return [];
-    const indent = /^\s*/.exec(line)![0];
-    const end = lines.findIndex((other, j) => j > i && other.startsWith(`${indent}}`));
-    const outside = lines.findIndex(
-      (other, j) => j > i && /\S/.test(other) && /^\s*/.exec(other)![0] < indent,
-    );
-    if (end < 0 || (outside >= 0 && outside < end)) return [];
-    return [{ at: `${path}:${i + 1}`, length: end - i + 1 }];
-  });
-}
-
-test("a function has at most 70 lines", () => {
-  const functions = src.flatMap(functionLengths);
-  expect(functions.length).toBeGreaterThan(500);
-  const long = functions.filter(({ length }) => length > FUNCTION_LINES_MAX);
-  expect(long.map(({ at, length }) => `${at}: ${length}`)).toEqual([]);
 });
 
 test("no module holds state that can change", () => {
@@ -104,9 +77,8 @@ test("a file of src says first why it exists", () => {
   expect(silent.map(({ path }) => path)).toEqual([]);
 });
 
-test("nothing is left for later, and nothing is of type any", () => {
+test("nothing is left for later, and no type error is suppressed", () => {
   expect(hits(others, "text", /\b(?:TODO|FIXME|XXX|HACK)\b/)).toEqual([]);
-  expect(hits(others, "code", /(?::|<|\bas|\||=) any\b(?! [a-z])|<any\b|\bany\[\]/)).toEqual([]);
   expect(hits(others, "text", /@ts-(?:ignore|nocheck|expect-error)/)).toEqual([]);
 });
 
@@ -114,8 +86,8 @@ test("no text depends on the machine that it was written on", () => {
   expect(hits(others, "text", /(?<![\w.])\/(?:work|home|root|Users)\/|\.\.\/shared\//)).toEqual([]);
 });
 
-test("no test is left out or alone", () => {
-  expect(hits(others, "code", /\b(?:test|describe|it)\.(?:only|todo|failing)\b/)).toEqual([]);
+test("no test is left unwritten or expected to fail", () => {
+  expect(hits(others, "code", /\b(?:test|describe|it)\.(?:todo|failing)\b/)).toEqual([]);
 });
 
 test("no test waits for a promise in a nested event loop", () => {
@@ -129,12 +101,4 @@ test("the random input of a test comes from its seed", () => {
   const tests = others.filter(({ path }) => path.startsWith("test/") && !exempt.test(path));
   const unseeded = /\b(?:Math\.random|getRandomValues|random(?:Bytes|Fill|FillSync|Int|UUID))\(/;
   expect(hits(tests, "code", unseeded), "use lab/seed.ts").toEqual([]);
-});
-
-test("files are named in kebab-case", () => {
-  const odd = ["src", "test", "bench"].flatMap(filesOf).filter((path) => {
-    const name = path.split("/").at(-1)!;
-    return name !== "README.md" && !/^[a-z0-9]+(?:-[a-z0-9]+)*(?:\.[a-z0-9]+)*$/.test(name);
-  });
-  expect(odd).toEqual([]);
 });
