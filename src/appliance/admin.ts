@@ -11,11 +11,9 @@ import type { AdminActions } from "../monitoring/admin-routes.ts";
 import { AdminServer, json } from "../monitoring/admin-server.ts";
 import type { TimeBudget } from "../monitoring/query/time-budget.ts";
 import type { MonitorServer } from "../monitoring/server.ts";
-import type { PlannedCause } from "../router/sidecar/failover/status.ts";
-import type { Control } from "./control.ts";
-import { type InspectedServer, stateOf } from "./state.ts";
+import type { IsthmusServer } from "./appliance.ts";
+import { stateOf } from "./state.ts";
 import { Taps } from "./taps.ts";
-import type { YieldOptions } from "./yield.ts";
 
 /** The umask while the socket is created, so that only our user can open it. */
 const SOCKET_UMASK = 0o177;
@@ -29,18 +27,7 @@ const ADMIN_PREFIX = "/-/";
 /** The login uid of a process that belongs to no login. */
 const NO_LOGIN = 4_294_967_295;
 
-/** The server on which the admin commands act. */
-interface AdministeredServer extends InspectedServer {
-  readonly log: Log;
-  readonly control: Control;
-  effective(): object;
-  recentLog(): string[];
-  kick(id: number): string | null;
-  stop(): Promise<void>;
-  yieldRole(cause: PlannedCause, options?: YieldOptions): Promise<string | null>;
-}
-
-export function adminServer(appliance: AdministeredServer, monitor: MonitorServer): AdminServer {
+export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): AdminServer {
   const others = (request: Request, share: TimeBudget): Response | Promise<Response> => {
     const { pathname } = requestUrl(request);
     if (pathname.startsWith(ADMIN_PREFIX)) return json(404, { error: `${pathname} not found` });
@@ -132,7 +119,7 @@ export async function removeStaleSocket(socket: string): Promise<void> {
   rmSync(socket, { force: true });
 }
 
-function adminActions(appliance: AdministeredServer): AdminActions {
+function adminActions(appliance: IsthmusServer): AdminActions {
   const { log, control } = appliance;
   const taps = new Taps();
   return {

@@ -5,19 +5,14 @@ import { pick } from "../monitoring/query/pick.ts";
 import type { Sliced } from "../monitoring/query/slices.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import type { Core } from "../server/router-core.ts";
+import type { IsthmusServer } from "./appliance.ts";
 
 /** Maximum number of connections listed, those with the most pending bytes first. */
 const SESSIONS_MAX = 50;
 const ACCOUNTS_MAX = 100;
 
-/** The server whose state is reported. */
-export interface InspectedServer {
-  readonly core: AnyCore | null;
-  readonly isLame: boolean;
-}
-
 /** Returns plain values that can be serialized as JSON. They contain no secrets. */
-export function* stateOf(appliance: InspectedServer): Sliced<object> {
+export function* stateOf(appliance: IsthmusServer): Sliced<object> {
   const { core } = appliance;
   return {
     stack: new Error("where it is").stack

@@ -1,5 +1,4 @@
-// The type for code that works with both a router's and a tunnel's core. It has its own file to avoid an
-// import cycle.
+// The type for code that works with both a router's and a tunnel's core.
 
 import type { Core } from "./router-core.ts";
 import type { TunnelCore } from "./tunnel-core.ts";

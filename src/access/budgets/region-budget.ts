@@ -12,6 +12,7 @@ import { Allowance, Charge } from "./allowance.ts";
 import { ClusterBacklog } from "./cluster-backlog.ts";
 import { InterestCharge } from "./interest-charge.ts";
 import type { Refusals } from "./refusals.ts";
+import type { UnfinishedMessage } from "./unfinished-message.ts";
 
 export interface BudgetOptions {
   readonly memoryBytes: number;
@@ -78,12 +79,6 @@ const CONTEXTS_SHARE = 1 / 8;
  *  leaves some for later links. */
 const LINK_SHARE = 1 / 4;
 
-/** A large message that is waiting for room in the budget. */
-interface WaitingMessage {
-  retry(): void;
-  tick(now: Millis): void;
-}
-
 export class RegionBudget {
   /** The allowance for partly received messages. Each is charged at its full size. */
   readonly messages = new Allowance();
@@ -97,7 +92,7 @@ export class RegionBudget {
   readonly usualInterest = new Allowance();
   readonly longInterest = new Allowance();
   /** The messages that are waiting for room, oldest first. */
-  readonly waiting = new Set<WaitingMessage>();
+  readonly waiting = new Set<UnfinishedMessage>();
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
   /** The memory that resumable links have reserved for their peers' fragmented messages and compression

@@ -13,7 +13,7 @@ import type { Link } from "../link/link.ts";
 import { CLEAR, type SessionTransport } from "../session/transport.ts";
 import type { SecureSocket, TlsContext } from "../tls/context.ts";
 import type { ListenerTls } from "../tls/settings.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { HANDSHAKE_RECORD, MemoryTls } from "./memory-tls.ts";
 import { startTls, type TlsHandshake } from "./start-tls.ts";
 
@@ -31,7 +31,7 @@ export class TlsAcceptor {
   readonly #link: Link;
 
   constructor(
-    private readonly driver: SocketHost,
+    private readonly driver: Driver,
     private readonly socket: Socket<Link>,
     private readonly context: TlsContext,
     private readonly accepting: Accepting,

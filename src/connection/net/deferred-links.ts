@@ -7,7 +7,7 @@ import { TurnQueue } from "../../wan/queueing/turn-queue.ts";
 import { FIRST_CHUNK_BYTES } from "../link/deferred-input.ts";
 import { INPUT_MILLIS } from "../link/input-budget.ts";
 import type { Link } from "../link/link.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 
 /** The minimum time that one turn allows for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
@@ -27,7 +27,7 @@ export class DeferredLinks {
   /** For each paused sender: the receiver that it waits for, and until when. */
   readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
 
-  constructor(private readonly driver: SocketHost) {}
+  constructor(private readonly driver: Driver) {}
 
   /** Whether no link can read now. Links that are paused for backpressure (`awaitsRoom`) do not count, and
    *  need no polling: backpressure can end only during a turn or a tick, and the driver checks `isIdle` again

@@ -10,7 +10,7 @@ import type { Outage } from "../dialing/outage.ts";
 import { Link } from "../link/link.ts";
 import type { CloseReason, DialFailure, DownReason } from "../session/close.ts";
 import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { socketHandlers } from "./socket-handlers.ts";
 
 /** The settings for a connection that uses TLS from its first byte. */
@@ -54,7 +54,7 @@ export class DialAttempt {
 
   /** `onFailure` reports a failed attempt to the core. */
   constructor(
-    private readonly driver: SocketHost,
+    private readonly driver: Driver,
     private readonly remote: Dialed,
     private readonly onFailure: (failure: DialFailure) => void,
   ) {}

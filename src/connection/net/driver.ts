@@ -22,7 +22,6 @@ import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { handoverOf } from "./handover.ts";
-import type { SocketHost } from "./host.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
 import { ListenerSet } from "./listener-set.ts";
 import { ConnectionRates } from "./rate-limit.ts";
@@ -39,7 +38,7 @@ import { dialWebSocket } from "./websocket-dialer.ts";
  *  handshakes run in one, so that they do not delay heartbeats. */
 const LEAF_DIALS_MAX = 2;
 
-export class Driver implements SocketHost, TickerHost {
+export class Driver implements TickerHost {
   readonly #links = new Map<Egress, Link>();
   readonly listeners: ListenerSet;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);

@@ -5,11 +5,11 @@ import { DIAL_MILLIS, KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import type { DialRequest } from "../gateway/dial-request.ts";
 import { type DialFailure, REFUSED_CERTIFICATE } from "../session/close.ts";
 import { DialAttempt } from "./dial-attempt.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { addressOf, localAddressOf } from "./socket-handlers.ts";
 
 /** Reports the result by calling the core's dialed() or dialFailed(), exactly once. */
-export function dialGateway(driver: SocketHost, request: DialRequest): void {
+export function dialGateway(driver: Driver, request: DialRequest): void {
   const { clock, core } = driver;
   const { context } = driver.gatewayTls(request.remote);
   const tls = context && { context, names: [request.tlsName, request.url.host] as const };
@@ -29,7 +29,7 @@ export function dialGateway(driver: SocketHost, request: DialRequest): void {
 /** Tests the TLS handshake with a gateway, and closes the connection when the first line arrives. It sends no
  *  CONNECT, because a second login with our name would replace the connection in use. Resolves to null if
  *  both sides accept the other's certificate. */
-export function tryGatewayHandshake(driver: SocketHost, request: DialRequest): Promise<DialFailure | null> {
+export function tryGatewayHandshake(driver: Driver, request: DialRequest): Promise<DialFailure | null> {
   const { context } = driver.gatewayTls(request.remote);
   if (context === null) return Promise.resolve(null);
   const tls = { context, names: [request.tlsName, request.url.host] as const };

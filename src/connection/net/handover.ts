@@ -5,10 +5,10 @@
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { Link, type SocketHandover } from "../link/link.ts";
 import type { Session } from "../session/session.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { ResumableTransport } from "./resumable-transport.ts";
 
-export function handoverOf(driver: SocketHost, links: ReadonlyMap<Egress, Link>): SocketHandover {
+export function handoverOf(driver: Driver, links: ReadonlyMap<Egress, Link>): SocketHandover {
   return {
     park: (session) => park(driver, session),
     handOver: (link) => handOver(driver, link, links.get(link.session!.successor!.egress)),
@@ -16,7 +16,7 @@ export function handoverOf(driver: SocketHost, links: ReadonlyMap<Egress, Link>)
 }
 
 /** Gives the session a placeholder link, which accepts no output and ends when the session closes. */
-function park(driver: SocketHost, session: Session): void {
+function park(driver: Driver, session: Session): void {
   const closed = (): void => driver.linkClosed(link, "Client Closed");
   const link: Link = new Link(driver.clock, {
     write: () => 0,
@@ -29,7 +29,7 @@ function park(driver: SocketHost, session: Session): void {
 
 /** Hands the link over to its session's successor, and ends that session. `earlier` is the successor's
  *  current link, which is dropped. */
-function handOver(driver: SocketHost, link: Link, earlier: Link | undefined): void {
+function handOver(driver: Driver, link: Link, earlier: Link | undefined): void {
   const donor = link.session!;
   const successor = donor.successor!;
   const input = donor.release();

@@ -6,7 +6,7 @@ import type { LeafDialTarget, LeafProxy } from "../dialing/targets.ts";
 import type { Link } from "../link/link.ts";
 import type { ServerNames, TlsContext } from "../tls/context.ts";
 import { DialAttempt } from "./dial-attempt.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
 import { addressOf } from "./socket-handlers.ts";
 import { startTls } from "./start-tls.ts";
@@ -23,7 +23,7 @@ export class LeafDialer {
   readonly #names: ServerNames;
 
   constructor(
-    private readonly driver: SocketHost,
+    private readonly driver: Driver,
     private readonly request: LeafDialTarget,
     private readonly tls: LeafDialTls,
   ) {

@@ -2,7 +2,7 @@
 
 import { type PortOwner, type Staged, takePort } from "../../lib/staged.ts";
 import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "../tls/settings.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
 
@@ -15,7 +15,7 @@ export class ListenerSet {
   #webSocket: WebSocketListener | null = null;
 
   constructor(
-    private readonly driver: SocketHost,
+    private readonly driver: Driver,
     private tls: TlsSettings,
   ) {}
 

@@ -14,7 +14,7 @@ import { CLEAR, type SessionTransport } from "../session/transport.ts";
 import { CLOSED_IN_HANDSHAKE, NOT_TLS } from "../tls/context.ts";
 import type { ListenerKind, ListenerTls, TlsPolicy } from "../tls/settings.ts";
 import { TlsAcceptor } from "./accept-tls.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { addressOf, socketHandlers } from "./socket-handlers.ts";
 
@@ -45,7 +45,7 @@ export class Listener implements PortOwner {
 
   /** Opens the listener. Throws an Error with the address, the cause and the system's code. */
   constructor(
-    protected readonly driver: SocketHost,
+    protected readonly driver: Driver,
     private readonly kind: ListenerKind,
     private settings: ListenerTls,
     readonly hostname: string,

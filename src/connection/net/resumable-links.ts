@@ -17,7 +17,7 @@ import { Link } from "../link/link.ts";
 import { Kind } from "../session/kind.ts";
 import type { ResumableRequest } from "../session/resumable-state.ts";
 import type { Session } from "../session/session.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { type ResumableEvents, ResumableTransport } from "./resumable-transport.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
@@ -52,7 +52,7 @@ export class ResumableLinks {
   readonly #pool = new EncoderPool();
   readonly #load: ThreadLoad;
 
-  constructor(private readonly driver: SocketHost) {
+  constructor(private readonly driver: Driver) {
     this.#load = new ThreadLoad(driver.clock.now());
   }
 

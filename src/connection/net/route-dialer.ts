@@ -3,11 +3,11 @@
 import { DIAL_MILLIS } from "../../lib/limits.ts";
 import type { RouteDialTarget } from "../dialing/targets.ts";
 import { DialAttempt } from "./dial-attempt.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to `core.routes`, exactly once. */
-export function dialRoute(driver: SocketHost, remote: RouteDialTarget): void {
+export function dialRoute(driver: Driver, remote: RouteDialTarget): void {
   const { clock, router } = driver;
   const { url } = remote;
   const attempt = new DialAttempt(driver, remote, (failure) =>

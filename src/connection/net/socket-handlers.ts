@@ -6,7 +6,7 @@ import { freeBytes } from "../../lib/bytes.ts";
 import type { Link } from "../link/link.ts";
 import type { CloseReason } from "../session/close.ts";
 import type { Address } from "../session/session.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 
 /** Bun allocates a new buffer for each read. Buffers of at least this size are freed right after use, because
  *  a fast peer would otherwise pile up hundreds of megabytes between two garbage collections. So code that
@@ -20,7 +20,7 @@ const CERTIFICATE_ALERT = /_ALERT_(UNKNOWN_CA|\w*CERTIFICATE\w*)/;
 /** Returns the handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket's `data` is its Link.
  *  `beforeSession` is called if the socket closes while it has no session. */
 export function socketHandlers(
-  driver: SocketHost,
+  driver: Driver,
   beforeSession: (reason: CloseReason, why?: string) => void = () => {},
 ) {
   const closed = (link: Link, reason: CloseReason, why?: string): void => {

@@ -5,7 +5,7 @@ import type { Socket, TLSUpgradeOptions } from "bun";
 import { after, type Millis } from "../../lib/clock.ts";
 import { Link } from "../link/link.ts";
 import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { socketHandlers } from "./socket-handlers.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
@@ -31,7 +31,7 @@ export interface TlsHandshake {
  *  inner socket (`secure`). If TLS is not possible on this socket, calls `handshake.failed` and returns
  *  undefined. */
 export function startTls(
-  driver: SocketHost,
+  driver: Driver,
   socket: Socket<Link>,
   handshake: TlsHandshake,
 ): { raw: Socket<Link>; secure: Socket<Link> } | undefined {

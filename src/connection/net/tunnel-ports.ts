@@ -13,9 +13,8 @@ import { type SecureSocket, TlsContext } from "../tls/context.ts";
 import { issue } from "../tls/issue.ts";
 import { SYSTEM_TLS } from "../tls/options.ts";
 import type { ListenerTls, TlsPolicy } from "../tls/settings.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
-import type { ListenerSet } from "./listener-set.ts";
 
 class TunnelListener extends Listener {
   region = "";
@@ -54,7 +53,7 @@ export class TunnelPorts {
   /** The listeners of the loopback hop, by region. */
   readonly #loopbackListeners = new Map<string, TunnelListener>();
 
-  constructor(private readonly driver: SocketHost & { readonly listeners: ListenerSet }) {}
+  constructor(private readonly driver: Driver) {}
 
   /** Opens the listeners that are new. `ports` maps each region to its port. The returned `use` closes the
    *  listeners that are no longer listed. On failure, closes the new listeners again and throws an Error that

@@ -6,7 +6,7 @@ import { Link } from "../link/link.ts";
 import { CLOSED_IN_HANDSHAKE } from "../tls/context.ts";
 import { DialedWebSocket } from "../websocket/transport.ts";
 import { DialAttempt, type OnUnreachable } from "./dial-attempt.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import type { LeafDialTls } from "./leaf-dialer.ts";
 import { basicAuthorization, proxyAddress } from "./proxy.ts";
 
@@ -14,7 +14,7 @@ import { basicAuthorization, proxyAddress } from "./proxy.ts";
 const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;
 
 /** Reports the result by calling the core's leafDialed() or leafDialFailed(), exactly once. */
-export function dialWebSocket(driver: SocketHost, request: LeafDialTarget, tls: LeafDialTls): void {
+export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: LeafDialTls): void {
   const { router, clock } = driver;
   const { remote, url } = request;
   const { options } = remote;
@@ -38,7 +38,7 @@ export function dialWebSocket(driver: SocketHost, request: LeafDialTarget, tls: 
 }
 
 interface WebSocketDial {
-  readonly driver: SocketHost;
+  readonly driver: Driver;
   readonly request: LeafDialTarget;
   readonly tls: LeafDialTls;
   readonly attempt: DialAttempt;

@@ -20,7 +20,7 @@ import {
   refusalOf,
 } from "../websocket/request.ts";
 import { AcceptedWebSocket } from "../websocket/transport.ts";
-import type { SocketHost } from "./host.ts";
+import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 
 export interface WebSocketOptions extends OriginRules {
@@ -64,7 +64,7 @@ const NO_LEAFS: HttpRefusal = { status: 404, why: "leaf nodes are not accepted o
 export class WebSocketListener extends Listener {
   /** Opens the listener. Throws an Error with the address, the cause and the system's code. */
   constructor(
-    driver: SocketHost,
+    driver: Driver,
     private options: WebSocketOptions,
   ) {
     super(driver, "websocket", tlsOf(options), options.host, options.port);
@@ -105,7 +105,7 @@ class WebSocketLink extends Link {
   #frames: FrameReader | null = null;
 
   constructor(
-    private readonly driver: SocketHost,
+    private readonly driver: Driver,
     socket: Socket<Link>,
     private readonly options: () => WebSocketOptions,
   ) {

@@ -1,19 +1,14 @@
 // Builds the INFO line for clients, and decides when to send later ones. Source: client-and-auth.md §1.2.
 
-import type { Session } from "../../connection/session/session.ts";
 import type { SessionTransport } from "../../connection/session/transport.ts";
 import { jsonOf } from "../../lib/json.ts";
 import type { Connect } from "../../protocol/connect.ts";
-import type { ClientOptions, ClientTlsOptions, limitsOf } from "./options.ts";
-
-/** The client connection for which an INFO is written. */
-interface InfoRecipient extends Session {
-  readonly limits: ReturnType<typeof limitsOf>;
-}
+import type { ClientOptions, ClientTlsOptions } from "./options.ts";
+import type { ClientSession } from "./session.ts";
 
 export function clientInfoLine(
   options: ClientOptions,
-  { id, remote, transport, limits }: InfoRecipient,
+  { id, remote, transport, limits }: ClientSession,
   more: object,
 ): string {
   const document = {

@@ -3,7 +3,8 @@
 
 import { rangeEquals } from "../../lib/bytes.ts";
 import { keyedHash } from "../../lib/keyed-hash.ts";
-import { type Subscriber, Subscription, type SubscriptionTable } from "./subscriptions.ts";
+import type { ClientSession } from "./session.ts";
+import { Subscription, type SubscriptionTable } from "./subscriptions.ts";
 
 /** Longer sids are kept as bytes. */
 const PACKED_BYTES = 8;
@@ -53,7 +54,7 @@ export class SidTable {
 
   /** Makes a subscription, without adding it to the table. Call it right after find() has returned nothing
    *  for the same sid: it reuses the hash and the words that find() computed. */
-  make(session: Subscriber, buf: Uint8Array, from: number, to: number, queue: number): Subscription {
+  make(session: ClientSession, buf: Uint8Array, from: number, to: number, queue: number): Subscription {
     const bytes = to - from > PACKED_BYTES ? buf.slice(from, to) : null;
     return new Subscription(session, this.#hash, to - from, this.#high, this.#low, bytes, queue);
   }

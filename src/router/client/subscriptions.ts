@@ -1,26 +1,8 @@
 // Defines a client's subscription, and the table that holds the subscriptions of all clients.
 
-import type { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
-import type { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
-import type { Kind } from "../../connection/session/kind.ts";
-import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
-import type { RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { InterestStore } from "../../interest/store.ts";
 import { copyBytes, textOf } from "../../lib/bytes.ts";
-
-/** The client connection to which a subscription delivers. */
-export interface Subscriber extends ProtocolSession {
-  readonly originKey: string;
-  readonly prefixed: RoutedReplies;
-  readonly kind: typeof Kind.Client;
-  readonly account: number;
-  readonly headers: boolean;
-  readonly out: SubscribeFilter;
-  readonly answers: ResponsePermissions | null;
-  readonly user: string;
-  readonly clientName: string;
-  expire(subscription: Subscription): void;
-}
+import type { ClientSession } from "./session.ts";
 
 export class Subscription {
   /** The index in the subscription table, which is also the tag of its interest row. It is 0 until added. */
@@ -35,7 +17,7 @@ export class Subscription {
   onFastPath = false;
 
   constructor(
-    readonly session: Subscriber,
+    readonly session: ClientSession,
     /** The sid's hash, its length in bytes, and its last eight bytes in two words. */
     readonly sidHash: number,
     readonly sidLength: number,

@@ -1,5 +1,4 @@
 // What gateway sessions need from the server in addition to SessionCore, and the events they report to it.
-// The type parameter `S` is the class of the session.
 
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
@@ -11,6 +10,8 @@ import type { AccountIdentity } from "../../protocol/account-identity.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
+import type { GatewayInbound } from "./inbound.ts";
+import type { GatewayOutbound } from "./outbound.ts";
 
 /** This server's INFO lines, which list the gateway URLs of every server in this cluster. */
 export interface OwnInfo {
@@ -21,7 +22,7 @@ export interface OwnInfo {
   readonly withIdentities: Uint8Array;
 }
 
-interface GatewayHost<S> {
+interface GatewayHost {
   /** The current options. A session keeps the options with which it began. */
   readonly options: GatewayOptions;
   readonly info: OwnInfo;
@@ -29,47 +30,51 @@ interface GatewayHost<S> {
   /** Returns the current options for the resumable link to this cluster. */
   resumableOptions(cluster: string): ResumableOptions;
   /** Another server of our region sent an INFO with this value in its heartbeat field. */
-  heartbeatReceived(session: S, heartbeat: unknown, now: Millis): void;
+  heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void;
 }
 
-export interface InboundHost<S> extends GatewayHost<S> {
+export interface InboundHost extends GatewayHost {
   /** The writers of the commands that start and complete an interest snapshot. All connections share them. */
   readonly startWriter: CommandWriter;
   readonly completeWriter: CommandWriter;
   /** Decides whether an account's name means the same account at both ends of a connection. */
   readonly identities: {
-    received(session: S, account: string, identity: AccountIdentity): void;
+    received(session: GatewayInbound, account: string, identity: AccountIdentity): void;
     /** Returns the initial rules of an account: the session's rules, or rules that deny everything until the
      *  identities at both ends agree. */
-    rulesOf(session: S, account: number): SubjectRules;
+    rulesOf(session: GatewayInbound, account: number): SubjectRules;
   };
   /** Returns why a gateway may not connect, or null if it may. "waits" means that the password check is still
    *  running, and that `from` is resumed when it finishes. */
-  refusalOf(login: GatewayLogin, from: S): GatewayRefusal | "waits" | null;
+  refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null;
   /** The peer has identified itself; interest is sent next. */
-  inboundReady(session: S, info: GatewayInfo, now: Millis): void;
+  inboundReady(session: GatewayInbound, info: GatewayInfo, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
-  inboundResumed(session: S, now: Millis): void;
+  inboundResumed(session: GatewayInbound, now: Millis): void;
   /** Whether this server should receive responses from regions. A standby does so only in the system
    *  account. */
   takesResponses(account: number): boolean;
   /** Returns the other gateways and their URLs, as they may be gossiped to the gateway `to`. */
   gossip(to: string): { serverId: string; name: string; urls: readonly string[] }[];
   /** Answers the remote's PING, either immediately or after a short delay. */
-  inboundPinged(session: S, now: Millis): void;
-  inboundEnded(session: S, reason: CloseReason, now: Millis): void;
+  inboundPinged(session: GatewayInbound, now: Millis): void;
+  inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void;
 }
 
-export interface OutboundHost<S> extends GatewayHost<S> {
+export interface OutboundHost extends GatewayHost {
   readonly identities: {
     /** Sends the identities of our accounts, if our first INFO on this connection announced them. */
-    sendAll(session: S): void;
+    sendAll(session: GatewayOutbound): void;
   };
   /** See GatewayRemotes in remotes.ts. */
   readonly remotes: {
-    answered(session: S, info: GatewayInfo, now: Millis): void;
-    earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null;
-    refused(session: S, why: string, now: Millis): void;
+    answered(session: GatewayOutbound, info: GatewayInfo, now: Millis): void;
+    earlierSession(
+      session: GatewayOutbound,
+      isResumable: boolean,
+      now: Millis,
+    ): GatewayOutbound | "elsewhere" | null;
+    refused(session: GatewayOutbound, why: string, now: Millis): void;
   };
   /** The system account's name, which is the same in all regions. */
   readonly systemAccount: string;
@@ -81,18 +86,18 @@ export interface OutboundHost<S> extends GatewayHost<S> {
    *  after newer messages from the other server. */
   readonly mayBeReplaced: boolean;
   /** Registers a connection whose CONNECT is written. Returns false if the cluster already has one. */
-  outboundReady(session: S, info: GatewayInfo): boolean;
+  outboundReady(session: GatewayOutbound, info: GatewayInfo): boolean;
   /** The session's resumable link has lost its connection, or an attempt to resume it has failed. */
-  outboundPaused(session: S, why: string, now: Millis): void;
+  outboundPaused(session: GatewayOutbound, why: string, now: Millis): void;
   /** The session's resumable link continues on a new connection. */
-  outboundResumed(session: S, now: Millis): void;
+  outboundResumed(session: GatewayOutbound, now: Millis): void;
   /** A session's `isUnreachable` has changed. */
   reachabilityChanged(): void;
   /** The remote has accepted the connection. */
-  outboundConfirmed(session: S, now: Millis): void;
+  outboundConfirmed(session: GatewayOutbound, now: Millis): void;
   /** The remote sent the URLs of `gateway`, which is either the remote itself or a third cluster. */
-  urlsReceived(session: S, gateway: string, urls: readonly string[], now: Millis): void;
+  urlsReceived(session: GatewayOutbound, gateway: string, urls: readonly string[], now: Millis): void;
   /** A round-trip time was measured, or a session's `isResponsive` may have changed. */
   distanceMeasured(): void;
-  outboundEnded(session: S, reason: CloseReason, now: Millis): void;
+  outboundEnded(session: GatewayOutbound, reason: CloseReason, now: Millis): void;
 }

@@ -2,7 +2,7 @@
 // gateway.md §1.2, §1.4.
 
 import { type GatewayLogin, ownerOf } from "../../connection/gateway/admission.ts";
-import { type GatewayOptions, limitsKeyOf, offersResumable } from "../../connection/gateway/options.ts";
+import { limitsKeyOf, offersResumable } from "../../connection/gateway/options.ts";
 import {
   type ActionOf,
   BEFORE_LOGIN,
@@ -17,18 +17,7 @@ import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import type { ResumableOptions } from "../../wan/options.ts";
-import type { InboundHost } from "./host.ts";
-import type { InboundMemory } from "./inbound-memory.ts";
-import type { GatewaySession } from "./session.ts";
-
-/** What the handshake needs from GatewayInbound. */
-interface InboundSession extends GatewaySession {
-  readonly options: GatewayOptions;
-  readonly host: InboundHost<InboundSession>;
-  readonly memory: InboundMemory;
-  loggedIn(login: GatewayLogin): void;
-  announceAll(): void;
-}
+import type { GatewayInbound } from "./inbound.ts";
 
 type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";
 
@@ -53,12 +42,12 @@ const STEPS: HandshakeTable<InboundStep, InboundResult, ActionOf<InboundHandshak
   Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readInfo"] },
 };
 
-export class InboundHandshake extends Handshake<InboundSession, InboundStep, InboundResult> {
+export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, InboundResult> {
   /** The login that caused the last Admitted event. */
   #login: GatewayLogin | null = null;
 
   /** Sends our INFO. */
-  constructor(session: InboundSession) {
+  constructor(session: GatewayInbound) {
     const { options, host, egress, startedAt } = session;
     super(session, STEPS, "AwaitingConnect", startedAt + options.authTimeoutMillis);
     egress.bytes(host.info.greeting);

@@ -3,23 +3,15 @@
 import { Charge } from "../../access/budgets/allowance.ts";
 import type { RegionBudget } from "../../access/budgets/region-budget.ts";
 import { UnfinishedMessage } from "../../access/budgets/unfinished-message.ts";
-import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
-import type { InboundAccounts } from "./inbound-account.ts";
+import type { GatewayInbound } from "./inbound.ts";
 import { chargeName } from "./no-interest.ts";
 
 /** Estimated memory in bytes of an idle session, and of its state for one local account. */
 const SESSION_BYTES = 32 * 1024;
 const ACCOUNT_BYTES = 400;
-
-/** What InboundMemory needs from GatewayInbound. */
-type InboundSession = ProtocolSession & {
-  readonly accounts: InboundAccounts;
-  readonly interestSender: { readonly heldBytes: number };
-  onMessage(now: Millis): void;
-};
 
 export class InboundMemory {
   readonly message: UnfinishedMessage;
@@ -28,7 +20,7 @@ export class InboundMemory {
   readonly #refused = new Set<string>();
 
   constructor(
-    private readonly session: InboundSession,
+    private readonly session: GatewayInbound,
     readonly budget: RegionBudget,
   ) {
     this.message = new UnfinishedMessage(budget);

@@ -63,7 +63,7 @@ export class GatewayInbound extends GatewaySession {
     connection: Connection,
     readonly options: GatewayOptions,
     core: SessionCore,
-    readonly host: InboundHost<GatewayInbound>,
+    readonly host: InboundHost,
   ) {
     super(connection, options, core, GATEWAY);
     const { egress } = connection;

@@ -2,8 +2,7 @@
 // that each later INFO is from the right cluster. Source: gateway.md §1.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
-import type { ServerUrl } from "../../connection/dialing/server-url.ts";
-import { comparesAccounts, type GatewayOptions, urlKey } from "../../connection/gateway/options.ts";
+import { comparesAccounts, urlKey } from "../../connection/gateway/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
@@ -14,19 +13,7 @@ import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD } from "../../protocol/report.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
-import type { OutboundHost } from "./host.ts";
-import type { GatewaySession } from "./session.ts";
-
-/** What the handshake needs from GatewayOutbound. */
-interface OutboundSession extends GatewaySession {
-  readonly url: ServerUrl;
-  readonly options: GatewayOptions;
-  readonly host: OutboundHost<OutboundSession>;
-  readonly isRegionPeer: boolean;
-  reportReceived(value: unknown): void;
-  command(info: GatewayInfo, now: Millis): void;
-  askForInterest(account: number): void;
-}
+import type { GatewayOutbound } from "./outbound.ts";
 
 type OutboundStep = "AwaitingInfo" | "Connecting" | "Introducing" | "AwaitingAnswer" | "Done";
 
@@ -50,12 +37,12 @@ const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHands
   Done: { INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
 };
 
-export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, OutboundResult> {
+export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, OutboundResult> {
   /** The INFO that caused the last Greeted event. */
   #info: GatewayInfo | null = null;
   #hasAnnouncedIdentities = false;
 
-  constructor(session: OutboundSession) {
+  constructor(session: GatewayOutbound) {
     super(session, STEPS, "AwaitingInfo", session.startedAt + FIRST_INFO_MILLIS);
   }
 
@@ -130,7 +117,7 @@ export class OutboundHandshake extends Handshake<OutboundSession, OutboundStep, 
     else this.on("Open", now);
   }
 
-  #requestResumable(earlier: OutboundSession | null): void {
+  #requestResumable(earlier: GatewayOutbound | null): void {
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions(session.gateway);
     const id = makeLinkId(session.core.random);

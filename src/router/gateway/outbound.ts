@@ -63,7 +63,7 @@ export class GatewayOutbound extends GatewaySession {
     readonly url: ServerUrl,
     readonly options: GatewayOptions,
     core: SessionCore,
-    readonly host: OutboundHost<GatewayOutbound>,
+    readonly host: OutboundHost,
   ) {
     super(connection, options, core, GATEWAY);
     this.#gateway = gateway;

@@ -21,10 +21,9 @@ import type { Millis } from "../../lib/clock.ts";
 import { NO_INTEREST_COUNT_MAX } from "../../lib/limits.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
+import type { GatewayOutbound } from "./outbound.ts";
 import { newAccount, type OutboundAccount, OutboundAccounts } from "./outbound-account.ts";
-import type { OutboundMemory } from "./outbound-memory.ts";
 import type { RemoteRows } from "./remote-rows.ts";
-import type { GatewaySession } from "./session.ts";
 
 const R = 0x52;
 const S = 0x53;
@@ -36,13 +35,6 @@ const SHORTEST_INTEREST = 9;
 const ACCOUNT_BYTES = 1_024;
 const RULES_BYTES = 2_048;
 const NAME_COPIES = 6;
-
-/** What RemoteInterest needs from GatewayOutbound. */
-interface OutboundSession extends GatewaySession {
-  readonly memory: OutboundMemory;
-  finishLine(work: Generator<void, void>): void;
-  warnOfLimit(what: string): void;
-}
 
 export class RemoteInterest {
   readonly accounts = new OutboundAccounts(
@@ -65,7 +57,7 @@ export class RemoteInterest {
 
   constructor(
     private readonly core: SessionCore,
-    private readonly session: OutboundSession,
+    private readonly session: GatewayOutbound,
     public rules: RemoteRules,
     readonly rows: RemoteRows,
   ) {}

@@ -8,16 +8,15 @@ import {
   Handshake,
   type HandshakeTable,
 } from "../../connection/session/handshake.ts";
-import type { CertificateNames } from "../../connection/session/transport.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
-import { type LeafServerInfo, leafInfoLine } from "../../protocol/leaf-writer.ts";
+import { leafInfoLine } from "../../protocol/leaf-writer.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { leafLimits } from "../../wan/frame.ts";
+import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
-import type { LeafListenOptions } from "./options.ts";
-import type { LeafHost, LeafSession } from "./session.ts";
+import type { LeafHost } from "./session.ts";
 
 type AcceptedStep =
   | "AwaitingConnect"
@@ -46,36 +45,22 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
   Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
 };
 
-/** The accepted connection, as its handshake and its login see it. */
-export interface AcceptedLeaf extends LeafSession {
-  readonly host: AcceptedLeafHost;
-  readonly options: LeafListenOptions;
-  readonly nonce: string;
-  readonly offersResumable: boolean;
-  readonly certificate: CertificateNames | null;
-  readonly webSocket: boolean;
-  ownInfo(): LeafServerInfo;
-  loggedIn(login: Login): void;
-  begin(asked: LeafConnect, login: Login, now: Millis): void;
-  welcome(login: Login): void;
-}
-
 export interface AcceptedLeafHost extends LeafHost {
   /** Whether a leaf node that connects now may use a resumable link. */
   readonly offersResumable: boolean;
   /** Returns true if the login must wait because of a recent failover. The session is then resumed later. */
-  delaysLogin(session: AcceptedLeaf): boolean;
-  leafLogin(asked: LeafConnect, from: AcceptedLeaf): LoginResult;
+  delaysLogin(session: LeafAccepted): boolean;
+  leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult;
   /** Closes any older connection from the same leaf node. */
-  replaceDuplicate(session: AcceptedLeaf): void;
+  replaceDuplicate(session: LeafAccepted): void;
 }
 
-export class AcceptedHandshake extends Handshake<AcceptedLeaf, AcceptedStep, AcceptedResult> {
+export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, AcceptedResult> {
   /** The accepted login, which is held here until the session begins. */
   #admitted: readonly [LeafConnect, Login] | null = null;
 
   /** Sends our INFO. */
-  constructor(session: AcceptedLeaf) {
+  constructor(session: LeafAccepted) {
     super(session, STEPS, "AwaitingConnect", session.startedAt + session.options.authTimeoutMillis);
     this.greet();
   }

@@ -2,13 +2,12 @@
 // leafnode.md §3.
 
 import type { SessionCore } from "../../connection/session/core.ts";
-import type { Session } from "../../connection/session/session.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
 import { interestForLeaf } from "../inter-server/receivers.ts";
-import type { RefusedInterest } from "./refused-interest.ts";
+import type { LeafSession } from "./session.ts";
 
 /** The patterns of routed replies, for requests that crossed a gateway. The second pattern is for nats-server
  *  before 2.1.2. */
@@ -32,16 +31,6 @@ interface LeafSnapshot {
 
 type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
 
-/** The leaf node connection on which our interest is advertised. */
-interface AdvertisingLeaf extends Session {
-  readonly account: number;
-  readonly isolated: boolean;
-  readonly isHub: boolean;
-  readonly expectedReplies: Iterable<Uint8Array>;
-  readonly refusedInterest: RefusedInterest | null;
-  maySendInterest(subject: Uint8Array, from: number, to: number): boolean;
-}
-
 export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   /** Whether snapshots also withdraw denied subjects, which the peer may have received before the permissions
    *  changed. */
@@ -50,7 +39,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   constructor(
     core: SessionCore,
     private readonly host: { loopSubject(account: number): Uint8Array },
-    private readonly session: AdvertisingLeaf,
+    private readonly session: LeafSession,
   ) {
     super(core, session.egress, ALL_HOLDERS);
   }

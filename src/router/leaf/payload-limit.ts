@@ -3,10 +3,10 @@
 // without a leaf node listener, and a hub whose limit for our account or user is below its max_payload.
 // Unless our own configuration or credentials state the limit, it is learned from refused messages.
 
-import type { Session } from "../../connection/session/session.ts";
 import { AgedMap } from "../../lib/aged-map.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REFUSED_SIZE_MILLIS, REFUSED_SIZES_MAX, WATCHED_PAYLOAD_BYTES } from "../../lib/limits.ts";
+import type { LeafSession } from "./session.ts";
 
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
 
@@ -92,7 +92,7 @@ export class RefusedSizes {
 
   /** If the peer has recently refused a size, limits the session to smaller messages and reports a
    *  problem. */
-  apply(peer: string, session: Session & { readonly payload: PayloadLimit }, now: Millis): void {
+  apply(peer: string, session: LeafSession, now: Millis): void {
     const known = this.#sizes.get(peer);
     if (known === undefined || now >= known.until) return;
     session.payload.assume(known);

@@ -1,9 +1,6 @@
 // Applies the LS+ and LS- lines by which a leaf node or hub sends us its interest. Source:
 // leafnode.md §3, §6, §8.
 
-import type { SubjectFilter } from "../../access/permissions/permission.ts";
-import type { InterestKind } from "../../connection/session/kind.ts";
-import type { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import { rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import {
@@ -13,7 +10,7 @@ import {
   USER_INFO,
 } from "../../protocol/subject/reserved.ts";
 import { isLiteral, isSubscribable } from "../../protocol/subject/subject.ts";
-import type { OwnedRows } from "../inter-server/owned-rows.ts";
+import type { LeafSession } from "./session.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -23,27 +20,8 @@ export type LeafInterestLine = Pick<
   "buf" | "subjectFrom" | "subjectTo" | "queuesFrom" | "queuesTo" | "weight"
 >;
 
-/** The leaf node connection whose interest is stored. */
-interface InterestedLeaf extends ProtocolSession {
-  readonly host: { loopSubject(account: number): Uint8Array };
-  readonly account: number;
-  readonly solicited: boolean;
-  readonly out: SubjectFilter;
-  readonly interestMax: number;
-  readonly ignoredInterestCount: number;
-  readonly isHub: boolean;
-  readonly isSidecarLink: boolean;
-  readonly holder: InterestKind;
-  readonly rows: OwnedRows;
-  staysInDomain(buf: Uint8Array, from: number, to: number): boolean;
-  takesInterest(line: LeafInterestLine, isThere: boolean): boolean;
-  refuseInterest(): void;
-  closeForLoop(): void;
-  closeForViolation(what: string, subject: string): void;
-}
-
 /** Handles the LS+ in the frame. */
-export function addInterest(session: InterestedLeaf): void {
+export function addInterest(session: LeafSession): void {
   const { frame } = session.core;
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!isSubscribable(buf, from, to)) return session.egress.text("-ERR 'Invalid Subscription'\r\n");
@@ -53,7 +31,7 @@ export function addInterest(session: InterestedLeaf): void {
 }
 
 /** Adds interest with a valid subject to the store, which passes it on to other peers. */
-export function storeInterest(session: InterestedLeaf, frame: LeafInterestLine): void {
+export function storeInterest(session: LeafSession, frame: LeafInterestLine): void {
   const { core } = session;
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!mayWant(session, buf, from, to)) return;
@@ -71,12 +49,12 @@ export function storeInterest(session: InterestedLeaf, frame: LeafInterestLine):
 }
 
 /** Handles the LS- in the frame. */
-export function removeInterest(session: InterestedLeaf): void {
+export function removeInterest(session: LeafSession): void {
   const { frame } = session.core;
   if (!session.takesInterest(frame, false)) removeStored(session, frame);
 }
 
-export function removeStored(session: InterestedLeaf, frame: LeafInterestLine): void {
+export function removeStored(session: LeafSession, frame: LeafInterestLine): void {
   const { core } = session;
   const { buf } = frame;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
@@ -87,7 +65,7 @@ export function removeStored(session: InterestedLeaf, frame: LeafInterestLine): 
 
 /** Removes one of the peer's rows from the store, and returns a function that adds it again. If there is no
  *  longer room for the row, that function closes the connection, so that the peer sends its interest anew. */
-export function withdrawStored(session: InterestedLeaf, row: number): () => void {
+export function withdrawStored(session: LeafSession, row: number): () => void {
   const line = storedLine(session, row);
   removeStored(session, line);
   return () => {
@@ -99,7 +77,7 @@ export function withdrawStored(session: InterestedLeaf, row: number): () => void
 }
 
 /** Reconstructs the LS+ line that added this row to the store. */
-export function storedLine({ core: { store, queues } }: InterestedLeaf, row: number): LeafInterestLine {
+export function storedLine({ core: { store, queues } }: LeafSession, row: number): LeafInterestLine {
   const group = store.rowGroup(row);
   const node = store.groupNode(group);
   const queue = store.groupQueue(group) === 0 ? NOTHING : queues.bytes(store.groupQueue(group));
@@ -113,7 +91,7 @@ export function storedLine({ core: { store, queues } }: InterestedLeaf, row: num
 
 /** Whether to keep the peer's interest. If a spoke that connected to us subscribes to a denied literal
  *  subject, its connection is closed. */
-function mayWant(session: InterestedLeaf, buf: Uint8Array, from: number, to: number): boolean {
+function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
   if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return true;
   if (session.staysInDomain(buf, from, to)) return false;
   if (isAnsweredHere(session, buf, from, to)) return false;
@@ -127,12 +105,12 @@ function mayWant(session: InterestedLeaf, buf: Uint8Array, from: number, to: num
 /** Reports whether to ignore the peer's interest in a system subject of an ordinary account. Only a user's
  *  own server can say who the user is. A sidecar ignores all such interest of its cluster, because each
  *  region answers the system requests of its own clients. */
-function isAnsweredHere(session: InterestedLeaf, buf: Uint8Array, from: number, to: number): boolean {
+function isAnsweredHere(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
   if (!isSystemSubject(buf, from, to) || session.core.isSystem(session.account)) return false;
   return session.isSidecarLink || textOf(buf, from, to) === USER_INFO;
 }
 
-function interestOf(session: InterestedLeaf, line: LeafInterestLine, queue: number) {
+function interestOf(session: LeafSession, line: LeafInterestLine, queue: number) {
   const { buf, subjectFrom: from, subjectTo: to } = line;
   return { account: session.account, buf, from, to, queue, holder: session.holder, owner: session.id };
 }

@@ -18,10 +18,10 @@ import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { leafLimits } from "../../wan/frame.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
-import type { Fence } from "./fence.ts";
 import type { HubHost, HubSession } from "./hub-session.ts";
 import type { LeafRemotes } from "./remotes.ts";
 import type { LeafSession } from "./session.ts";
+import type { LeafSolicited } from "./solicited.ts";
 
 type SolicitedStep =
   | "AwaitingInfo"
@@ -65,13 +65,6 @@ export const LOOP_DELAY_MILLIS = 30_000;
 /** Timeout of a TLS handshake after INFO. Source: leafnode.md §10. */
 const TLS_MILLIS = 2_000;
 
-/** The solicited connection, as its handshake sees it. */
-interface SolicitedLeaf extends HubSession {
-  readonly host: SolicitedLeafHost;
-  readonly fence: Fence | null;
-  permit(info: LeafInfo): void;
-}
-
 export interface SolicitedLeafHost extends HubHost {
   readonly remotes: LeafRemotes;
   /** Checks the account that the hub has named for our login. Returns a sentence that explains why it is the
@@ -79,13 +72,13 @@ export interface SolicitedLeafHost extends HubHost {
   checkAccount(session: HubSession): string | null;
 }
 
-export class SolicitedHandshake extends Handshake<SolicitedLeaf, SolicitedStep, SolicitedResult> {
+export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, SolicitedResult> {
   /** The hub's last INFO. */
   #info: LeafInfo | null = null;
   /** The error to report if the deadline passes. */
   #whyLate = "no INFO from the hub";
 
-  constructor(session: SolicitedLeaf) {
+  constructor(session: LeafSolicited) {
     super(session, STEPS, "AwaitingInfo", session.startedAt + session.options.firstInfoTimeoutMillis);
   }
 

@@ -5,26 +5,17 @@ import { currentOf } from "../../access/accounts/passwords.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { NO_ADDRESSES, type RouteInfo, type ServerAddresses } from "../../protocol/route-documents.ts";
 import { routeGossipLine, routeInfoLine, routeUrl } from "../../protocol/route-writer.ts";
-import { parseRouteUrl, type RouteOptions } from "../route/options.ts";
-import type { RouteRemotes } from "../route/remotes.ts";
+import { parseRouteUrl } from "../route/options.ts";
 import type { RouteSession } from "../route/session.ts";
+import type { Routes } from "./routes.ts";
 import type { RoutesContext } from "./routes-context.ts";
-
-/** The routes over which gossip is exchanged. */
-interface GossipRoutes {
-  readonly options: RouteOptions | null;
-  readonly ready: readonly RouteSession[];
-  readonly remotes: RouteRemotes;
-  readonly servers: readonly RouteSession[];
-  isConnected(serverId: string): boolean;
-}
 
 export class ClusterGossip {
   #isLame = false;
 
   constructor(
     private readonly core: Pick<RoutesContext, "clients" | "leafs" | "gateways">,
-    private readonly routes: GossipRoutes,
+    private readonly routes: Routes,
   ) {}
 
   /** Advertises a new server to the others, so that they dial it. Source: nats-server 2.15,

@@ -66,7 +66,7 @@ interface GatewaysContext extends PeerContext, IdentitiesContext {
   readonly pair: Pair | null;
 }
 
-export class Gateways implements InboundHost<GatewayInbound>, OutboundHost<GatewayOutbound> {
+export class Gateways implements InboundHost, OutboundHost {
   readonly remotes: GatewayRemotes;
   readonly inbounds = new Set<GatewayInbound>();
   /** Outbound connections whose handshake is done, nearest first. */

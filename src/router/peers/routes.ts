@@ -14,8 +14,9 @@ import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.t
 import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import type { RouteLogin } from "../route/handshake.ts";
 import type { RouteOptions } from "../route/options.ts";
+import type { InterestSource } from "../route/remote-interest.ts";
 import { type RouteRemote, RouteRemotes } from "../route/remotes.ts";
-import { type RouteHost, RouteSession, type RouteSource } from "../route/session.ts";
+import { type RouteHost, RouteSession } from "../route/session.ts";
 import { addVolume, type RouteTable, type Volumes } from "../routing/receivers/targets.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import { PoolCheck } from "./pool-check.ts";
@@ -34,7 +35,7 @@ export class Routes implements RouteHost, RouteTable {
    *  decided which of the two connections stays. */
   readonly #waiting = new Set<RouteSession>();
   /** Owners of interest rows, until their last row is removed. */
-  readonly #sources = new Map<number, RouteSource>();
+  readonly #sources = new Map<number, InterestSource>();
 
   constructor(
     private readonly core: RoutesContext,
@@ -108,7 +109,7 @@ export class Routes implements RouteHost, RouteTable {
 
   // ---- called by forward ----
 
-  source(owner: number): RouteSource | undefined {
+  source(owner: number): InterestSource | undefined {
     return this.#sources.get(owner);
   }
 
@@ -122,13 +123,13 @@ export class Routes implements RouteHost, RouteTable {
     this.core.operator?.needed(this.core.accounts.text(account));
   }
 
-  newSource(session: RouteSession, origin: string): RouteSource {
+  newSource(session: RouteSession, origin: string): InterestSource {
     const source = { id: this.core.nextId(), session, origin, rows: 0 };
     this.#sources.set(source.id, source);
     return source;
   }
 
-  sourceGone({ id }: RouteSource): void {
+  sourceGone({ id }: InterestSource): void {
     this.#sources.delete(id);
   }
 

@@ -14,22 +14,11 @@ import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { ROUTE_WAITING_BYTES_MAX } from "../../lib/limits.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
-import {
-  type GossipMode,
-  type OriginSupport,
-  type PoolSlot,
-  type RouteInfo,
-  routeInfo,
-  type ServerAddresses,
-} from "../../protocol/route-documents.ts";
+import { type GossipMode, type PoolSlot, type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
 import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
-import type { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
-import type { RouteInterestSender } from "./interest-sender.ts";
-import type { RouteOptions } from "./options.ts";
-import type { PoolShare } from "./pool.ts";
-import type { RouteInterest } from "./remote-interest.ts";
+import type { RouteSession } from "./session.ts";
 
 /** A route that we dialed begins with the step AwaitingInfo. If there is a second route to the same server,
  *  the handshake may wait in the step Registering until the other end has decided which route stays. */
@@ -67,33 +56,9 @@ export interface Solicited {
   readonly slot: PoolSlot;
 }
 
-/** The route that the handshake opens. The writable fields receive what the other server has announced. */
-interface OpeningRoute extends CompressibleSession {
-  readonly options: RouteOptions;
-  readonly solicited: Solicited | null;
-  readonly share: PoolShare;
-  readonly interest: RouteInterest;
-  readonly interestSender: RouteInterestSender;
-  readonly host: {
-    admits(login: RouteLogin, from: OpeningRoute): boolean | "waits";
-    hasRoute(serverId: string): boolean;
-    routeReady(session: OpeningRoute, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits";
-  };
-  serverId: string;
-  serverName: string;
-  version: string;
-  headers: boolean;
-  isIsthmus: boolean;
-  addresses: ServerAddresses;
-  hash: Uint8Array;
-  origins: OriginSupport;
-  login: RouteLogin | null;
-  ready: boolean;
-}
-
-export class RouteHandshake extends Handshake<OpeningRoute, RouteStep, RouteResult> {
+export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResult> {
   /** Sends the first line. */
-  constructor(session: OpeningRoute) {
+  constructor(session: RouteSession) {
     const { options, solicited, egress, startedAt } = session;
     super(
       session,

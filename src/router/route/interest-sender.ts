@@ -1,25 +1,15 @@
 // Sends our interest to another server of the cluster: RS+ and RS- for our clients, and LS+ and LS- for each
 // cluster of leaf nodes. Source: route.md §3.
 
-import type { SubjectFilter } from "../../access/permissions/permission.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
-import type { Session } from "../../connection/session/session.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
-import type { OriginSupport } from "../../protocol/route-documents.ts";
 import { PacedInterestSender } from "../inter-server/paced-interest-sender.ts";
 import { RECEIVERS } from "../inter-server/receivers.ts";
-import type { PoolShare } from "./pool.ts";
+import type { RouteSession } from "./session.ts";
 
 interface RouteSnapshot {
   readonly account: number;
-}
-
-/** The route on which our interest is advertised. */
-interface AdvertisingRoute extends Session {
-  readonly share: PoolShare;
-  readonly in: SubjectFilter;
-  readonly origins: OriginSupport;
 }
 
 export class RouteInterestSender extends PacedInterestSender<RouteSnapshot> {
@@ -27,7 +17,7 @@ export class RouteInterestSender extends PacedInterestSender<RouteSnapshot> {
 
   constructor(
     core: SessionCore,
-    private readonly session: AdvertisingRoute,
+    private readonly session: RouteSession,
   ) {
     super(core, session.egress, RECEIVERS.route.interest);
   }

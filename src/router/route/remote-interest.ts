@@ -6,12 +6,14 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { ROUTE_INTEREST_MAX } from "../../lib/limits.ts";
-import type { OriginSupport } from "../../protocol/route-documents.ts";
 import { OwnedRows } from "../inter-server/owned-rows.ts";
+import type { RouteHost, RouteSession } from "./session.ts";
 
 /** An owner of interest rows: either another server's clients, or its leaf nodes from one cluster. */
 export interface InterestSource {
   readonly id: number;
+  /** The route that leads to it. */
+  readonly session: RouteSession;
   /** The leaf nodes' cluster, UNNAMED if it is not known, and "" for clients. */
   readonly origin: string;
   rows: number;
@@ -25,19 +27,6 @@ const SOURCES_MAX = 65_536;
 /** Maximum length of the name of a leaf node cluster. Interest of clusters with longer names is ignored. */
 const ORIGIN_LENGTH_MAX = 1_024;
 
-/** The route whose interest is stored. */
-interface InterestedRoute {
-  readonly id: number;
-  readonly origins: OriginSupport;
-}
-
-/** The part of RouteHost that keeps track of interest sources. */
-interface SourceRegistry {
-  accountMissing(account: number): void;
-  newSource(session: InterestedRoute, origin: string): InterestSource;
-  sourceGone(source: InterestSource): void;
-}
-
 export class RouteInterest {
   readonly #rows: OwnedRows;
   readonly #sources = new Map<string, InterestSource>();
@@ -46,8 +35,8 @@ export class RouteInterest {
 
   constructor(
     private readonly core: SessionCore,
-    private readonly host: SourceRegistry,
-    private readonly session: InterestedRoute,
+    private readonly host: RouteHost,
+    private readonly session: RouteSession,
   ) {
     this.#rows = new OwnedRows(core);
   }

@@ -39,11 +39,6 @@ import { type InterestSource, RouteInterest, UNNAMED } from "./remote-interest.t
 const NO_ORIGINS: OriginSupport = { names: false, removes: false, unnamed: false };
 const NOTHING = new Uint8Array(0);
 
-/** An interest source with the route that leads to it. */
-export interface RouteSource extends InterestSource {
-  readonly session: RouteSession;
-}
-
 /** What routes need from the server in addition to SessionCore, and the events they report to it. */
 export interface RouteHost {
   /** The routing prefixes that we removed from the reply subjects of requests to other servers of the

@@ -12,10 +12,9 @@ import { headerBlockOf, withHeader } from "../../protocol/headers.ts";
 import { afterPrefixes, isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
-import type { LeafSession } from "../leaf/session.ts";
-import type { Deliverer } from "./delivery/delivery.ts";
-import { type MessageViews, newViews, viewsOf } from "./delivery/message-view.ts";
+import { newViews, viewsOf } from "./delivery/message-view.ts";
 import { type Rewritten, rewrite } from "./delivery/rewrite.ts";
+import type { Forwarder } from "./forward.ts";
 import type { ServiceImport } from "./imports/imports.ts";
 import { isJetStreamCallOnBehalf } from "./imports/on-behalf.ts";
 import {
@@ -28,11 +27,11 @@ import {
 import { type ResponsePath, ServiceResponses } from "./imports/service-responses.ts";
 import { reportUnbuiltSubject } from "./imports/unbuilt-subject.ts";
 import type { RoutingHost } from "./receivers/host.ts";
-import { type Origin, originBehindService } from "./receivers/origin.ts";
+import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Sender } from "./receivers/sender.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
-import type { ImportTargets, ServiceRoute, TargetSet } from "./receivers/targets.ts";
+import type { ImportTargets, ServiceRoute } from "./receivers/targets.ts";
 import { DESTINATION, isTraced } from "./trace/trace.ts";
 
 export interface ImportCounts {
@@ -47,22 +46,6 @@ type Passage = ImportedRequest | "response" | "own";
 /** The largest buffer, in bytes, that publish() retains for the next message. Larger messages are rare. */
 const KEPT_BYTES_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
-
-/** The forwarder's steps, which imported messages share with all others. */
-interface DeliverySteps {
-  readonly delivery: Deliverer;
-  deliver(
-    frame: Frame,
-    set: TargetSet,
-    views: MessageViews,
-    from: Sender | null,
-    origin: Origin | null,
-    listed: boolean,
-    now: Millis,
-  ): number;
-  lookup(account: number, source: Source, hash: number, buf: Uint8Array, from: number, to: number): TargetSet;
-  routeByPrefix(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void;
-}
 
 export class ImportRouter {
   readonly answers: ServiceResponses;
@@ -80,7 +63,7 @@ export class ImportRouter {
 
   constructor(
     private readonly host: RoutingHost,
-    private readonly forwarder: DeliverySteps,
+    private readonly forwarder: Forwarder,
     private readonly resolver: Resolver,
   ) {
     this.answers = new ServiceResponses(host);

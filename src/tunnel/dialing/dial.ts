@@ -13,26 +13,14 @@ import {
 } from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
-import type { TunnelContext } from "../base/host.ts";
-import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";
+import type { Destination } from "./destination.ts";
 
 export interface DialEvents {
   /** Called on success. The callee now owns the session, and must close it eventually. */
   greeted(session: GreetedSession, now: Millis): void;
   failed(failure: DialFailure, now: Millis): void;
-}
-
-/** What a dial needs from its Destination. */
-interface DialTarget {
-  readonly tunnel: TunnelContext;
-  readonly name: string;
-  readonly side: Side;
-  readonly isLocalRegion: boolean;
-  readonly urls: readonly ServerUrl[];
-  readonly outage: Outage;
-  readonly everConnected: boolean;
 }
 
 export class Dial implements SocketDial {
@@ -45,7 +33,7 @@ export class Dial implements SocketDial {
   /** Starts dialing at once. `firstLine` is a CONNECT to send without waiting for the peer's INFO. A tunnel
    *  that receives it answers by itself, without dialing its cluster. */
   constructor(
-    readonly destination: DialTarget,
+    readonly destination: Destination,
     readonly url: ServerUrl,
     private readonly events: DialEvents,
     readonly firstLine: string | null = null,

@@ -15,7 +15,7 @@ import { BALANCED_DIALS, type DialOutcome, FailedDials } from "../../wan/resumpt
 import type { Destination } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
-import type { FailoverState } from "./states.ts";
+import type { TunnelFailover } from "./failover.ts";
 
 /** The interval between rounds of dials. Rounds overlap, so that a lost SYN or a silent URL causes no delay.
  *  A search for the replacement of a server in lame duck mode may find none for minutes, so it uses the slow
@@ -41,16 +41,6 @@ const CANDIDATE_MILLIS: Millis = 1_000;
 
 /** If an attempt to resume the link has no result within this time, the search starts again. */
 const RESUMPTION_MILLIS: Millis = 15_000;
-
-/** What a search needs from its TunnelFailover. */
-interface SearchOwner {
-  readonly state: FailoverState;
-  readonly isRedialingPeer: boolean;
-  mayLeavePeer(now: Millis): boolean;
-  accepts(candidate: GreetedSession): boolean;
-  on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
-  dialFailed(now: Millis): void;
-}
 
 export class PeerSearch {
   /** When the next round begins. */
@@ -79,7 +69,7 @@ export class PeerSearch {
   constructor(
     private readonly destination: Destination,
     private readonly session: GreetedSession,
-    private readonly failover: SearchOwner,
+    private readonly failover: TunnelFailover,
     private readonly startedAt: Millis,
   ) {
     this.#beginRound(startedAt);

@@ -27,7 +27,7 @@ import { isSubscribable } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
-import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
+import { ConnectionHealth, type TunnelInterestCache } from "./interest-cache.ts";
 
 /** An upper bound on the memory for one row, without its subject and queue group name. */
 const ROW_BYTES = 100;
@@ -59,7 +59,7 @@ export interface InterestScope {
   readonly names: NameTable;
 }
 
-export class AdvertisedInterest implements InterestOwner {
+export class AdvertisedInterest {
   /** The accounts for which a denied subscription or a queue group could not be stored, for lack of room. If
    *  their rules change, the connection must be replaced. */
   readonly forgotten = new Set<TunnelAccount>();
@@ -265,14 +265,17 @@ export class AdvertisedInterest implements InterestOwner {
     this.#review(ALL);
   }
 
+  /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void {
     if (this.#health !== ConnectionHealth.Good) this.#review(GROUPS);
   }
 
+  /** Immediately advertises or withdraws this row, if the nats-server's view of it is wrong. */
   reviewRow(account: number, row: number): void {
     this.#correct(this.#accounts.get(account)!, row);
   }
 
+  /** How well the connection delivers messages. It is Down if the local nats-server cannot send on it. */
   get health(): ConnectionHealth {
     const { side, closing } = this.scope.dialer;
     return side === "cluster" && closing === null ? this.#health : ConnectionHealth.Down;

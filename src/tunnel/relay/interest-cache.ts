@@ -7,6 +7,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
 import type { TunnelHost } from "../base/host.ts";
+import type { AdvertisedInterest } from "./advertised-interest.ts";
 
 /** The limits of one slice of a long task, in steps and in time. Most steps take a microsecond, but matching
  *  a subject against an account with very many wildcard subscriptions can take milliseconds. */
@@ -17,22 +18,10 @@ const SLICE_MILLIS: Millis = 5;
 export const ConnectionHealth = { Down: 0, Congested: 1, Good: 2 } as const;
 export type ConnectionHealth = (typeof ConnectionHealth)[keyof typeof ConnectionHealth];
 
-/** What the cache needs from each connection's AdvertisedInterest. */
-export interface InterestOwner {
-  readonly region: string;
-  /** How well the connection delivers messages. It is Down if the local nats-server cannot send on it. */
-  readonly health: ConnectionHealth;
-  isAdvertised(row: number): boolean;
-  /** Called when the queue groups of other connections have changed. */
-  groupsChanged(): void;
-  /** Immediately advertises or withdraws this row, if the nats-server's view of it is wrong. */
-  reviewRow(account: number, row: number): void;
-}
-
 export class TunnelInterestCache {
   readonly queues: NameTable;
   /** The open connections, by the owner ID in their rows. */
-  readonly owners = new Map<number, InterestOwner>();
+  readonly owners = new Map<number, AdvertisedInterest>();
   /** Set when a connection has gained or lost a queue group, or its health has changed. The next tick then
    *  reviews the queue groups. */
   haveGroupsChanged = false;

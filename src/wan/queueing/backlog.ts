@@ -92,7 +92,7 @@ export class Backlog {
   constructor(
     readonly account: WaitingAccount,
     readonly trafficClass: TrafficClass,
-    readonly shares: BandShares<Flow>,
+    readonly shares: BandShares,
     readonly tables: Tables,
   ) {
     tables.bytes += TABLE_BYTES.backlog;
@@ -233,7 +233,7 @@ export class Flow extends WaitingMessages {
   inFlight: InFlightMessage | null = null;
   /** The scheduler's group of flows to which this flow currently belongs, or null while the flow is empty.
    *  Only the scheduler sets it. */
-  share: Share<Flow> | null = null;
+  share: Share | null = null;
   /** The sequence number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
   /** The recently sent deliveries, for detecting redundant copies. It is null until a redelivery enters this

@@ -30,9 +30,9 @@ import {
   isStreamReply,
   serverReplyAt,
 } from "../../protocol/subject/reserved.ts";
+import type { Flow } from "./backlog.ts";
 import { CATCH_UP_MILLIS } from "./constants.ts";
 import type { FlowHost } from "./host.ts";
-import type { WaitingMessages } from "./waiting-messages.ts";
 import type { WrittenLine } from "./written-line.ts";
 
 export const FlowKind = {
@@ -87,14 +87,6 @@ export const ALL_ACCOUNTS = "(all accounts)";
 export function callerKeyOf(name: string): number {
   const bytes = bytesOf(name);
   return hashBytes(0, bytes, 0, bytes.length);
-}
-
-/** A flow whose oldest message is read again. */
-interface QueuedFlow extends WaitingMessages {
-  readonly backlog: {
-    readonly clients: WaitingMessages;
-    readonly account: { readonly name: string; readonly isSystem: boolean };
-  };
 }
 
 /** Classifies one message at a time. The fields hold the result of the latest read(). */
@@ -270,7 +262,7 @@ export class Publisher {
 
   /** Classifies a flow's oldest message again, and returns the buffer that holds it. Monitoring does this
    *  several times per second, so the headers are not searched. */
-  readOldest(flow: QueuedFlow, line: WrittenLine, linkAccount: number, namesAccounts: boolean): Uint8Array {
+  readOldest(flow: Flow, line: WrittenLine, linkAccount: number, namesAccounts: boolean): Uint8Array {
     const { buf, at } = flow.locate("oldest");
     const { clients, account } = flow.backlog;
     line.read(buf, at, namesAccounts);

@@ -17,34 +17,34 @@ import { type Band, type BandShares, Priority, Share } from "./shares.ts";
 
 export class Scheduler {
   /** Highest first. */
-  readonly #priorities: readonly Priority<Flow>[];
-  readonly #byNumber: ReadonlyMap<number, Priority<Flow>>;
+  readonly #priorities: readonly Priority[];
+  readonly #byNumber: ReadonlyMap<number, Priority>;
   /** What next() has chosen on each level. */
-  #band!: Band<Flow>;
-  #share!: Share<Flow>;
+  #band!: Band;
+  #share!: Share;
   #flow!: Flow;
   /** Set if the chosen flow is waiting for a possibly forged call in its account's name. It is the share of
    *  the account that queued that call. See Backlog.claim(). */
-  #claimant: Share<Flow> | null = null;
+  #claimant: Share | null = null;
 
   constructor(private readonly options: LinkOptions) {
     const numbers = options.trafficClasses.map(({ priority }) => priority).sort((a, b) => b - a);
-    this.#byNumber = new Map(numbers.map((number) => [number, new Priority<Flow>()]));
+    this.#byNumber = new Map(numbers.map((number) => [number, new Priority()]));
     this.#priorities = [...this.#byNumber.values()];
   }
 
   /** Returns the shares for the account's messages in this traffic class. Traffic classes with the same
    *  priority use the same shares. */
-  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares<Flow> {
+  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: TrafficClass): BandShares {
     const known = backlogs
       .values()
       .find(({ trafficClass }) => trafficClass.options.priority === options.priority);
     if (known !== undefined) return known.shares;
     const priorities = isSystem ? this.#priorities : [this.#byNumber.get(options.priority)!];
     const weight = this.options.weights.get(name) ?? 1;
-    const shareOf = (traffic: keyof BandShares<Flow>): Share<Flow> => {
+    const shareOf = (traffic: keyof BandShares): Share => {
       const bands = priorities.map((priority) => priority[traffic]);
-      return new Share<Flow>(weight, bands, isSystem);
+      return new Share(weight, bands, isSystem);
     };
     return { live: shareOf("live"), catchUp: shareOf("catchUp") };
   }

@@ -1,38 +1,33 @@
 // The levels among which the scheduler divides a link: priorities, their bands, and the shares of accounts.
-// The type parameter F is the flow that is scheduled.
 
 import { assert } from "../../lib/assert.ts";
+import type { Flow } from "./backlog.ts";
 import { LIVE_WEIGHT } from "./constants.ts";
 import { RoundRobin } from "./round-robin.ts";
 
-interface ScheduledFlow<F> {
-  readonly share: object | null;
-  readonly backlog: { forget(flow: F): void };
-}
-
 /** The live traffic or the catch-up traffic of one priority. */
-export class Band<F extends ScheduledFlow<F>> {
-  readonly accounts = new RoundRobin<Share<F>>(({ waitingFlows }) => waitingFlows === 0);
+export class Band {
+  readonly accounts = new RoundRobin<Share>(({ waitingFlows }) => waitingFlows === 0);
   waitingFlows = 0;
 
   constructor(
-    readonly priority: Priority<F>,
+    readonly priority: Priority,
     readonly weight: number,
   ) {}
 }
 
-export class Priority<F extends ScheduledFlow<F>> {
-  readonly live: Band<F> = new Band<F>(this, LIVE_WEIGHT);
-  readonly catchUp: Band<F> = new Band<F>(this, 1);
-  readonly bands = new RoundRobin<Band<F>>(({ waitingFlows }) => waitingFlows === 0);
+export class Priority {
+  readonly live: Band = new Band(this, LIVE_WEIGHT);
+  readonly catchUp: Band = new Band(this, 1);
+  readonly bands = new RoundRobin<Band>(({ waitingFlows }) => waitingFlows === 0);
   /** The number of non-empty flows, excluding the system account's. */
   tenantFlows = 0;
 }
 
 /** One account's live flows, or its catch-up flows, at one priority. They divide the account's part of the
  *  link equally. */
-export class Share<F extends ScheduledFlow<F>> {
-  readonly flows: RoundRobin<F> = new RoundRobin<F>(
+export class Share {
+  readonly flows: RoundRobin<Flow> = new RoundRobin<Flow>(
     (flow) => flow.share !== this,
     (flow) => flow.backlog.forget(flow),
   );
@@ -42,7 +37,7 @@ export class Share<F extends ScheduledFlow<F>> {
    *  each priority. */
   constructor(
     readonly weight: number,
-    private readonly bands: readonly Band<F>[],
+    private readonly bands: readonly Band[],
     private readonly isSystem: boolean,
   ) {}
 
@@ -52,7 +47,7 @@ export class Share<F extends ScheduledFlow<F>> {
   }
 
   /** Must be called when a flow enters this share. */
-  add(flow: F): void {
+  add(flow: Flow): void {
     this.count(1);
     this.flows.join(flow);
     for (const each of this.bands) {
@@ -70,7 +65,7 @@ export class Share<F extends ScheduledFlow<F>> {
   }
 }
 
-export interface BandShares<F extends ScheduledFlow<F>> {
-  readonly live: Share<F>;
-  readonly catchUp: Share<F>;
+export interface BandShares {
+  readonly live: Share;
+  readonly catchUp: Share;
 }

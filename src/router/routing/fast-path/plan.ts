@@ -5,7 +5,8 @@
 import { Kind } from "../../../connection/session/kind.ts";
 import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../../../lib/limits.ts";
-import type { Subscriber, Subscription } from "../../client/subscriptions.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { OutboundAccount } from "../../gateway/outbound-account.ts";
 import type { LeafSession } from "../../leaf/session.ts";
@@ -26,7 +27,7 @@ import {
 } from "../receivers/targets.ts";
 
 export interface FastPathTarget {
-  readonly session: Subscriber | LeafSession | RouteSession | GatewayOutbound;
+  readonly session: ClientSession | LeafSession | RouteSession | GatewayOutbound;
   /** The line up to the subject, as written for a message with headers. */
   readonly prefix: Uint8Array;
   /** The queue groups that the line names, each followed by a space. */

@@ -9,7 +9,8 @@ import { MATCH_UNIT_BYTES } from "../../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../protocol/subject/reserved.ts";
-import type { Subscriber, Subscription } from "../../client/subscriptions.ts";
+import type { ClientSession } from "../../client/session.ts";
+import type { Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
 import type { RouteSession } from "../../route/session.ts";
 import type { ServiceImport, StreamImport } from "../imports/imports.ts";
@@ -284,7 +285,7 @@ export class Resolver {
   /** Reports whether the client may get the subject. This is checked here because a permitted wildcard
    *  subscription can match denied subjects. A client that is closing gets nothing, even while its rows are
    *  still in the store. */
-  #mayReceive({ out, closing }: Subscriber, queue: number, work: Work): boolean {
+  #mayReceive({ out, closing }: ClientSession, queue: number, work: Work): boolean {
     if (closing !== null) return false;
     if (out.isOpen) return true;
     const name = queue === 0 ? null : this.host.queues.bytes(queue);

@@ -6,7 +6,8 @@ import type { Subscription } from "../../client/subscriptions.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { OutboundAccount } from "../../gateway/outbound-account.ts";
 import type { LeafSession } from "../../leaf/session.ts";
-import type { RouteSession, RouteSource } from "../../route/session.ts";
+import type { InterestSource } from "../../route/remote-interest.ts";
+import type { RouteSession } from "../../route/session.ts";
 import type { ServiceImport } from "../imports/imports.ts";
 import type { Handler } from "./system-subscriptions.ts";
 
@@ -35,7 +36,7 @@ export interface RouteTable {
   volumesOf(account: number): Volumes;
   /** Returns the route and origin that an interest row's owner id stands for, or undefined if that owner has
    *  no rows left. */
-  source(owner: number): RouteSource | undefined;
+  source(owner: number): InterestSource | undefined;
 }
 
 /** Another server with members of a queue group. */

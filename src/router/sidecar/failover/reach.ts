@@ -6,6 +6,7 @@ import { regionOf } from "../../../lib/region-name.ts";
 import { UNREACHABLE_MILLIS } from "../../../wan/options.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { LeafRemote } from "../../leaf/hub-session.ts";
+import type { Cluster } from "./cluster.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub } from "./hub.ts";
 import { RETURN_MILLIS } from "./times.ts";
@@ -55,12 +56,6 @@ export function withAccountsUp(reach: Reach, count: number): Reach {
   };
 }
 
-/** The results of the checks of the connections to the cluster. */
-interface ClusterChecks {
-  readonly responding: Hub[];
-  readonly respondingCount: number;
-}
-
 /** Measures this server's reach. */
 export class OwnReach {
   /** On a standby: the regions that the active server is missing. */
@@ -70,7 +65,7 @@ export class OwnReach {
 
   constructor(
     private readonly host: FailoverHost,
-    private readonly cluster: ClusterChecks,
+    private readonly cluster: Cluster,
   ) {}
 
   measure(isForwarding: boolean): Reach {
