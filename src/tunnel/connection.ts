@@ -36,13 +36,12 @@ import { QueueMonitor } from "./relay/queue-monitor.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
 import {
   type AcceptedContext,
-  type AcceptedOwner,
   AcceptedSession,
   type LoggedInSession,
   type LoginListener,
 } from "./sockets/accepted-session.ts";
 import type { TunnelLogin, TunnelRefusal } from "./sockets/admission.ts";
-import type { DialedOwner, GreetedSession } from "./sockets/dialed-session.ts";
+import type { GreetedSession } from "./sockets/dialed-session.ts";
 import type { TunnelSession } from "./sockets/session.ts";
 
 /** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
@@ -79,7 +78,8 @@ interface ConnectionContext extends AcceptedContext, RelayContext {
 /** A connection whose dialer has logged in. Its sockets and its relay exist from then until it ends. */
 export type AdmittedConnection = AdmittedInbound | AdmittedOutbound;
 
-interface Admitted extends TunnelConnection {
+/** The part of an admitted connection that both directions have. */
+export interface Admitted extends TunnelConnection {
   readonly accepted: LoggedInSession;
   dialed: GreetedSession;
   wan: TunnelSession;
@@ -96,7 +96,7 @@ export interface AdmittedOutbound extends Admitted {
   failover: TunnelFailover;
 }
 
-export class TunnelConnection implements AcceptedOwner, DialedOwner {
+export class TunnelConnection {
   readonly accepted: AcceptedSession;
   /** The socket towards the accepting nats-server. It is null until that side has sent its INFO. */
   dialed: GreetedSession | null = null;

@@ -15,7 +15,7 @@ import type { Connect } from "../../protocol/connect.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import type { TunnelContext } from "../base/host.ts";
 import type { Side } from "../lines/addresses.ts";
-import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
+import type { DialedSession, GreetedSession } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import { DialLimiter } from "./dial-limiter.ts";
 
@@ -109,7 +109,7 @@ export class Destination extends ResumableRemote<never> {
   readonly #failedAt = new Map<string, Millis>();
   /** The dials that are in progress or in use by a connection, by `urlKey`. New connections go to the URL
    *  with the fewest. */
-  readonly #uses = new Map<string, Set<SocketDial>>();
+  readonly #uses = new Map<string, Set<Dial>>();
   #cancelProbe: (() => void) | null = null;
 
   /** `name` is the gateway name that a peer's INFO must contain. */
@@ -245,12 +245,12 @@ export class Destination extends ResumableRemote<never> {
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
   }
 
-  #use(dial: SocketDial): void {
+  #use(dial: Dial): void {
     this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
   }
 
   /** Records that a connection has failed over from the socket of `earlier` to that of `next`. */
-  failedOver(earlier: SocketDial, next: GreetedSession, now: Millis): void {
+  failedOver(earlier: Dial, next: GreetedSession, now: Millis): void {
     this.release(earlier);
     this.#use(next.dial);
     this.#reached(next, now);
@@ -278,7 +278,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** Stops counting this dial as a use of its URL. */
-  release(dial: SocketDial): void {
+  release(dial: Dial): void {
     this.#uses.get(urlKey(dial.url))?.delete(dial);
   }
 

@@ -13,7 +13,7 @@ import {
 } from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
-import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
+import type { DialedSession, GreetedSession } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { Destination } from "./destination.ts";
 
@@ -23,7 +23,7 @@ export interface DialEvents {
   failed(failure: DialFailure, now: Millis): void;
 }
 
-export class Dial implements SocketDial {
+export class Dial {
   readonly remote: string;
   readonly outage: Outage;
   readonly tlsName: string;

@@ -1,26 +1,17 @@
 // Works out which hop is at fault when the peer of an outbound connection goes silent: the network, the
 // remote tunnel or the remote server. The result is shown by monitoring, and does not affect the failover.
 
+import type { AdmittedOutbound } from "../connection.ts";
 import type { SuspectedHop } from "../dialing/destination.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
-import type { Relay } from "../relay/relay.ts";
-import type { GreetedSession } from "../sockets/dialed-session.ts";
-import type { TunnelFailover } from "./failover.ts";
 
 /** A TCP round trip below `tcp`, while every end-to-end heartbeat takes longer than `heartbeat`, indicates
  *  that the socket ends at a nearby proxy. */
 const LAN_MILLIS = { tcp: 2, heartbeat: 10 } as const;
 
-/** The parts of an outbound connection that the diagnosis examines. */
-interface Evidence {
-  readonly dialed: GreetedSession;
-  readonly failover: TunnelFailover;
-  readonly relay: Relay;
-}
-
 /** Returns the most likely cause of the silence. The main clue is that the kernel of a frozen process still
  *  acknowledges TCP segments, whereas a failed network or host does not. */
-export function suspectOf(connection: Evidence): SuspectedHop {
+export function suspectOf(connection: AdmittedOutbound): SuspectedHop {
   const { dialed, failover, relay } = connection;
   const { progress, greeting, peerTunnel } = dialed;
   if (failover.isServerAtFault) return "remote server";
@@ -38,7 +29,7 @@ export function suspectOf(connection: Evidence): SuspectedHop {
 }
 
 /** Whether the TCP connection may end at a proxy, so that its statistics do not cover the whole path. */
-export function isBehindProxy({ dialed, relay }: Evidence): boolean {
+export function isBehindProxy({ dialed, relay }: AdmittedOutbound): boolean {
   const { progress } = dialed;
   const { shortestMillis } = relay.toAcceptor.roundTrips;
   if (progress.tcp === null) return true;

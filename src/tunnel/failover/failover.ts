@@ -13,11 +13,12 @@ import type { Fields } from "../../protocol/documents.ts";
 import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
 import { SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
 import { SILENT_MILLIS } from "../base/round-trips.ts";
-import type { Destination, LastFailover } from "../dialing/destination.ts";
+import type { Admitted } from "../connection.ts";
+import type { LastFailover } from "../dialing/destination.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/extensions.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
-import type { GreetedSession, LoginSource, SocketFailover } from "../sockets/dialed-session.ts";
+import type { GreetedSession } from "../sockets/dialed-session.ts";
 import { PlainGateway } from "./plain-gateway.ts";
 import { PeerSearch, replaceSocket } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
@@ -58,13 +59,7 @@ const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   Silent: "Stale Connection",
 };
 
-interface FailingConnection extends LoginSource {
-  readonly destination: Destination;
-  readonly ready: boolean;
-  readonly isOldestWorking: boolean;
-}
-
-export class TunnelFailover implements SocketFailover {
+export class TunnelFailover {
   state: FailoverState = "Connected";
   /** Since when messages have been held, or NEVER while they are being sent. */
   heldSince: Millis = NEVER;
@@ -103,7 +98,7 @@ export class TunnelFailover implements SocketFailover {
   readonly #firstGreeting: Fields;
 
   constructor(
-    private readonly connection: FailingConnection,
+    private readonly connection: Admitted,
     private readonly session: GreetedSession,
     private readonly relay: Relay,
     private readonly queue: FlowQueue,

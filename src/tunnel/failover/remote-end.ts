@@ -2,11 +2,10 @@
 // slow, in lame duck mode or stopped, and it returns the messages that it can no longer deliver. The dialing
 // tunnel makes the decisions; see failover.ts.
 
-import type { CloseReason } from "../../connection/session/close.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import type { LoadMonitor } from "../base/load-monitor.ts";
+import type { TunnelConnection } from "../connection.ts";
 import { takeUnsentMessages } from "../lines/copy.ts";
 import { type Notice, noticeLine } from "../lines/extensions.ts";
 import type { Pings } from "../relay/pings.ts";
@@ -22,11 +21,6 @@ const SLOW_MILLIS: Millis = 500;
 /** The minimum interval between two notices about a delay. */
 const EXPLAINED_MILLIS: Millis = 2_000;
 
-interface InboundOwner {
-  readonly tunnel: { readonly load: LoadMonitor };
-  abort(reason: CloseReason): void;
-}
-
 export class RemoteEnd {
   #returningSince: Millis = NEVER;
   #isReleased = false;
@@ -35,7 +29,7 @@ export class RemoteEnd {
   #explainedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly connection: InboundOwner,
+    private readonly connection: TunnelConnection,
     private readonly accepted: AcceptedSession,
     private readonly dialed: DialedSession,
     private readonly pings: Pings,
@@ -127,18 +121,13 @@ const EVENT_BYTES = "$SYS.SERVER..LAMEDUCK".length;
 /** The number of departing servers that are remembered. No cluster has more in lame duck mode at once. */
 const LEAVING_MAX = 32;
 
-interface DepartingConnection {
-  readonly remoteEnd: RemoteEnd | null;
-  readonly dialed: { readonly serverId: string } | null;
-}
-
 /** Watches the local servers' LAMEDUCK and SHUTDOWN events as they pass through the tunnel, and notifies the
  *  inbound connections that lead to those servers. */
 export class Departures {
   /** The IDs of the servers that have entered lame duck mode or are shutting down. */
   readonly leaving = new Set<string>();
 
-  constructor(private readonly connections: Iterable<DepartingConnection>) {}
+  constructor(private readonly connections: Iterable<TunnelConnection>) {}
 
   /** @hot Call it for each message that the given server sends in the system account. */
   observe(frame: Frame, serverId: string, now: Millis): void {

@@ -13,7 +13,7 @@ import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/d
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
 import type { TunnelContext, TunnelHost } from "../base/host.ts";
-import type { Destination } from "../dialing/destination.ts";
+import type { TunnelConnection } from "../connection.ts";
 import type { Directory } from "../dialing/directory.ts";
 import { addressesTowards, hasAddresses } from "../lines/addresses.ts";
 import { copyLine, copyMessage } from "../lines/copy.ts";
@@ -40,15 +40,6 @@ export interface RelayContext extends TunnelContext {
   readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
 }
 
-interface RelayedConnection {
-  readonly tunnel: RelayContext;
-  readonly direction: "outbound" | "inbound";
-  readonly region: string;
-  readonly destination: Destination;
-  readonly isDirect: boolean;
-  readonly failover: { giveUp(): void } | null;
-}
-
 export class Relay {
   readonly accounts: TunnelAccounts;
   readonly interest: AdvertisedInterest;
@@ -63,7 +54,7 @@ export class Relay {
   readonly #crossings: (typeof CROSSINGS)[keyof typeof CROSSINGS];
 
   constructor(
-    private readonly connection: RelayedConnection,
+    private readonly connection: TunnelConnection,
     private readonly accepted: AcceptedSession,
     private readonly dialed: GreetedSession,
     readonly budget: RegionBudget,

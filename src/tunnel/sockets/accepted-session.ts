@@ -23,14 +23,14 @@ import { Count } from "../../lib/counters.ts";
 import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { connect } from "../../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
-import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
+import type { AdmittedConnection, TunnelConnection } from "../connection.ts";
 import { copyMessage } from "../lines/copy.ts";
 import { NOTICE_FIELD, readNotice, readPurpose, tunnelField } from "../lines/extensions.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";
-import { refusalAt, type TunnelLogin, type TunnelRefusal } from "./admission.ts";
-import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
+import { refusalAt, type TunnelLogin } from "./admission.ts";
+import { type SocketContext, TunnelSession } from "./session.ts";
 
 export interface AcceptedContext extends SocketContext {
   readonly regions: ReadonlyMap<string, unknown>;
@@ -41,28 +41,6 @@ export interface AcceptedContext extends SocketContext {
     closed(session: AcceptedSession): void;
   };
   redialAnnounced(login: TunnelLogin, now: Millis): void;
-}
-
-/** What an accepted socket needs from its connection. TunnelConnection documents the members. */
-export interface AcceptedOwner extends SocketPair {
-  readonly relay: {
-    passMessage(frame: Frame, now: Millis): void;
-    passLine(op: Op, from: TunnelSession, now: Millis): void;
-  } | null;
-  refuse(refusal: TunnelRefusal, login: TunnelLogin, now: Millis): void;
-  dropOpposite(): void;
-}
-
-/** What an accepted socket also needs from its connection after admission. */
-interface AdmittedOwner {
-  readonly accepted: LoggedInSession;
-  readonly dialed: TunnelSession;
-  readonly relay: {
-    readonly budget: RegionBudget;
-    passInfo(fields: Fields, to: TunnelSession, now: Millis): void;
-  };
-  passLogin(now: Millis): void;
-  identified(info: Fields, now: Millis): void;
 }
 
 /** An accepted socket whose peer has presented a valid login. */
@@ -88,7 +66,7 @@ export class AcceptedSession extends TunnelSession {
   constructor(
     socket: Connection,
     readonly tunnel: AcceptedContext,
-    readonly connection: AcceptedOwner,
+    readonly connection: TunnelConnection,
   ) {
     super(socket, tunnel, connection.direction === "outbound" ? "cluster" : "wan");
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
@@ -152,7 +130,7 @@ export class AcceptedSession extends TunnelSession {
   }
 
   /** Starts the second half of the handshake, with a resumable link if both tunnels want one. */
-  admitted(connection: AdmittedOwner, now: Millis): void {
+  admitted(connection: AdmittedConnection, now: Millis): void {
     const { accepted, relay } = connection;
     const isOffered = this.side === "wan" && offersResumable(this.tunnel.options.resumable);
     this.logUnknown("CONNECT", accepted.login.fields);
@@ -320,7 +298,7 @@ const ADMITTED_STEPS: HandshakeTable<AdmittedStep, "Open", ActionOf<AdmittedHand
 
 class AdmittedHandshake extends Handshake<LoggedInSession, AdmittedStep, "Open"> {
   constructor(
-    private readonly connection: AdmittedOwner,
+    private readonly connection: AdmittedConnection,
     deadline: Millis,
   ) {
     super(connection.accepted, ADMITTED_STEPS, "Opening", deadline);

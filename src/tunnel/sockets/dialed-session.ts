@@ -6,7 +6,6 @@
 // of the handshake are at the end of this file.
 
 import { loginFor } from "../../access/accounts/passwords.ts";
-import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import { optionsOf } from "../../connection/gateway/options.ts";
 import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
@@ -17,7 +16,6 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
-import type { Frame } from "../../protocol/frame.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
@@ -26,10 +24,11 @@ import { GATEWAY } from "../../protocol/verbs.ts";
 import { carriedBy } from "../../wan/compression/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/options.ts";
 import { UNSORTED_BYTES_MAX } from "../../wan/queueing/constants.ts";
-import type { Side } from "../lines/addresses.ts";
+import type { Admitted, TunnelConnection } from "../connection.ts";
+import type { Dial } from "../dialing/dial.ts";
+import type { TunnelFailover } from "../failover/failover.ts";
 import {
   NOTICE_FIELD,
-  type Notice,
   type PeerTunnel,
   type Purpose,
   readNotice,
@@ -37,13 +36,12 @@ import {
   TUNNEL_FIELD,
 } from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
-import type { TunnelLogin } from "./admission.ts";
-import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
+import { type SocketContext, TunnelSession } from "./session.ts";
 
 /** Returns how long to wait for the peer's first INFO. A local nats-server sends it at once, but a service
  *  mesh on the WAN may delay it by 10 s while it waits for our first byte. The wait must end before the
  *  dialing nats-server gives up after 45 s, or we would never learn to avoid a silent URL. */
-function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
+function greetingMillisOf({ destination, firstLine }: Dial): Millis {
   if (destination.side === "cluster") return 2_000;
   return firstLine === null ? 12_000 : 8_000;
 }
@@ -54,46 +52,6 @@ export interface DialedContext extends SocketContext {
   forget(session: Session): void;
 }
 
-/** What a dialed socket needs from the Dial that opened it. */
-export interface SocketDial extends DialRequest {
-  readonly destination: { readonly name: string; readonly side: Side };
-  /** The CONNECT that was sent before the peer's INFO, or null if none was. */
-  readonly firstLine: string | null;
-  greeted(session: GreetedSession, now: Millis): void;
-  closed(session: TunnelSession, reason: CloseReason, now: Millis): void;
-}
-
-/** What a dialed socket needs from its connection. TunnelConnection documents the members. */
-export interface DialedOwner extends SocketPair {
-  readonly relay: { passFromAcceptor(op: Op, now: Millis): void } | null;
-  readonly failover: SocketFailover | null;
-}
-
-/** What a dialed socket needs from an admitted connection in order to log in on the dialer's behalf. */
-export interface LoginSource {
-  readonly accepted: TunnelSession & { readonly login: TunnelLogin };
-  readonly relay: { passInfo(fields: Fields, to: TunnelSession, now: Millis): void };
-  opened(now: Millis): void;
-  confirmed(now: Millis): void;
-}
-
-/** What a dialed socket needs from its failover, which only the WAN socket of an outbound connection has.
- *  TunnelFailover documents the members. */
-export interface SocketFailover {
-  readonly heldSince: Millis;
-  readonly isSuspect: boolean;
-  readonly takesSocket: boolean;
-  readonly takesReturned: boolean;
-  readonly sent: { returned(frame: Frame): boolean; settle(): void };
-  on(event: "Silent" | "Recovered" | "Disconnected", now: Millis, cause?: string): void;
-  silenceEnded(now: Millis): void;
-  onNotice(notice: Notice, now: Millis): void;
-  notResumed(refusal: string | null, now: Millis): void;
-  survives(reason: CloseReason, now: Millis): boolean;
-  failOverTo(donor: GreetedSession, now: Millis): void;
-  stop(): void;
-}
-
 /** A dialed socket whose peer has sent its first INFO. */
 export interface GreetedSession extends DialedSession {
   greeting: Fields;
@@ -102,7 +60,7 @@ export interface GreetedSession extends DialedSession {
 export class DialedSession extends TunnelSession implements Successor {
   readonly kind = Kind.GatewayOutbound;
   /** The connection that this socket belongs to, or null if it belongs to none yet. */
-  connection: DialedOwner | null = null;
+  connection: TunnelConnection | null = null;
   /** The peer's first INFO, or null until it arrives. */
   greeting: Fields | null = null;
   /** The identity of the peer if it is a tunnel, and otherwise null. */
@@ -129,7 +87,7 @@ export class DialedSession extends TunnelSession implements Successor {
   constructor(
     socket: Connection,
     readonly tunnel: DialedContext,
-    public dial: SocketDial,
+    public dial: Dial,
     public local: Address,
   ) {
     super(socket, tunnel, dial.destination.side);
@@ -158,7 +116,7 @@ export class DialedSession extends TunnelSession implements Successor {
     return this.connection?.accepted ?? null;
   }
 
-  get failover(): SocketFailover | null {
+  get failover(): TunnelFailover | null {
     return this.connection?.failover ?? null;
   }
 
@@ -193,7 +151,7 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   /** Forwards the dialer's CONNECT. `isOpen` becomes true at once, or when the resumable link has started. */
-  logIn(this: GreetedSession, source: LoginSource, now: Millis): void {
+  logIn(this: GreetedSession, source: Admitted, now: Millis): void {
     const { asked, fields } = source.accepted.login;
     const { url } = this.dial;
     const { options } = this.tunnel;
@@ -423,7 +381,7 @@ const LOGIN_STEPS: HandshakeTable<LoginStep, DialedResult, ActionOf<DialedLoginH
 class DialedLoginHandshake extends Handshake<DialedSession, LoginStep, DialedResult> {
   constructor(
     session: DialedSession,
-    private readonly source: LoginSource,
+    private readonly source: Admitted,
   ) {
     super(session, LOGIN_STEPS, "Opening", NEVER);
   }

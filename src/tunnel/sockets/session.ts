@@ -1,7 +1,7 @@
 // The base class of a connection's two sockets, AcceptedSession and DialedSession. It has the read loop, the
 // backpressure between the two sockets, and the parsing of INFO and -ERR.
 
-import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
+import { reasonOfError } from "../../connection/session/close.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
 import { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Connection } from "../../connection/session/session.ts";
@@ -25,20 +25,6 @@ const SILENT_MILLIS: Millis = 300_000;
 export interface SocketContext extends TunnelContext {
   /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped. */
   readonly unknown: SeenNames;
-}
-
-/** What both sockets need from their connection. TunnelConnection documents the members. */
-export interface SocketPair {
-  readonly direction: "outbound" | "inbound";
-  readonly region: string;
-  readonly ready: boolean;
-  readonly accepted: TunnelSession;
-  readonly dialed: TunnelSession | null;
-  readonly wan: TunnelSession | null;
-  readonly closedBy: TunnelSession | null;
-  readonly remoteEnd: { readonly isReturning: boolean; released(now: Millis): void } | null;
-  closing(first: TunnelSession, reason: CloseReason): void;
-  ended(session: TunnelSession, reason: CloseReason, now: Millis): void;
 }
 
 export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
