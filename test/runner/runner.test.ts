@@ -133,6 +133,17 @@ test("the last lines name each failure and the command that reproduces it", () =
   ]);
 });
 
+test("the summary counts the replays of a file that has passed, and says what has differed", async () => {
+  const replayed = await run(`import { reportReplays } from "${REPO_ROOT}/test/runner/replays.ts";
+    test("passes", () => [0, 1, 2].forEach((count) => reportReplays(count, "seed " + count + "\\n  late")));`);
+  expect(summaryLines([replayed], 17, "bun run test").slice(2)).toEqual([
+    "Replays of a difference that timing can explain: 3",
+    "REPLAYED 1: seed 1\n  late",
+    "REPLAYED 2: seed 2\n  late",
+    "1 passed, 0 failed",
+  ]);
+});
+
 test("a run in which no test has passed is not green", () => {
   expect(totalsOf([{ ...result("all skipped"), passed: 0 }])).toEqual({ passed: 0, failed: 1 });
 });

@@ -1,6 +1,7 @@
 // What a test run prints: a line for each job, and a summary.
 
 import type { Failure, JobResult } from "./job.ts";
+import { replaysIn } from "./replays.ts";
 
 /** Of each error. The whole output of a failed job is printed when the job ends. */
 const ERROR_LINES = 8;
@@ -22,7 +23,7 @@ export function totalsOf(results: readonly JobResult[]): { passed: number; faile
   return { passed, failed: passed + failed === 0 ? 1 : failed };
 }
 
-/** The skipped tests, the failures, and last `N passed, N failed`. `command` runs the part again. */
+/** The replays, the skipped tests, the failures, and last `N passed, N failed`. `command` runs the part again. */
 export function summaryLines(results: readonly JobResult[], seed: number, command: string): string[] {
   const { passed, failed } = totalsOf(results);
   const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);
@@ -30,12 +31,16 @@ export function summaryLines(results: readonly JobResult[], seed: number, comman
     results.flatMap((result) => result.skipped),
     (why) => why,
   );
+  const replayed = results.flatMap(({ output }) => replaysIn(output));
+  const replays = replayed.reduce((total, { count }) => total + count, 0);
   const failures = results.flatMap(({ job, failures }) =>
     failures.map((failure) => ({ ...(job.title.startsWith("test/") && { file: job.title }), ...failure })),
   );
   return [
     "",
     `The run with seed ${seed} took ${process.uptime().toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s.`,
+    `Replays of a difference that timing can explain: ${replays}`,
+    ...replayed.map(({ count, report }) => `REPLAYED ${count}: ${report}`),
     ...[...skipped].map(([why, all]) => `SKIPPED ${all.length}: ${why}`),
     ...[...Map.groupBy(failures, ({ file }) => file ?? "")].flatMap(([file, all]) => [
       `FAILED ${file}`,
