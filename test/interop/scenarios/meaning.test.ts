@@ -6,10 +6,11 @@ import { whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { judge, REPLAYS } from "../../lab/scenarios/meaning/comparison.ts";
 import { planFor } from "../../lab/scenarios/meaning/plan.ts";
-import { Coverage, describeDifference } from "../../lab/scenarios/meaning/report.ts";
+import { Coverage, describeVerdict } from "../../lab/scenarios/meaning/report.ts";
 import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
+import { reportReplays } from "../../runner/replays.ts";
 
 const SEEDS = [
   // Six seeds of each deployment together cover every combination.
@@ -31,18 +32,11 @@ describeUnless(whyNoIsthmus() ?? whyMissing("2.15"), "random configurations and 
 
   for (const plan of SEEDS.map(planFor))
     test(`seed ${plan.seed} (${plan.deployment}) gives the same results as with nats-server`, async () => {
-      const { result, differences, successes } = await judge(plan, {
-        tested: "isthmus",
-        executable,
-        replays: REPLAYS,
-      });
-      coverage.add(plan.deployment, successes);
-      const report = [
-        `bun run lab meaning --seed ${plan.seed}: ${result}`,
-        ...differences.map(describeDifference),
-      ].join("\n");
-      if (result !== "same") console.log(report);
-      expect(result, report).not.toBe("DIFFERENT");
+      const verdict = await judge(plan, { tested: "isthmus", executable, replays: REPLAYS });
+      coverage.add(plan.deployment, verdict.successes);
+      const report = `bun run lab meaning --seed ${plan.seed}: ${describeVerdict(verdict)}`;
+      reportReplays(verdict.replays, report);
+      expect(["same", "unstable", "not repeatable"], report).toContain(verdict.result);
     });
 
   test("each operation has succeeded with nats-server on each of its paths, in each deployment", () => {

@@ -53,6 +53,21 @@ export async function executableToTest(): Promise<string> {
   return join(folder, "isthmus");
 }
 
+export interface SeedResult {
+  readonly result: string;
+  /** How often the seed was run again. */
+  readonly replays: number;
+}
+
+/** The last line of a command, such as "In total: 9 same, 1 not repeatable; 1 replay". */
+export function totalsLine(results: readonly SeedResult[]): string {
+  const totals = [...Map.groupBy(results, ({ result }) => result)].map(
+    ([name, all]) => `${all.length} ${name}`,
+  );
+  const replays = results.reduce((total, each) => total + each.replays, 0);
+  return `In total: ${totals.join(", ")}; ${replays} ${replays === 1 ? "replay" : "replays"}`;
+}
+
 export function integerOf(option: string, text: string, min: number): number {
   if (/^\d+$/.test(text) && Number(text) >= min && Number(text) < SEED_LIMIT) return Number(text);
   throw new Error(`--${option}: expected a whole number from ${min} to ${SEED_LIMIT - 1}, got "${text}"`);

@@ -8,22 +8,25 @@ import {
   integerOf,
   SEED_HELP,
   SEED_OPTIONS,
+  type SeedResult,
   seedsOf,
+  totalsLine,
 } from "../seeded-command.ts";
 import { judge, REPLAYS, type Settings, smallestCase } from "./comparison.ts";
 import { DEPLOYMENTS } from "./deployments.ts";
 import { type Plan, planFor } from "./plan.ts";
-import { Coverage, describeDifference, describePlan, describeStage } from "./report.ts";
+import { Coverage, describeDifference, describePlan, describeStage, describeVerdict } from "./report.ts";
 
 const HELP = `bun run lab meaning [options]
 
 Runs random configurations and client operations with Isthmus and with a nats-server in its place, and reports
-whatever an application can tell apart. The exit code is 1 if a difference is repeatable, or if a run fails.
+whatever an application can tell apart. The exit code is 1 if timing cannot explain a difference, if a
+difference is repeatable, or if a run fails.
 
 options
 ${SEED_HELP}
   --deployment D  uses only seeds of one deployment: ${DEPLOYMENTS.join(", ")}
-  --replays N   how often a seed with a difference is replayed (default ${REPLAYS})
+  --replays N   how often a difference that timing can explain is replayed (default ${REPLAYS})
   --jobs N      how many seeds run at once (default 2)
   --no-shrink   lists a seed's differences instead of reducing the first one to a small case
   --control     runs nats-server on both sides, so that every difference is a fault of the test
@@ -64,15 +67,14 @@ export async function meaningCommand(args: string[]): Promise<boolean> {
     ...(values.verbose && { trace }),
   };
   const coverage = new Coverage();
-  const results: string[] = [];
+  const results: SeedResult[] = [];
   const queue = plans.values();
   const work = async (): Promise<void> => {
     for (const plan of queue) results.push(await compareSeed(plan, settings, coverage, !values["no-shrink"]));
   };
   await Promise.all(Array.from({ length: values.verbose ? 1 : integerOf("jobs", values.jobs, 1) }, work));
-  const totals = [...Map.groupBy(results, (result) => result)].map(([name, all]) => `${all.length} ${name}`);
-  console.log(`\n${coverage}\n\nIn total: ${totals.join(", ")}`);
-  return !results.includes("DIFFERENT") && !results.includes("ERROR");
+  console.log(`\n${coverage}\n\n${totalsLine(results)}`);
+  return !results.some(({ result }) => ["WRONG", "DIFFERENT", "ERROR"].includes(result));
 }
 
 /** Moves the seeds to ones of this deployment, which the remainder of a seed decides. */
@@ -89,24 +91,25 @@ async function compareSeed(
   settings: Settings,
   coverage: Coverage,
   shrinks: boolean,
-): Promise<string> {
+): Promise<SeedResult> {
   const startedAt = performance.now();
   const print = (text: string): void => {
     const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
     console.log(`seed ${plan.seed} (${plan.deployment}, ${seconds} s): ${text}`);
   };
   try {
-    const { result, differences, successes } = await judge(plan, settings);
-    coverage.add(plan.deployment, successes);
-    print([result, ...differences.map(describeDifference)].join("\n"));
-    if (result === "DIFFERENT" && shrinks) {
-      const smallest = await smallestCase(plan, differences[0]!, settings);
+    const verdict = await judge(plan, settings);
+    coverage.add(plan.deployment, verdict.successes);
+    print(describeVerdict(verdict));
+    const [first] = verdict.differences;
+    if (["WRONG", "DIFFERENT"].includes(verdict.result) && first !== undefined && shrinks) {
+      const smallest = await smallestCase(plan, first, settings);
       print(`a small case\n${describePlan(smallest.plan)}\n${describeDifference(smallest.difference)}`);
     }
-    return result;
+    return verdict;
   } catch (error) {
     print(`ERROR\n  ${(error as Error).message}`);
-    return "ERROR";
+    return { result: "ERROR", replays: 0 };
   }
 }
 

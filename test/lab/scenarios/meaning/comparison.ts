@@ -4,6 +4,7 @@ import type { Kind } from "../../member.ts";
 import { shrink } from "../../shrink.ts";
 import { Configuration } from "./configuration.ts";
 import { ACCOUNTS } from "./deployments.ts";
+import type { Violation } from "./ledger.ts";
 import { describeError } from "./observations.ts";
 import { EXCHANGES } from "./operations/exchanges.ts";
 import { actorsOf, JETSTREAM_OPERATIONS } from "./operations/jetstream.ts";
@@ -37,6 +38,12 @@ export interface Outcome {
   readonly observations: readonly string[];
 }
 
+export interface OutcomePair {
+  readonly stage: Stage;
+  readonly control: Outcome;
+  readonly tested: Outcome;
+}
+
 export interface Difference {
   readonly stage: Stage;
   readonly control: readonly string[];
@@ -44,31 +51,57 @@ export interface Difference {
 }
 
 export interface Verdict {
-  /** `unstable`: the control disagreed with itself. `not repeatable`: only the tested side did. */
-  readonly result: "same" | "unstable" | "not repeatable" | "DIFFERENT";
+  /** `WRONG`: there are violations. `unstable`: the control disagreed with itself. `not repeatable`: only the
+   *  tested side did. */
+  readonly result: "same" | "unstable" | "not repeatable" | "DIFFERENT" | "WRONG";
   readonly differences: readonly Difference[];
+  readonly violations: readonly Violation[];
+  /** How often the plan was run again. */
+  readonly replays: number;
   /** The steps that have succeeded in the control. */
   readonly successes: readonly Step[];
 }
 
-/** Compares a plan. nats-server has races of its own, so a difference counts only if the same stage differs
- *  in each replay, and the control observes the same there each time. */
-export async function judge(plan: Plan, settings: Settings): Promise<Verdict> {
-  const { differences, outcomes } = await compare(plan, settings, TIMEOUT_MILLIS.first);
-  const successes = plan.steps.filter((step) => outcomes.get(step)?.hasSucceeded);
-  let confirmed = differences;
+/** The result of running a plan once on both sides. */
+export interface Round {
+  readonly differences: readonly Difference[];
+  readonly violations: readonly Violation[];
+  /** The control's outcome of each stage that has run. */
+  readonly outcomes: ReadonlyMap<Stage, Outcome>;
+}
+
+/** Compares a plan. A violation ends the comparison at once. Any other difference may be a race, which
+ *  nats-server has too, so it counts only if the same stage differs in each replay, and the control observes
+ *  the same there each time. Throws if a round proves nothing. */
+export async function judge(plan: Plan, settings: Settings, runRound = compare): Promise<Verdict> {
+  const first = await runRound(plan, settings, TIMEOUT_MILLIS.first);
+  const successes = plan.steps.filter((step) => first.outcomes.get(step)?.hasSucceeded);
+  const hasCompleted = first.outcomes.has("final state");
+  if (hasCompleted && !successes.some(({ kind }) => kind === "exchange"))
+    throw new Error("no message has arrived in the control");
+  let latest = first;
+  let confirmed = first.differences;
   let isUnstable = false;
-  for (let replay = 0; replay < settings.replays && confirmed.length > 0; replay++) {
-    const again = await compare(plan, settings, TIMEOUT_MILLIS.confirming, confirmed.at(-1)!.stage);
+  let replays = 0;
+  for (; replays < settings.replays && confirmed.length > 0 && latest.violations.length === 0; replays++) {
+    // A first round that was cut short has not looked at the later stages.
+    const lastStage = hasCompleted ? confirmed.at(-1)!.stage : "final state";
+    latest = await runRound(plan, settings, TIMEOUT_MILLIS.confirming, lastStage);
+    const { outcomes, differences } = latest;
+    if (!confirmed.every(({ stage }) => outcomes.has(stage)))
+      throw new Error(`a replay has not run: ${latest.violations.map(({ what }) => what)}`);
     const stable = confirmed.filter(({ stage, control }) =>
-      Bun.deepEquals(control, again.outcomes.get(stage)?.observations),
+      Bun.deepEquals(control, outcomes.get(stage)!.observations),
     );
     isUnstable ||= stable.length < confirmed.length;
-    confirmed = stable.filter(({ stage }) => again.differences.some((other) => other.stage === stage));
+    confirmed = stable.filter(({ stage }) => differences.some((other) => other.stage === stage));
   }
-  if (confirmed.length > 0) return { result: "DIFFERENT", differences: confirmed, successes };
-  const result = differences.length === 0 ? "same" : isUnstable ? "unstable" : "not repeatable";
-  return { result, differences, successes };
+  const { violations } = latest;
+  const common = { violations, replays, successes };
+  if (violations.length > 0) return { ...common, result: "WRONG", differences: latest.differences };
+  if (confirmed.length > 0) return { ...common, result: "DIFFERENT", differences: confirmed };
+  const result = first.differences.length === 0 ? "same" : isUnstable ? "unstable" : "not repeatable";
+  return { ...common, result, differences: first.differences };
 }
 
 /** Removes the other steps, and then rules, as long as the stage still differs and the control still
@@ -76,8 +109,7 @@ export async function judge(plan: Plan, settings: Settings): Promise<Verdict> {
 export async function smallestCase(plan: Plan, first: Difference, settings: Settings) {
   let smallest = { plan, difference: first };
   let runs = 0;
-  const hasFailed = (observations: readonly string[]) =>
-    observations.some((line) => line.startsWith("fails"));
+  const hasFailed = (observations: readonly string[]) => hasThrown({ observations });
   const stillDiffers = async (changes: Partial<Plan>): Promise<boolean> => {
     if (++runs > SHRINKING_RUNS_MAX) return false;
     const smaller = { ...smallest.plan, ...changes };
@@ -97,12 +129,18 @@ export async function smallestCase(plan: Plan, first: Difference, settings: Sett
   return smallest;
 }
 
-/** Runs the stages up to `lastStage` on both sides. Throws if the control does not start. */
-async function compare(plan: Plan, settings: Settings, timeoutMillis: number, lastStage?: Stage) {
+/** Runs the stages on both sides, either up to `lastStage` or until there are enough differences. Throws if
+ *  the control does not start. */
+async function compare(
+  plan: Plan,
+  settings: Settings,
+  timeoutMillis: number,
+  lastStage?: Stage,
+): Promise<Round> {
   using configuration = await Configuration.create(plan);
   await using controlRun = new Run(configuration, timeoutMillis);
   await using testedRun = new Run(configuration, timeoutMillis);
-  const outcomes = new Map<Stage, Outcome>();
+  const pairs: OutcomePair[] = [];
   const differences: Difference[] = [];
   for (const stage of ["start", ...plan.steps, "final state"] as const) {
     const startedAt = performance.now();
@@ -112,16 +150,48 @@ async function compare(plan: Plan, settings: Settings, timeoutMillis: number, la
     ]);
     settings.trace?.(stage, control, performance.now() - startedAt);
     if (stage === "start" && !control.hasSucceeded) throw new Error(`the control ${control.observations}`);
-    outcomes.set(stage, control);
+    pairs.push({ stage, control, tested });
     if (!Bun.deepEquals(control.observations, tested.observations))
       differences.push({ stage, control: control.observations, tested: tested.observations });
-    const hasNotStarted = stage === "start" && !tested.hasSucceeded;
-    if (stage === lastStage || hasNotStarted || differences.length === DIFFERENCES_MAX) break;
+    if (stage === "start" && !tested.hasSucceeded)
+      return { differences, violations: [{ stage, what: "the servers do not start" }], outcomes: new Map() };
+    if (lastStage === undefined ? differences.length === DIFFERENCES_MAX : stage === lastStage) break;
   }
-  return { differences, outcomes };
+  const failed = new Set(pairs.filter(({ control }) => hasThrown(control)).map(({ stage }) => stage));
+  return {
+    differences,
+    violations: [...testedRun.ledger.violations(controlRun.ledger, failed), ...foreignChanges(pairs)],
+    outcomes: new Map(pairs.map(({ stage, control }) => [stage, control])),
+  };
+}
+
+/** The accounts whose data differs at the end, although no step that was meant to act on it was disturbed. */
+export function foreignChanges(pairs: readonly OutcomePair[]): Violation[] {
+  const { stage, control, tested } = pairs.at(-1)!;
+  if (stage !== "final state" || !control.hasSucceeded || !tested.hasSucceeded) return [];
+  const disturbed = pairs.flatMap(({ stage, control, tested }) => {
+    if (typeof stage === "string" || stage.kind !== "jetstream") return [];
+    if (control.hasSucceeded === tested.hasSucceeded && ![control, tested].some(hasTimedOut)) return [];
+    const isCopy = stage.operation === "mirror" || stage.operation === "source";
+    return isCopy ? [stage.owner, stage.client.account] : [stage.owner];
+  });
+  return ACCOUNTS.filter((account) => {
+    const dataOf = ({ observations }: Outcome) =>
+      observations.filter((line) => line.startsWith(`${account}'s `));
+    return !disturbed.includes(account) && !Bun.deepEquals(dataOf(control), dataOf(tested));
+  }).map((account) => ({ stage, what: `a change to the data of the account ${account}` }));
+}
+
+function hasThrown({ observations }: Pick<Outcome, "observations">): boolean {
+  return observations.some((line) => line.startsWith("fails"));
+}
+
+function hasTimedOut({ observations }: Outcome): boolean {
+  return observations.some((line) => /TimeoutError|some time|^fails.*messages arrive/.test(line));
 }
 
 async function outcomeOf(run: Run, stage: Stage, settings: Settings): Promise<Outcome> {
+  run.ledger.stage = stage;
   const hasSucceeded = await perform(run, stage, settings).catch((error) => {
     run.observe("fails", describeError(error).replace(/\d+ ms/, "some time"));
     return false;

@@ -1,11 +1,13 @@
 // Writes down what an application sees, without the ids and times that differ from run to run.
 
 import type { MsgHdrs } from "@nats-io/transport-node";
+import { digestOf } from "./ledger.ts";
 import type { Client } from "./plan.ts";
 
 /** The fields of `Nats-Request-Info` whose presence is compared, but not their value. */
 const VOLATILE_FIELDS = ["start", "id", "rtt"];
-const PAYLOAD_BYTES_SHOWN = 200;
+/** Longer payloads are compared by their digest. Those that contain ids or times must be shorter. */
+const PAYLOAD_BYTES_SHOWN = 1_000;
 
 const VOLATILE_TEXTS: readonly (readonly [RegExp, string])[] = [
   [/_R_\.[\w.]+/g, "_R_.<id>"],
@@ -40,12 +42,16 @@ interface Message {
   readonly data: Uint8Array;
 }
 
-export function describeMessage({ subject, reply, headers, data }: Message): string {
-  const fields = [...(headers ?? [])].map(([key, values]) => {
-    return `${key}=${key === "Nats-Request-Info" ? values.map(describeRequestInfo) : values}`;
+/** `withRequestInfo: false` leaves out the only header whose content depends on the servers' state. */
+export function describeMessage({ subject, reply, headers, data }: Message, withRequestInfo = true): string {
+  const fields = [...(headers ?? [])].flatMap(([key, values]) => {
+    if (key !== "Nats-Request-Info") return `${key}=${values}`;
+    return withRequestInfo ? `${key}=${values.map(describeRequestInfo)}` : [];
   });
   const payload =
-    data.length > PAYLOAD_BYTES_SHOWN ? `${data.length} bytes` : `'${Buffer.from(data).toString()}'`;
+    data.length > PAYLOAD_BYTES_SHOWN
+      ? `${data.length} bytes with the digest ${digestOf(data)}`
+      : `'${Buffer.from(data).toString("latin1")}'`;
   const status = headers?.code ? `status=${headers.code} ${headers.description}` : "";
   return [subject, reply && `reply=${reply}`, status, ...fields.sort(), payload].filter(Boolean).join(" ");
 }

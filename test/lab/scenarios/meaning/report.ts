@@ -1,6 +1,6 @@
 // The texts that describe plans, differences and coverage.
 
-import type { Difference, Stage } from "./comparison.ts";
+import type { Difference, Stage, Verdict } from "./comparison.ts";
 import { DEPLOYMENTS, type Deployment } from "./deployments.ts";
 import { describeClient } from "./observations.ts";
 import { combinationsOf, type Listener, type Plan, type Step } from "./plan.ts";
@@ -44,6 +44,12 @@ export function describeStage(stage: Stage, rules: readonly Rule[] = []): string
   const receivers = stage.operation === "no responders" ? "" : `; to ${list(stage.receivers)}`;
   const observers = stage.observers.length > 0 ? `; observed by ${list(stage.observers)}` : "";
   return `${title} on ${stage.subject}, headers: ${stage.headers}${receivers}${observers}`;
+}
+
+/** The result, and then the violations and differences. */
+export function describeVerdict({ result, violations, differences }: Verdict): string {
+  const found = violations.map(({ stage, what }) => `  ${what}\n    in ${describeStage(stage)}`);
+  return [result, ...found, ...differences.map(describeDifference)].join("\n");
 }
 
 /** Lists the observations that only one side has made, or that it has made more often. */

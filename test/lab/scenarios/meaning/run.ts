@@ -7,12 +7,14 @@ import { electsMetaLeader } from "../../traffic/jetstream.ts";
 import { Barrier, type Probe } from "./barrier.ts";
 import type { Configuration } from "./configuration.ts";
 import { ALL_ACCOUNTS, SYSTEM_ACCOUNT, serversOf, siteOf, systemNetworkOf } from "./deployments.ts";
-import { describeClient, describeError, normalize } from "./observations.ts";
+import { Ledger } from "./ledger.ts";
+import { describeClient, describeError, describeMessage, normalize } from "./observations.ts";
 import type { Client, Plan } from "./plan.ts";
 import type { Rule } from "./rules.ts";
 
 export class Run {
   readonly plan: Plan;
+  readonly ledger = new Ledger();
   /** When the worker of a step left, as `performance.now()`. */
   readonly leftAt = new Map<string, number>();
   readonly #clients = new Map<string, Promise<NatsConnection>>();
@@ -69,6 +71,12 @@ export class Run {
     const text =
       data === undefined ? what : `${what}: ${typeof data === "string" ? data : JSON.stringify(data)}`;
     this.#observations.push(normalize(text, this.configuration.names));
+  }
+
+  /** Enters a core message in the ledger. */
+  count(receiver: string, message: Msg): void {
+    const where = `${receiver} receives ${describeMessage(message, false)}`;
+    this.ledger.receive(normalize(where, this.configuration.names), message.data);
   }
 
   /** Ends the step's subscriptions, and returns its observations. They are sorted, because NATS has no order

@@ -8,6 +8,8 @@ import type { Client, ExchangeStep, Listener } from "../plan.ts";
 import type { Run } from "../run.ts";
 
 const QUEUE_MESSAGES = 6;
+/** The steps use these sizes in turn. The larger ones need several reads, S2 blocks and fragments. */
+const PAYLOAD_BYTES = [0, 0, 3_000, 0, 0, 0, 150_000];
 
 type Handler = (message: Msg, connection: NatsConnection) => void;
 
@@ -36,9 +38,9 @@ export const EXCHANGES = {
   async "response with a reply"(run: Run, step: ExchangeStep): Promise<boolean> {
     const receiver = step.receivers[0]!;
     const reply = `${inboxOf(step)}.responder`;
-    await listen(run, receiver, (message) => message.respond("response", { reply }));
+    await listen(run, receiver, (message) => message.respond(payloadOf(run, step, "response"), { reply }));
     await listen(run, { client: step.client, subject: inboxOf(step) }, (message) =>
-      message.respond("thanks"),
+      message.respond(payloadOf(run, step, "thanks")),
     );
     const thanks = await listen(run, { client: receiver.client, subject: reply });
     await send(run, step, inboxOf(step));
@@ -51,9 +53,10 @@ export const EXCHANGES = {
   async "queue group"(run: Run, step: ExchangeStep): Promise<boolean> {
     const locations: string[] = [];
     for (const member of step.receivers)
-      await run.subscribe({ ...member, queue: "workers" }, ({ subject }) => {
+      await run.subscribe({ ...member, queue: "workers" }, (message) => {
+        run.count(`the queue group in ${member.client.account}`, message);
         locations.push(locationOf(run, step, member.client));
-        run.observe(`a member ${locations.at(-1)} receives`, subject);
+        run.observe(`a member ${locations.at(-1)} receives`, message.subject);
       });
     await send(run, step, undefined, QUEUE_MESSAGES);
     return locations.length > 0;
@@ -79,10 +82,9 @@ export function forgedHeaders(account: string): MsgHdrs {
 async function listen(run: Run, listener: Listener, handle?: Handler): Promise<Msg[]> {
   const received: Msg[] = [];
   await run.subscribe(listener, (message, connection) => {
-    run.observe(
-      `${describeClient(listener.client)} on ${listener.subject} receives`,
-      describeMessage(message),
-    );
+    const receiver = `${describeClient(listener.client)} on ${listener.subject}`;
+    run.observe(`${receiver} receives`, describeMessage(message));
+    run.count(receiver, message);
     received.push(message);
     handle?.(message, connection);
   });
@@ -97,21 +99,29 @@ async function send(run: Run, step: ExchangeStep, reply?: string, count = 1): Pr
   const fields = step.headers === "forged" ? forgedHeaders("A") : headers();
   for (const color of ["red", "green"]) fields.append("Color", color);
   const options = { ...(reply && { reply }), ...(step.headers !== "none" && { headers: fields }) };
-  for (let sent = 0; sent < count; sent++) publisher.publish(step.subject, step.id, options);
+  for (let sent = 0; sent < count; sent++)
+    publisher.publish(step.subject, payloadOf(run, step, "message"), options);
   await run.awaitMessages(step.accounts);
 }
 
 /** Returns the number of responses that arrive. */
-async function request(run: Run, step: ExchangeStep, payloads: readonly string[]): Promise<number> {
+async function request(run: Run, step: ExchangeStep, texts: readonly string[]): Promise<number> {
   await listen(run, step.receivers[0]!, (message) => {
     const options =
       message.headers === undefined || step.headers === "none" ? {} : { headers: message.headers };
-    for (const payload of payloads) message.respond(payload, payload === "" ? {} : options);
+    for (const text of texts) {
+      if (text === "") message.respond();
+      else message.respond(payloadOf(run, step, text), options);
+    }
   });
   const responses = await listen(run, { client: step.client, subject: inboxOf(step) });
   await send(run, step, inboxOf(step));
   await run.awaitMessages(step.accounts.toReversed());
   return responses.filter((response) => !response.headers?.code).length;
+}
+
+function payloadOf(run: Run, { id }: ExchangeStep, text: string): Buffer {
+  return run.ledger.payload(`${text} of ${id}`, PAYLOAD_BYTES[Number(id.slice(1)) % PAYLOAD_BYTES.length]);
 }
 
 function inboxOf({ id }: ExchangeStep): string {

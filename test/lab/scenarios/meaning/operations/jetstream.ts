@@ -7,6 +7,7 @@ import {
   type JetStreamManager,
   type JsMsg,
   jetstreamManager,
+  type StoredMsg,
 } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
 import { Objm } from "@nats-io/obj";
@@ -77,7 +78,7 @@ export const JETSTREAM_OPERATIONS = {
   async "stream publish"({ run, step, client, subject }: Actors) {
     const imported = step.path === "import" ? `${step.owner}.${subject}` : subject;
     for (const title of ["first", "duplicate"])
-      run.observe(title, await client.publish(imported, step.id, { msgID: step.id }));
+      run.observe(title, await client.publish(imported, run.ledger.payload(step.id), { msgID: step.id }));
   },
 
   async purge(actors: Actors) {
@@ -94,13 +95,13 @@ export const JETSTREAM_OPERATIONS = {
 
   async "get message"(actors: Actors) {
     const message = await actors.manager.streams.getMessage(STREAM, { seq: await store(actors) });
-    actors.run.observe("got", describeStored(message!));
+    observeStored(actors.run, "got", message!);
   },
 
   async "direct get"(actors: Actors) {
     const { run, manager, subject } = actors;
     for (const query of [{ seq: await store(actors) }, { last_by_subj: subject }])
-      run.observe("got", describeStored((await manager.direct.getMessage(STREAM, query))!));
+      observeStored(run, "got", (await manager.direct.getMessage(STREAM, query))!);
   },
 
   async "create and delete"({ run, step, manager }: Actors) {
@@ -130,7 +131,7 @@ export const JETSTREAM_OPERATIONS = {
 
   async "flow control"(actors: Actors) {
     const { run, step, owner, subject } = actors;
-    await store(actors, FLOW_CONTROL.messages, Buffer.alloc(FLOW_CONTROL.payloadBytes));
+    await store(actors, FLOW_CONTROL.messages, FLOW_CONTROL.payloadBytes);
     const config = { flow_control: true, idle_heartbeat: NEVER_NANOS, ack_policy: "none" } as const;
     await receive(run, await consumePushed(actors, config), FLOW_CONTROL.messages);
     await owner.consumers.delete(STREAM, step.id);
@@ -165,7 +166,7 @@ export const JETSTREAM_OPERATIONS = {
     const received: Msg[] = [];
     await pull(actors, "next", { batch: BATCH + 1, no_wait: true }, (message) => received.push(message));
     await until("the pull request ends", () => received.at(-1)?.headers?.hasError, run.timeoutMillis);
-    for (const message of received) run.observe("the next worker receives", describeMessage(message));
+    for (const message of received) observeDelivery(run, "the next worker receives", message);
     await owner.consumers.delete(STREAM, step.id);
   },
 
@@ -178,16 +179,20 @@ export const JETSTREAM_OPERATIONS = {
     await new Kvm(owner.jetstream()).create("SETTINGS", { history: 5, ...STORAGE });
     await awaitInterest(actors);
     const bucket = await new Kvm(client).open("SETTINGS", { allow_direct: true });
-    const revision = await bucket.put(step.id, "first");
-    run.observe("updated", await bucket.update(step.id, "second", revision));
-    run.observe("stale update", await bucket.update(step.id, "third", revision).catch(describeError));
-    run.observe("got", (await bucket.get(step.id))?.string());
+    const [first, second, third] = ["first", "second", "third"].map((text) => run.ledger.payload(text));
+    const revision = await bucket.put(step.id, first!);
+    run.observe("updated", await bucket.update(step.id, second!, revision));
+    run.observe("stale update", await bucket.update(step.id, third!, revision).catch(describeError));
+    const latest = await bucket.get(step.id);
+    run.observe("got", latest?.string());
     await bucket.delete(step.id);
     const history = await within(
       "the history arrives",
       Array.fromAsync(await bucket.history({ key: step.id })),
       run.timeoutMillis,
     );
+    for (const entry of [latest, ...history])
+      if (entry !== null) run.ledger.verify(`revision ${entry.revision} of a key`, entry.value);
     run.observe(
       "history",
       history.map((entry) => [entry.key, entry.revision, entry.operation, entry.string()]),
@@ -203,19 +208,36 @@ export const JETSTREAM_OPERATIONS = {
     const meta = { name: step.id, options: { max_chunk_size: 8 } };
     const { size, chunks, digest } = await bucket.putBlob(meta, Buffer.from(`the object of step ${step.id}`));
     run.observe("put", { size, chunks, digest });
-    const blob = await within("the object arrives", bucket.getBlob(step.id), run.timeoutMillis);
+    // The client itself compares the object with its digest.
+    const blob = await within("the object arrives", bucket.getBlob(step.id), run.timeoutMillis).catch(
+      (error) => {
+        if (describeError(error).includes("corrupt object")) run.ledger.damage("the object");
+        throw error;
+      },
+    );
     run.observe("got", Buffer.from(blob!).toString());
   },
 };
 
 /** The owner stores messages on the step's subject. Returns the sequence number of the last one. */
-async function store({ step, owner, subject }: Actors, count = BATCH, payload?: Buffer): Promise<number> {
+async function store({ run, step, owner, subject }: Actors, count = BATCH, bytes = 0): Promise<number> {
   let sequence = 0;
   for (let index = 1; index <= count; index++) {
     const options = index === 1 ? {} : { msgID: `${step.id}-${index}` };
-    sequence = (await owner.jetstream().publish(subject, payload ?? `${step.owner} ${index}`, options)).seq;
+    const payload = run.ledger.payload(`${step.owner} ${index}`, bytes);
+    sequence = (await owner.jetstream().publish(subject, payload, options)).seq;
   }
   return sequence;
+}
+
+function observeStored(run: Run, title: string, message: StoredMsg): void {
+  run.observe(title, describeStored(message));
+  run.ledger.verify(`${title} ${describeStored(message)}`, message.data);
+}
+
+function observeDelivery(run: Run, title: string, message: Msg): void {
+  run.observe(title, describeMessage(message));
+  run.ledger.verify(`${title} ${describeMessage(message)}`, message.data);
 }
 
 /** The client creates a durable consumer for the step's subject. Returns its name. */
@@ -269,7 +291,7 @@ async function receive(
   const timer = setTimeout(() => messages.stop(), run.timeoutMillis);
   try {
     for await (const message of messages) {
-      run.observe(`delivery ${index + 1}`, describeMessage((message as JsMsg & { msg: Msg }).msg));
+      observeDelivery(run, `delivery ${index + 1}`, (message as JsMsg & { msg: Msg }).msg);
       await handle?.(message, index);
       if (++index === count) return;
     }
@@ -311,7 +333,7 @@ async function copy(actors: Actors, kind: "mirror" | "source"): Promise<void> {
   };
   try {
     const info = await until("the copy is complete", isComplete, run.timeoutMillis);
-    for (const message of await messagesOf(manager, info)) run.observe("copied", message);
+    for (const message of await messagesOf(manager, info)) observeStored(run, "copied", message);
   } finally {
     await manager.streams.delete(name);
   }

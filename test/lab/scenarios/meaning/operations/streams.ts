@@ -35,18 +35,20 @@ export async function createStreams(run: Run): Promise<void> {
   await run.awaitInterest(ALL_ACCOUNTS);
   await forEachJetStream(run, async (site, account) => {
     const client = (await managerAt(run, site, account)).jetstream();
-    for (const count of [1, 2]) await client.publish(`orders.${site}.initial`, `${account} ${count}`);
+    for (const count of [1, 2])
+      await client.publish(`orders.${site}.initial`, run.ledger.payload(`${account} ${count}`));
   });
 }
 
-/** Observes every stream, message and durable consumer. */
+/** Observes every stream, message and durable consumer. Each observation begins with the account. */
 export async function observeStreams(run: Run): Promise<void> {
   await forEachJetStream(run, async (site, account) => {
     const manager = await managerAt(run, site, account);
     for await (const stream of manager.streams.list()) {
-      const title = `${stream.config.name} of ${account} at ${site}`;
+      const title = `${account}'s ${stream.config.name} at ${site}`;
       run.observe(title, summarizeStream(stream));
-      for (const message of await messagesOf(manager, stream)) run.observe(`${title} holds`, message);
+      for (const message of await messagesOf(manager, stream))
+        run.observe(`${title} holds`, describeStored(message));
       for await (const consumer of manager.consumers.list(stream.config.name))
         if (consumer.config.durable_name) run.observe(`${title} has`, summarizeConsumer(consumer));
     }
@@ -56,11 +58,11 @@ export async function observeStreams(run: Run): Promise<void> {
 export async function messagesOf(
   manager: JetStreamManager,
   { config, state }: StreamInfo,
-): Promise<string[]> {
+): Promise<StoredMsg[]> {
   const length = state.messages === 0 ? 0 : state.last_seq - state.first_seq + 1;
   const get = (_: unknown, index: number) =>
     manager.streams.getMessage(config.name, { seq: state.first_seq + index });
-  return (await Promise.all(Array.from({ length }, get))).filter((each) => each !== null).map(describeStored);
+  return (await Promise.all(Array.from({ length }, get))).filter((each) => each !== null);
 }
 
 export function describeStored({ seq, subject, header, data }: StoredMsg): string {
