@@ -10,10 +10,10 @@ import {
 } from "@nats-io/jetstream";
 import { type Msg, type NatsConnection, nanos, TimeoutError } from "@nats-io/transport-node";
 import { monitor } from "../../monitoring/endpoints.ts";
-import { seededBytes } from "../../seed.ts";
 import { until } from "../../wait.ts";
 import { STEP_MILLIS } from "./deployments/deployment.ts";
-import { isReader, type PlannedApplication } from "./plan.ts";
+import { open, seal } from "./payload.ts";
+import { isReader, type PlannedApplication, TENANTS } from "./plan.ts";
 import type { ComparedSystem } from "./system.ts";
 import { PULL_EXPIRES_MILLIS, type TrackedMessage } from "./verdict.ts";
 
@@ -21,7 +21,6 @@ import { PULL_EXPIRES_MILLIS, type TrackedMessage } from "./verdict.ts";
 const REQUEST_TIMEOUT_MILLIS = 5_000;
 const STREAM_POLL_MILLIS = 200;
 const STREAM_READ_MILLIS = 2_000;
-const TEXT = '{"order":4711,"status":"shipped","region":"eu-west"}';
 
 /** Markers take the path of an application's messages, but are not counted. They show that the path works
  *  before the first message, and that nothing is still on its way after the last one. */
@@ -31,6 +30,10 @@ type Marker = (typeof MARKERS)[keyof typeof MARKERS];
 export class RunningApplication {
   /** In the order of sending. A payload begins with its index in this array. */
   readonly messages: TrackedMessage[] = [];
+  /** What has happened although no fault or timing can explain it, and how often. */
+  readonly violations = new Map<string, number>();
+  /** The indexes of the requests that the responder has seen. */
+  readonly #requests = new Set<number>();
   readonly #markers = new Set<number>();
   #openRequests = 0;
   #consuming: ConsumerMessages | undefined;
@@ -48,6 +51,8 @@ export class RunningApplication {
     const clients = [plan.from, ...plan.to].map((region) => system.client(region, plan.account));
     const [sender, ...receivers] = await Promise.all(clients);
     const application = new RunningApplication(plan, system, sender!, receivers);
+    const bystander = await system.client(plan.to[0]!, TENANTS.find((each) => each !== plan.account)!);
+    bystander.subscribe(application.#subject, { callback: () => application.#violate("a wrong receiver") });
     if (isReader(plan)) await application.#prepareStream();
     if (plan.kind === "stream publisher")
       await application.#addStream(plan.to[0]!, { subjects: [plan.name] });
@@ -74,7 +79,7 @@ export class RunningApplication {
         return;
       case "requests":
         return void this.receivers[0]!.subscribe(name, {
-          callback: (_, request) => void request.respond(request.data.subarray(0, 4)),
+          callback: (_, request) => this.#respond(request),
         });
       case "stream publisher":
         return void this.#watchStream(name);
@@ -108,8 +113,7 @@ export class RunningApplication {
   /** Whether the marker has arrived. If not, sends it again, because it can be lost like any message. */
   hasPassed(marker: Marker): boolean {
     if (this.#markers.has(marker)) return true;
-    const payload = Buffer.alloc(4);
-    payload.writeInt32LE(marker);
+    const payload = seal(this.#subject, marker);
     if (this.plan.kind === "requests") this.#request(payload).catch(() => {});
     else this.sender.publish(this.#subject, payload);
     return false;
@@ -210,16 +214,33 @@ export class RunningApplication {
   }
 
   #payload(index: number): Buffer {
-    const { payloadBytes, isCompressible } = this.plan;
-    const payload = isCompressible ? Buffer.alloc(payloadBytes, TEXT) : seededBytes(payloadBytes);
-    payload.writeInt32LE(index);
-    return payload;
+    return seal(this.#subject, index, this.plan);
+  }
+
+  #respond(request: Msg): void {
+    const index = this.#indexOf(request.data);
+    if (index === undefined) return;
+    if (index >= 0 && this.#requests.has(index)) this.#violate("a second copy of a core message");
+    this.#requests.add(index);
+    request.respond(seal(this.#subject, index));
   }
 
   #arrive(payload: Uint8Array): void {
-    const index = new DataView(payload.buffer, payload.byteOffset).getInt32(0, true);
+    const index = this.#indexOf(payload);
+    if (index === undefined) return;
     if (index < 0) return void this.#markers.add(index);
     const message = this.messages[index]!;
     if (message.copies++ === 0) message.arrivedAt = performance.now();
+    else if (!isReader(this.plan)) this.#violate("a second copy of a core message");
+  }
+
+  /** Returns undefined, and records a violation, unless this application has sent the payload. */
+  #indexOf(payload: Uint8Array): number | undefined {
+    const opened = open(this.#subject, payload);
+    return typeof opened === "number" ? opened : void this.#violate(opened);
+  }
+
+  #violate(what: string): void {
+    this.violations.set(what, (this.violations.get(what) ?? 0) + 1);
   }
 }

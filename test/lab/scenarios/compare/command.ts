@@ -12,12 +12,14 @@ import {
   integerOf,
   SEED_HELP,
   SEED_OPTIONS,
+  type SeedResult,
   seedsOf,
+  totalsLine,
 } from "../seeded-command.ts";
 import { planFor, withShiftedFaults } from "./generator.ts";
 import { COUNTS, TIMES } from "./measures.ts";
 import { type ComparisonPlan, DEPLOYMENTS, describeFaults, describePlan } from "./plan.ts";
-import { runPlan } from "./run.ts";
+import { runPlan, ViolationError } from "./run.ts";
 import { tradeOffsFor } from "./trade-offs.ts";
 import { type Comparison, compareAll, requireEvidence } from "./verdict.ts";
 
@@ -26,8 +28,9 @@ const REPLAYS = 2;
 const HELP = `bun run lab compare [options]
 
 Runs random applications and faults with Isthmus and with nats-servers in its place, and reports each
-application that is worse off with Isthmus. The exit code is 1 if a run fails, or if a difference appears
-again in every replay and is not a deliberate trade-off. It needs root.
+application that is worse off with Isthmus. The exit code is 1 if a run fails, if a message is damaged,
+misdelivered or duplicated, or if another difference appears again in every replay and is not a deliberate
+trade-off. It needs root.
 
 options
 ${SEED_HELP}
@@ -63,7 +66,7 @@ interface Settings {
 
 /** A comparison in which Isthmus is worse has the names of the trade-offs that explain it. */
 type Judged = Comparison & { readonly tradeOffs: readonly string[] };
-type SeedResult = "same" | "trade-off" | "not repeatable" | "WORSE" | "ERROR";
+type Result = "same" | "trade-off" | "not repeatable" | "WORSE" | "WRONG" | "ERROR";
 
 export async function compareCommand(args: string[]): Promise<boolean> {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
@@ -89,28 +92,29 @@ export async function compareCommand(args: string[]): Promise<boolean> {
   const settings = { ...values, replays, stretch, command };
   const results: SeedResult[] = [];
   for (const plan of plans) results.push(await compareSeed(plan, settings));
-  const totals = [...Map.groupBy(results, (result) => result)].map(([name, all]) => `${all.length} ${name}`);
-  console.log(`\nIn total: ${totals.join(", ")}`);
-  return !results.includes("WORSE") && !results.includes("ERROR");
+  console.log(`\n${totalsLine(results)}`);
+  return !results.some(({ result }) => ["WORSE", "WRONG", "ERROR"].includes(result));
 }
 
 /** Runs a seed, replays it while unexplained differences remain, and prints its summary. */
 async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<SeedResult> {
   const startedAt = performance.now();
-  const summarize = (result: SeedResult, details: readonly string[]): SeedResult => {
+  let replays = 0;
+  const summarize = (result: Result, details: readonly string[]): SeedResult => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     const faults = plan.faults.map(({ kind, seconds }) => `${kind} ${seconds} s`).join(", ") || "no fault";
     const summary = `seed ${plan.seed} (${plan.deployment}, ${faults}; took ${seconds} s)`;
     console.log([`${summary}: ${result}`, ...new Set(details)].join("; "));
-    return result;
+    return { result, replays };
   };
   const keyOf = ({ application, measure }: Comparison): string => `${application.name} ${measure}`;
   try {
     const judged = await runOnce(plan, settings, 0);
     const found = judged.filter(isUnexplained).map(keyOf);
     let repeated = found;
-    for (let replay = 1; replay <= settings.replays && repeated.length > 0; replay++) {
-      const again = (await runOnce(withShiftedFaults(plan, replay), settings, replay))
+    while (replays < settings.replays && repeated.length > 0) {
+      replays++;
+      const again = (await runOnce(withShiftedFaults(plan, replays), settings, replays))
         .filter(isUnexplained)
         .map(keyOf);
       repeated = repeated.filter((key) => again.includes(key));
@@ -120,7 +124,7 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
     const tradeOffs = judged.flatMap((each) => each.tradeOffs);
     return summarize(tradeOffs.length > 0 ? "trade-off" : "same", tradeOffs);
   } catch (error) {
-    return summarize("ERROR", [(error as Error).message]);
+    return summarize(error instanceof ViolationError ? "WRONG" : "ERROR", [(error as Error).message]);
   }
 }
 

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPO_ROOT } from "../../tools/nats-server.ts";
 import { planFor, withShiftedFaults } from "./generator.ts";
+import { open, seal } from "./payload.ts";
 import {
   type ComparisonPlan,
   type DeploymentName,
@@ -198,6 +199,22 @@ function worse(control: Fates, isthmus: Fates, situation: Situation = {}): strin
     .filter(({ isWorse }) => isWorse)
     .map((each) => [each.measure, ...tradeOffsFor(each, plan, observed)].join(": "));
 }
+
+test.each([true, false])(
+  "a payload reveals any changed or missing byte, and another subject",
+  (isCompressible) => {
+    const payload = seal("app1", 7, { payloadBytes: 300, isCompressible });
+    expect([payload.length, open("app1", payload), open("app2", payload)]).toEqual([
+      300,
+      7,
+      "a wrong receiver",
+    ]);
+    for (const at of payload.keys()) {
+      expect(open("app1", payload.with(at, payload[at]! ^ 1))).toBe("a damaged payload");
+      expect(open("app1", payload.subarray(0, at))).toBe("a damaged payload");
+    }
+  },
+);
 
 describe("the verdict", () => {
   test("finds nothing if Isthmus is as good as the control, or better", () => {

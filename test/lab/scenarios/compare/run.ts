@@ -29,7 +29,11 @@ export interface RunOptions {
   readonly inspect?: (control: ComparedSystem, isthmus: ComparedSystem) => Promise<void>;
 }
 
-/** Throws if a system cannot be set up, or if one of its processes ends by itself. */
+/** The tested system has done something that no fault or timing can explain. */
+export class ViolationError extends Error {}
+
+/** Throws a `ViolationError` for a damaged payload, a wrong receiver or a second copy of a core message.
+ *  Throws another error if a system cannot be set up, or if one of its processes ends by itself. */
 export async function runPlan(
   plan: ComparisonPlan,
   { command, log, inspect }: RunOptions,
@@ -89,6 +93,10 @@ export async function runPlan(
       messages.map((message) => ({ ...message, sentAt: Math.max(message.sentAt, startedAt) })),
     );
   const observed = { control: messagesOf(inControl!), isthmus: messagesOf(withIsthmus!) };
+  const found = withIsthmus!.flatMap(({ plan, violations }) =>
+    [...violations].map(([what, count]) => `${plan.name} ${plan.kind}: ${what} (${count} times)`),
+  );
+  if (found.length > 0) throw new ViolationError(found.join("; "));
   await inBoth((system) => system.verify());
   await inspect?.(control, isthmus);
   return { ...observed, faults, endedAt, machineDelayMillis: machine.millis };
