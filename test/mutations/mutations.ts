@@ -22,6 +22,8 @@ export interface Mutation extends Edit {
   readonly scenario?: string;
 }
 
+const COMPARE = "test/interop/scenarios/compare.test.ts";
+const MEANING = "test/interop/scenarios/meaning.test.ts";
 const DELIVERY = "test/interop/delivery/delivery.test.ts";
 const FAILOVER = "test/simulation/tunnel/failover/failover.test.ts";
 const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
@@ -313,6 +315,39 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#roomBytes = TRACED_RECEIVERS_BYTES_MAX;",
     to: "#roomBytes = Infinity;",
     scenario: "hostile",
+  },
+  {
+    what: "the slow path delivers one small message in fifty twice",
+    file: "src/router/routing/delivery/delivery.ts",
+    from: "this.#toClient(frame, views, subscription);\n      reached++;",
+    to: `this.#toClient(frame, views, subscription);
+      if (frame.size < 100 && below(this.random, 50) === 0) this.#toClient(frame, views, subscription);
+      reached++;`,
+    tests: [MEANING, "gives the same results"],
+  },
+  {
+    what: "the slow path also delivers one message in fifty to the previous message's receiver",
+    file: "src/router/routing/delivery/delivery.ts",
+    from: "this.writer.toClient(frame, forClients, subscription);",
+    to: `this.writer.toClient(frame, forClients, subscription);
+    const { previous = subscription } = this;
+    if (previous !== subscription && below(this.random, 50) === 0)
+      this.writer.toClient(frame, forClients, previous);
+    this.previous = subscription;`,
+    tests: [MEANING, "gives the same results"],
+  },
+  {
+    what: "one byte of the first fragment after a resumption is damaged",
+    file: "src/wan/resumption/chunk-reader.ts",
+    from: "message.set(plain, progress.at);",
+    to: `message.set(plain, progress.at);
+    if (this.hasResumed && plain.length > 1_000) [message[progress.at + 500]++, (this.hasResumed = false)];`,
+    also: {
+      file: "src/connection/net/resumable-transport.ts",
+      from: "this.events.resumed();",
+      to: "this.events.resumed(); this.#reader.hasResumed = true;",
+    },
+    tests: [COMPARE, "fragmented"],
   },
 ];
 
