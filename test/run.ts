@@ -1,7 +1,7 @@
 // Adds to `bun test` what it lacks: types and lint, the tools for tests with real peers, a process with a
 // deadline for each of those files, and the last line `N passed, N failed`. See docs/develop/tests.md.
 //
-// Usage: bun run test [PART] [FILE or FOLDER…] [--no-skip]. The parts are listed in runner/parts.ts.
+// Usage: bun run test [PART] [FILE or FOLDER…] [--shard=I/N] [--no-skip]. runner/parts.ts lists the parts.
 // With --no-skip, a skipped test fails unless its reason is in ALLOWED_SKIPS of lab/skip.ts.
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -64,10 +64,10 @@ async function fetchTools(tools: readonly string[]): Promise<void> {
 }
 
 const { values, positionals } = parseArgs({
-  options: { "no-skip": { type: "boolean" } },
+  options: { "no-skip": { type: "boolean" }, shard: { type: "string" } },
   allowPositionals: true,
 });
-const plan = planOf(positionals);
+const plan = planOf(positionals, values.shard);
 const scratch = mkdtempSync(join(tmpdir(), "isthmus-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true }));
 process.on("SIGINT", () => process.exit(130));

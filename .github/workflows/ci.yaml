@@ -1,4 +1,4 @@
-# Runs all checks and the full suite. The release calls it too.
+# Runs all checks and the full suite, in four parallel jobs. The release calls it too.
 name: CI
 
 on:
@@ -14,12 +14,17 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [unit, full --shard=1/3, full --shard=2/3, full --shard=3/3]
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the tests build the last release from its commit
           persist-credentials: false
       - uses: actions/cache@v4
+        if: matrix.part != 'unit' # it builds no tools, and would save an empty cache
         with:
           path: .cache
           key: tools-${{ hashFiles('test/lab/tools/*.ts') }}
@@ -28,5 +33,5 @@ jobs:
       - name: Test
         run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CI=true .ci/run
-          sudo chown -R "$USER" .cache
+          sudo env "PATH=$PATH" CI=true .ci/run ${{ matrix.part }}
+          sudo chown -R "$USER" .

@@ -89,16 +89,22 @@ const PARTS: Readonly<Record<string, Part>> = {
 };
 
 /** `words` are the name of a part, paths of test files and folders, or a name and the paths to which the part
- *  is limited. Throws the usage for anything else. */
-export function planOf(words: readonly string[]): Plan {
+ *  is limited. `shard`, such as "2/3", selects every third of these files, starting with the second. Throws
+ *  the usage for anything else. */
+export function planOf(words: readonly string[], shard = "1/1"): Plan {
   const [name = "quick", ...rest] = words;
   const isNamed = Object.hasOwn(PARTS, name);
   const part: Part = isNamed ? PARTS[name]! : { includes: () => true };
   const paths = isNamed ? rest : words;
-  if (!paths.every((path) => path.startsWith("test/") && existsSync(path)))
-    throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…]`);
+  const [position = 0, shardCount = 0] = /^\d+\/\d+$/.test(shard) ? shard.split("/").map(Number) : [];
+  const isShard = position >= 1 && position <= shardCount;
+  if (!isShard || !paths.every((path) => path.startsWith("test/") && existsSync(path)))
+    throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…] [--shard=I/N]`);
 
-  const files = (paths.length > 0 ? paths : ["test"]).flatMap(filesIn).filter(part.includes);
+  const files = (paths.length > 0 ? paths : ["test"])
+    .flatMap(filesIn)
+    .filter(part.includes)
+    .filter((_, index) => index % shardCount === position - 1);
   const {
     unit = [],
     real = [],
@@ -124,7 +130,7 @@ function matching(...patterns: string[]): (file: string) => boolean {
 /** Largest first, as a guess at their time: a long job at the end would leave a core idle. */
 function filesIn(path: string): string[] {
   const files = path.endsWith(".ts") ? [path] : [...new Glob(join(path, "**/*.test.ts")).scanSync()];
-  return files.sort((a, b) => Bun.file(b).size - Bun.file(a).size);
+  return files.sort().sort((a, b) => Bun.file(b).size - Bun.file(a).size);
 }
 
 function checkJob(line: string): Job {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
-import { planOf } from "./parts.ts";
+import { type Plan, planOf } from "./parts.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
@@ -159,7 +159,20 @@ test("a whole run and the parts that run by name have each test file in exactly 
 });
 
 test("CI allows no skip", () => {
-  expect(readFileSync(join(REPO_ROOT, ".ci/run"), "utf8")).toContain("test/run.ts all --no-skip");
+  expect(readFileSync(join(REPO_ROOT, ".ci/run"), "utf8")).toMatch(/test\/run.ts .*all.* --no-skip/);
+});
+
+test("the parallel jobs of the workflow together are a whole run", () => {
+  type Workflow = { jobs: { test: { strategy: { matrix: { part: string[] } } } } };
+  const { jobs } = Bun.YAML.parse(
+    readFileSync(join(REPO_ROOT, ".github/workflows/ci.yaml"), "utf8"),
+  ) as Workflow;
+  const commandsOf = ({ checks, unit, real, alone }: Plan) =>
+    [...checks, ...unit, ...real, ...alone].map(({ command }) => command.join(" "));
+  const parts = jobs.test.strategy.matrix.part.map((words) => words.split(" --shard="));
+  expect(parts.flatMap(([name, shard]) => commandsOf(planOf([name!], shard))).sort()).toEqual(
+    commandsOf(planOf(["all"])).sort(),
+  );
 });
 
 test("an unexpected error in a server's log fails a file whose tests pass", async () => {
