@@ -39,7 +39,8 @@ export class LineReader {
     for (;;) {
       const end = buf.indexOf(LF, at);
       if (end < 0) break;
-      const text = textOf(buf, at, end).trimEnd();
+      // trimEnd() would also remove the spaces of Unicode, which are valid in a subject.
+      const text = textOf(buf, at, end).replace(/ *\r$/, "");
       const [verb = "", ...args] = text.split(" ").filter((word) => word !== "");
       const rest = text.slice(verb.length + 1);
       let header = "";
