@@ -1,7 +1,6 @@
 // `bun run lab SCENARIO`: runs a scenario of the laboratory. docs/develop/tests.md.
 
 import { parseArgs, styleText } from "node:util";
-import { busyCommand } from "./scenarios/busy/command.ts";
 import { compareCommand } from "./scenarios/compare/command.ts";
 import { calmCommand } from "./scenarios/delivery/calm.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
@@ -14,7 +13,6 @@ import { machinesCommand } from "./systemd/command.ts";
 
 const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
-  busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
   calm      runs tunnels without a fault for an hour, and fails if the view of the super-cluster has an alarm
@@ -41,7 +39,6 @@ function withHelp(synopsis: string, scenario: Scenario): Scenario {
 /** Each returns whether all its checks have passed. */
 const SCENARIOS = new Map<string, Scenario>([
   ["pair", pairCommand],
-  ["busy", busyCommand],
   ["failures", withHelp("failures", failuresCommand)],
   ["delivery", withHelp("delivery [WORD…]", deliveryCommand)],
   ["calm", withHelp("calm [MINUTES]", calmCommand)],

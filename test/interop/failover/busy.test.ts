@@ -1,4 +1,5 @@
-// A cluster or a sidecar that is busy is not taken for a dead one. `bun run lab busy` has 1,000 accounts.
+// A cluster or a sidecar that is busy is not taken for a dead one. `bun run lab pair --cores 0.2` has 1,000
+// accounts.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
@@ -6,7 +7,7 @@ import { whyNoCertificates } from "../../lab/certificates.ts";
 import { during } from "../../lab/faults/faults.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { BusyPair } from "../../lab/scenarios/busy/busy-pair.ts";
+import { BusyPair } from "../../lab/scenarios/pair/busy.ts";
 import { oneWayCut } from "../../lab/scenarios/pair/cuts.ts";
 import { type Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { KILL, YIELD } from "../../lab/scenarios/pair/steps.ts";
@@ -67,14 +68,17 @@ describeUnless(
   () => {
     test("a yield and a kill need no login, and cause no further change of role", async () => {
       const accounts = 100;
-      await using busy = await BusyPair.start(accounts, 0.5);
+      await using busy = await BusyPair.limitedTo(
+        0.5,
+        Array.from({ length: accounts }, (_, i) => `A${i}`),
+      );
       const logins: number[] = [];
       for (const step of [YIELD, YIELD, KILL]) {
         const outcome = await busy.run(step);
         expect(outcome).toMatchObject({ changes: 1, duplicated: 0, loops: [] });
-        logins.push(outcome.connections);
-        if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy.pair));
-        else expect(outcome.hasStoodDown).toBe(false);
+        logins.push(outcome.cost.connections);
+        if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy));
+        else expect(outcome.cost.hasStoodDown).toBe(false);
       }
       // A stall of 150 ms in a yield rightly makes the new active server fence the remaining accounts, so
       // one of the two yields may need logins.

@@ -1,11 +1,14 @@
-// `bun run lab pair`: the table of failures in docs/develop/failures.md.
+// `bun run lab pair`: the table of failures in docs/develop/failures.md, and the busy servers of
+// docs/how-to/sidecars.md.
 
 import { loadavg } from "node:os";
 import { parseArgs, styleText } from "node:util";
+import { whyNoCertificates } from "../../certificates.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
 import { loginOf } from "../../topology/description.ts";
-import { CABLED, FACING, type Layout, SMALLEST } from "../../topology/sidecars.ts";
+import { CABLED, FACING, type Layout } from "../../topology/sidecars.ts";
+import { BusyPair } from "./busy.ts";
 import * as cuts from "./cuts.ts";
 import { brokenPromises, type Outcome, timeText } from "./outcome.ts";
 import { Pair, type Step } from "./pair.ts";
@@ -13,7 +16,7 @@ import * as steps from "./steps.ts";
 
 /** Each step follows on the one before. */
 interface Scene {
-  readonly layout: Layout;
+  start(): Promise<Pair>;
   readonly steps: readonly Step[];
   /** Begins the name of each row. */
   readonly prefix?: string;
@@ -24,7 +27,7 @@ const BASICS = [steps.YIELD, steps.UPGRADE, steps.NEW_RULE, steps.KILL, steps.RE
 
 const FAILURES: readonly Scene[] = [
   {
-    layout: UNCABLED,
+    start: () => Pair.start(UNCABLED),
     steps: [
       ...BASICS,
       steps.CRASH,
@@ -36,7 +39,7 @@ const FAILURES: readonly Scene[] = [
     ],
   },
   {
-    layout: CABLED,
+    start: () => Pair.start(CABLED),
     steps: [
       cuts.NO_NETWORK,
       cuts.NO_CLUSTER,
@@ -54,7 +57,7 @@ const FAILURES: readonly Scene[] = [
     ],
   },
   {
-    layout: FACING,
+    start: () => Pair.start(FACING),
     prefix: "two pairs: ",
     steps: [
       steps.BOTH_YIELD,
@@ -68,6 +71,9 @@ const FAILURES: readonly Scene[] = [
   },
 ];
 
+const COLUMNS = ["longest gap", "sent", "lost", "duplicated", "reordered", "changes"];
+const COST_COLUMNS = ["until settled", "CPU time", "new connections"];
+
 const HELP = `bun run lab pair [options]
 
 Kills, stops and freezes the active of two sidecars, and prints what becomes of the messages as a Markdown
@@ -76,6 +82,8 @@ table. The exit code is 1 if a promise of the guide is broken.
 options
   --failures       also cuts connections, and repeats some steps with a pair in the other region
   --accounts N     a cluster with so many accounts
+  --cores N        ten yields and three kills with TLS, 1000 accounts unless --accounts is given, and so many
+                   cores for each sidecar, such as 0.2; also prints what each step costs
   --subjects N     a cluster with so many subscriptions
   --watch MINUTES  does nothing to the servers: keep the machine busy, and see that the active one stays
   --only PATTERN   only the steps whose name matches`;
@@ -84,6 +92,7 @@ const OPTIONS = {
   help: { type: "boolean" },
   failures: { type: "boolean" },
   accounts: { type: "string" },
+  cores: { type: "string" },
   subjects: { type: "string" },
   watch: { type: "string" },
   only: { type: "string", default: "" },
@@ -96,18 +105,22 @@ export async function pairCommand(args: string[]): Promise<boolean> {
     return true;
   }
   const scenes = scenesOf(values);
-  const missing = whyMissing("2.15");
+  const hasCosts = values.cores !== undefined;
+  const missing = whyMissing("2.15") ?? (hasCosts ? whyNoCertificates() : undefined);
   if (missing !== undefined) throw new Error(missing);
   console.log("A cluster of nats-servers, two Isthmus servers beside it, and another region.");
   console.log("A message every 5 ms in each direction, in up to two accounts:\n");
-  console.log("| | longest gap | sent | lost | duplicated | reordered | changes |");
-  console.log("| --- | ---: | ---: | ---: | ---: | ---: | ---: |");
+  const columns = hasCosts ? [...COLUMNS, ...COST_COLUMNS] : COLUMNS;
+  console.log(`| | ${columns.join(" | ")} |\n| --- |${" ---: |".repeat(columns.length)}`);
   const broken: string[] = [];
-  let machineMillis = 0;
-  for (const { layout, steps, prefix = "" } of scenes) {
+  let [machineMillis, startMillis] = [0, 0];
+  for (const { start, steps, prefix = "" } of scenes) {
     const chosen = steps.filter(({ name }) => RegExp(values.only).test(prefix + name));
     if (chosen.length === 0) continue;
-    await using pair = await Pair.start(layout);
+    await using pair = await start();
+    const startedAt = performance.now();
+    await pair.settled();
+    startMillis = Math.max(startMillis, Math.round(performance.now() - startedAt));
     for (const step of chosen) {
       const outcome = await pair.run(step);
       console.log(rowOf(prefix + step.name, outcome));
@@ -116,7 +129,8 @@ export async function pairCommand(args: string[]): Promise<boolean> {
     }
   }
   const load = loadavg().map((each) => each.toFixed(1));
-  console.log(`\nThe machine held processes up for at most ${machineMillis} ms. Load: ${load.join(", ")}.`);
+  console.log(`\nThe start took ${timeText(startMillis)}.`);
+  console.log(`The machine held processes up for at most ${machineMillis} ms. Load: ${load.join(", ")}.`);
   console.log(
     broken.length === 0 ? styleText("green", "All promises held.") : styleText("red", broken.join("\n")),
   );
@@ -126,25 +140,44 @@ export async function pairCommand(args: string[]): Promise<boolean> {
 function scenesOf(asked: {
   failures?: boolean;
   accounts?: string;
+  cores?: string;
   subjects?: string;
   watch?: string;
 }): readonly Scene[] {
+  const start = () => Pair.start(UNCABLED);
+  const accounts = Array.from({ length: countOf("--accounts", asked.accounts ?? "1000") }, (_, i) => `A${i}`);
+  if (asked.cores !== undefined) return [busyScene(asked.cores, accounts)];
   if (asked.watch !== undefined) {
     const minutes = countOf("--watch", asked.watch);
     const act = () => Bun.sleep(minutes * 60_000);
-    return [{ layout: UNCABLED, steps: [{ name: `no fault for ${minutes} min`, ...steps.UNNOTICED, act }] }];
+    return [{ start, steps: [{ name: `no fault for ${minutes} min`, ...steps.UNNOTICED, act }] }];
   }
   if (asked.accounts !== undefined) {
-    const accounts = Array.from({ length: countOf("--accounts", asked.accounts) }, (_, i) => `A${i}`);
     const chosen = [steps.YIELD, steps.STOP, steps.RETURN, steps.KILL, steps.RETURN, steps.FREEZE];
-    return [{ layout: { ...UNCABLED, accounts }, prefix: `${accounts.length} accounts: `, steps: chosen }];
+    const prefix = `${accounts.length} accounts: `;
+    return [{ start: () => Pair.start({ ...UNCABLED, accounts }), prefix, steps: chosen }];
   }
   if (asked.subjects !== undefined) {
     const count = countOf("--subjects", asked.subjects);
     const first = { ...steps.YIELD, prepare: (pair: Pair) => subscribe(pair, count) };
-    return [{ layout: SMALLEST, prefix: `${count} subjects: `, steps: [first, steps.FREEZE, steps.KILL] }];
+    return [{ start: Pair.start, prefix: `${count} subjects: `, steps: [first, steps.FREEZE, steps.KILL] }];
   }
-  return asked.failures ? FAILURES : [{ layout: UNCABLED, steps: BASICS }];
+  return asked.failures ? FAILURES : [{ start, steps: BASICS }];
+}
+
+/** A change of role must not need a login for each account, because busy servers would fall behind. */
+function busyScene(cores: string, accounts: readonly string[]): Scene {
+  if (!(Number(cores) > 0)) throw new Error(`--cores takes a positive number, not "${cores}"`);
+  const connectionsMax = Math.max(20, accounts.length / 10);
+  const yields = Array<Step>(10).fill({ ...steps.YIELD, connectionsMax });
+  const crash = [{ ...steps.KILL, connectionsMax }, steps.RETURN].map((step) => ({
+    ...step,
+    neverStandsDown: true,
+  }));
+  return {
+    start: () => BusyPair.limitedTo(Number(cores), accounts),
+    steps: [...yields, ...crash, ...crash, ...crash],
+  };
 }
 
 async function subscribe({ world }: Pair, count: number): Promise<void> {
@@ -163,5 +196,8 @@ function countOf(option: string, text: string): number {
 function rowOf(name: string, outcome: Outcome): string {
   const { longestGapMillis, sent, lost, duplicated, reordered, reorderedByMillis, changes } = outcome;
   const late = reordered === 0 ? 0 : `${reordered}, by ${timeText(reorderedByMillis)}`;
-  return `| ${[name, timeText(longestGapMillis), sent, lost, duplicated, late, changes].join(" | ")} |`;
+  const cells = [name, timeText(longestGapMillis), sent, lost, duplicated, late, changes];
+  const { cost } = outcome;
+  if (cost !== undefined) cells.push(timeText(cost.millis), timeText(cost.cpuMillis), cost.connections);
+  return `| ${cells.join(" | ")} |`;
 }

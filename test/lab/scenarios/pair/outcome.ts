@@ -15,6 +15,18 @@ export interface Outcome extends Delivery {
   readonly loops: readonly string[];
   /** What the machine may have added to the other times, see MachineDelay. */
   readonly machineMillis: number;
+  /** Only a BusyPair measures it. */
+  readonly cost?: Cost;
+}
+
+/** What a step has cost both sidecars together, until they were settled and messages flowed again. */
+export interface Cost {
+  readonly millis: number;
+  readonly cpuMillis: number;
+  /** Connections of any kind that they have opened or accepted. */
+  readonly connections: number;
+  /** It counts as no change if the same server becomes active again. */
+  readonly hasStoodDown: boolean;
 }
 
 export interface Promises {
@@ -25,6 +37,9 @@ export interface Promises {
   readonly lateCountMax?: number;
   /** Absent if the number depends on chance. */
   readonly changes?: number;
+  /** These two limit the cost. */
+  readonly connectionsMax?: number;
+  readonly neverStandsDown?: boolean;
 }
 
 /** Returns a sentence for each. */
@@ -39,6 +54,9 @@ export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
     broken.push(`${reordered} of ${sent} messages were reordered, by up to ${reorderedByMillis} ms`);
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);
+  const { connections = 0, hasStoodDown } = outcome.cost ?? {};
+  if (connections > (promised.connectionsMax ?? connections)) broken.push(`${connections} new connections`);
+  if (promised.neverStandsDown && hasStoodDown) broken.push("a server has stood down");
   return broken;
 }
 
