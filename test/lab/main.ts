@@ -2,7 +2,6 @@
 
 import { parseArgs, styleText } from "node:util";
 import { compareCommand } from "./scenarios/compare/command.ts";
-import { calmCommand } from "./scenarios/delivery/calm.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
 import { meaningCommand } from "./scenarios/meaning/command.ts";
@@ -15,8 +14,7 @@ const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   failures  causes failures between regions, and prints where an operator sees each
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
-  calm      runs tunnels without a fault for an hour, and fails if the view of the super-cluster has an alarm
-  quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
+  quiet     runs sidecars and tunnels without a fault for an hour, and fails if the status raises an alarm
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
   meaning   runs random configurations and operations with nats-server and with Isthmus, and compares them
   soak      causes random faults among sidecars for an hour
@@ -41,7 +39,6 @@ const SCENARIOS = new Map<string, Scenario>([
   ["pair", pairCommand],
   ["failures", withHelp("failures", failuresCommand)],
   ["delivery", withHelp("delivery [WORD…]", deliveryCommand)],
-  ["calm", withHelp("calm [MINUTES]", calmCommand)],
   ["quiet", quietCommand],
   ["compare", compareCommand],
   ["meaning", meaningCommand],
