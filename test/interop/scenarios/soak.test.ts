@@ -23,7 +23,7 @@ describeUnless(whyNot, "the soak", () => {
       rmSync(out, { recursive: true });
       const lost = /: (\d+) lost, gap/.exec(text)?.[1];
       expect(text).toContain(`No promise was broken. Excused: the loss of ${lost} of `);
-      expect(text).toMatch(/^\| kill: the active server \| 0 \| 1 \|/m);
+      expect(text).toMatch(/^seed 7: kill: the active server: \d+ lost/m);
       expect(code).toBe(0);
     },
     TIMEOUT_MILLIS,

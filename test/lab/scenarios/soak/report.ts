@@ -1,9 +1,8 @@
-// Rounds and runs as text: a line for each round, and tables in Markdown for the terminal and the documents.
+// A run as text: a line for each round, and tables in Markdown for the terminal and the documents.
 
 import { grouped } from "../../../../bench/lib/table.ts";
 import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
-import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
 import { growingIn, LASTING, type MemorySample, mediansOf, PLATEAU_SECONDS_MIN } from "./memory.ts";
 import { hasTls } from "./plan.ts";
@@ -48,17 +47,15 @@ export function brokenIn({ seed, rounds, broken, memory }: Run): string[] {
   ];
 }
 
-export function reportOf(runs: readonly Run[]): string {
-  const rounds = runs.flatMap((run) => run.rounds);
+export function reportOf(run: Run): string {
+  const { rounds } = run;
   const bulk = (of: "lost" | "counted"): string => grouped(sum(rounds.map((round) => round.bulk[of])));
-  const broken = runs.flatMap(brokenIn);
-  const longest = runs.reduce((one, other) => (other.seconds > one.seconds ? other : one));
+  const broken = brokenIn(run);
   return [
-    runsTable(runs),
-    faultsTable(rounds),
+    runTable(run),
     `Congested links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
-    holdingsTable(longest),
-    memoryTable(longest),
+    holdingsTable(run),
+    memoryTable(run),
     broken.length === 0
       ? `No promise was broken. ${excusedText(rounds)}`
       : `${excusedText(rounds)} Broken promises:\n\n${broken.map((text) => `- ${text}`).join("\n")}`,
@@ -79,7 +76,7 @@ function excusedText(rounds: readonly Round[]): string {
   ].join(" ");
 }
 
-function runsTable(runs: readonly Run[]): string {
+function runTable({ seed, seconds, trafficSeconds, rounds, mirrored }: Run): string {
   const head = [
     "seed",
     "minutes",
@@ -91,7 +88,7 @@ function runsTable(runs: readonly Run[]): string {
     "longest delay of the machine",
     "rounds that it explains",
   ];
-  const rows = runs.map(({ seed, seconds, trafficSeconds, rounds, mirrored }) => [
+  const row = [
     `${seed}, ${hasTls(seed) ? "TLS" : "in clear"}`,
     seconds / 60,
     `${Math.round((100 * trafficSeconds) / seconds)} %`,
@@ -101,54 +98,8 @@ function runsTable(runs: readonly Run[]): string {
     mirrored,
     timeText(Math.max(...rounds.map(({ machineMillis }) => machineMillis))),
     rounds.filter(({ explained }) => explained.length > 0).length,
-  ]);
-  return markdown(head, rows);
-}
-
-function faultsTable(rounds: readonly Round[]): string {
-  const [alone, together] = [
-    rounds.filter(({ faults }) => faults.length === 1),
-    rounds.filter(({ faults }) => faults.length > 1),
   ];
-  const having = (some: readonly Round[], name: string): Round[] =>
-    some.filter(({ faults }) => faults.includes(name));
-  const figures = (some: readonly Round[]): Cells => {
-    if (some.length === 0) return Array(6).fill("–");
-    const { longestGapMillis, sent, lost, duplicated, reordered, reorderedByMillis } = totalOf(some);
-    const late = reordered === 0 ? 0 : `${reordered}, by ${timeText(reorderedByMillis)}`;
-    return [
-      timeText(longestGapMillis),
-      sent,
-      lost,
-      duplicated,
-      late,
-      timeText(Math.max(...some.map(({ recoveryMillis }) => recoveryMillis))),
-    ];
-  };
-  const names = [...new Set(FAULTS.map(({ name }) => name))];
-  const rows = [
-    ...names.map((name) => [
-      name,
-      having(together, name).length,
-      having(alone, name).length,
-      ...figures(having(alone, name)),
-    ]),
-    ["two or three at once", together.length, "–", ...figures(together)],
-  ];
-  return markdown(
-    [
-      "fault",
-      "with others",
-      "alone",
-      "longest gap",
-      "sent",
-      "lost",
-      "duplicated",
-      "reordered",
-      "recovered after",
-    ],
-    rows,
-  );
+  return markdown(head, [row]);
 }
 
 function holdingsTable({ seed, holdings }: Run): string {

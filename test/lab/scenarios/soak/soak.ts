@@ -18,13 +18,13 @@ export interface SoakOptions {
   readonly hours: number;
   /** A pattern for the names of faults. */
   readonly only: string;
-  /** The folder for the result, and for the logs of rounds with findings. */
+  /** The folder for the logs of rounds with findings. */
   readonly out: string;
 }
 
 const ROUNDS_A_LOOK = 10;
 
-/** Prints a line for each round, and saves the result after each. */
+/** Prints a line for each round. */
 export async function soak(options: SoakOptions, print: (line: string) => void): Promise<Run> {
   const { hours, only, out } = options;
   let { seed } = options;
@@ -73,7 +73,6 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
     run.memory.push(sampleMemory(topology, run.seconds));
     isOver = round.isStuck || run.seconds >= hours * 3_600;
     if (!round.isStuck && (isOver || run.rounds.length % ROUNDS_A_LOOK === 0)) await look();
-    writeFileSync(join(out, `${run.seed}.json`), JSON.stringify(run));
     seed = next;
   }
   return run;
