@@ -25,6 +25,8 @@ export class SubscribeFilter {
   readonly #deny: readonly QueueEntry[];
   /** Whether any wildcard or queue subscription so far has overlapped a deny entry. */
   #hasOverlap = false;
+  /** Whether the client may still have subscriptions that only its earlier permissions allowed. */
+  hasUncheckedSubscriptions = false;
 
   constructor(private readonly permission: Permission) {
     const { allow, deny } = permission;
@@ -53,10 +55,17 @@ export class SubscribeFilter {
     return this.#allow.some(coversSubject) || this.#deny.some(coversSubject);
   }
 
-  /** Reports whether a permitted subscription may receive a message with this literal subject. */
+  /** Reports whether a subscription may receive a message with this literal subject. For a permitted
+   *  subscription, only the deny list matters. */
   allowsMessage(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
     if (this.isOpen) return true;
-    return !this.plain.denies(buf, from, to) && (queue === null || !this.deniesGroup(buf, from, to, queue));
+    if (this.#denies(buf, from, to, queue)) return false;
+    if (!this.hasUncheckedSubscriptions) return true;
+    return this.plain.allowsAll(buf, from, to) || this.allowsSubscription(buf, from, to, queue);
+  }
+
+  #denies(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
+    return this.plain.denies(buf, from, to) || (queue !== null && this.deniesGroup(buf, from, to, queue));
   }
 
   /** Call it for each permitted subscription. */
@@ -71,7 +80,7 @@ export class SubscribeFilter {
    *  deny list applies only once a wildcard or queue subscription has overlapped it. Source: rewrites.md
    *  §5. */
   allowsStored(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
-    return !this.#hasOverlap || this.allowsMessage(buf, from, to, queue);
+    return !(this.#hasOverlap || this.hasUncheckedSubscriptions) || !this.#denies(buf, from, to, queue);
   }
 
   /** Returns the permission as given to the constructor. */

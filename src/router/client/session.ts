@@ -48,7 +48,7 @@ import { inQueue, type Subscription, type SubscriptionTable } from "./subscripti
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
-/** Holds the subject that removeDenied() is checking. */
+/** Holds the subject that removeIfDenied() is checking. */
 const SUBJECT = new Uint8Array(PATTERN_BYTES_MAX);
 
 /** What client sessions need from the server in addition to SessionCore, and the events they report to it. */
@@ -62,6 +62,8 @@ export interface ClientHost {
   unsubscribed(subscription: Subscription): void;
   /** Removes all subscriptions of the client. None of them gets messages from now on. */
   unsubscribeAll(session: ClientSession): void;
+  /** Calls `change` until it returns null, over several turns if necessary; see InterestCleanup. */
+  inBackground(change: () => number | null): void;
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void;
 }
 
@@ -490,22 +492,36 @@ function unsubscribe(session: ClientSession): void {
   session.acknowledge();
 }
 
-/** Removes subscriptions that are no longer allowed, and sends an -ERR for each. All are checked in one step,
- *  so that no message reaches a denied one. That is why the check avoids an array for each subscription. */
+/** Removes subscriptions that are no longer allowed, and sends an -ERR for each. A client can have millions,
+ *  so this may take many turns. Until it is done, the filter checks each message against the allow list. */
 function removeDenied(session: ClientSession): void {
-  const { out, core } = session;
+  const { out, core, host } = session;
   if (out.isOpen) return;
-  const { store, queues } = core;
-  session.subscriptions.forEach((subscription) => {
-    const { row, queue } = subscription;
-    const length = store.copySubject(store.groupNode(store.rowGroup(row)), SUBJECT, 0);
-    const name = queue !== 0 && out.dependsOnQueue(SUBJECT, 0, length) ? queues.bytes(queue) : null;
-    if (out.allowsSubscription(SUBJECT, 0, length, name)) {
-      out.subscribed(SUBJECT, 0, length, queue !== 0);
-      return;
+  const subscriptions = session.subscriptions.values();
+  out.hasUncheckedSubscriptions = true;
+  host.inBackground(() => {
+    // Newer permissions have a check of their own.
+    if (session.out !== out) return null;
+    const { done, value } = subscriptions.next();
+    if (done !== true) {
+      removeIfDenied(value);
+      return 1;
     }
-    const detail = `${inQueue(queue === 0 ? null : queues.bytes(queue))} (sid "${subscription.name}")`;
-    session.denied("Subscription to", textOf(SUBJECT, 0, length), detail);
-    session.expire(subscription);
+    out.hasUncheckedSubscriptions = false;
+    core.stale(session.account);
+    return null;
   });
+}
+
+function removeIfDenied(subscription: Subscription): void {
+  const { session, row, queue } = subscription;
+  const { out } = session;
+  const { store, queues } = session.core;
+  const length = store.copySubject(store.groupNode(store.rowGroup(row)), SUBJECT, 0);
+  const name = queue !== 0 && out.dependsOnQueue(SUBJECT, 0, length) ? queues.bytes(queue) : null;
+  if (out.allowsSubscription(SUBJECT, 0, length, name))
+    return out.subscribed(SUBJECT, 0, length, queue !== 0);
+  const detail = `${inQueue(queue === 0 ? null : queues.bytes(queue))} (sid "${subscription.name}")`;
+  session.denied("Subscription to", textOf(SUBJECT, 0, length), detail);
+  session.expire(subscription);
 }

@@ -66,11 +66,11 @@ export class SidTable {
   }
 
   /** Removes a subscription. Returns false if it is not in the table. */
-  delete({ sidHash, id }: Subscription): boolean {
+  delete(subscription: Subscription): boolean {
     const slots = this.#slots;
     const mask = slots.length - 1;
-    let gap = (sidHash << 1) & mask;
-    for (; slots[gap + 1] !== id; gap = (gap + 2) & mask) if (slots[gap + 1] === 0) return false;
+    let gap = this.#slotOf(subscription);
+    if (gap < 0) return false;
     for (let at = (gap + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
       // Move later entries into the gap, but never to a slot before the slot of their hash.
       if (((at - (slots[at]! << 1)) & mask) < ((at - gap) & mask)) continue;
@@ -91,18 +91,18 @@ export class SidTable {
     if (ids.length <= SORTED_MAX) ids.sort();
     for (const id of ids) {
       const subscription = this.all.get(id);
-      if (subscription !== undefined) yield subscription;
+      // The id of a removed subscription may belong to another client by now.
+      if (subscription !== undefined && this.#slotOf(subscription) >= 0) yield subscription;
     }
   }
 
-  /** Calls `visit` for each subscription, in the order of their ids. That is roughly their order in memory,
-   *  so it is much faster than values() for a large table. `visit` may remove subscriptions. */
-  forEach(visit: (subscription: Subscription) => void): void {
-    const ids = this.#ids().sort();
-    for (let i = 0; i < ids.length; i++) {
-      const subscription = this.all.get(ids[i]!);
-      if (subscription !== undefined) visit(subscription);
-    }
+  /** Returns the position of the subscription's slot, or -1 if it is not in the table. */
+  #slotOf({ sidHash, id }: Subscription): number {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    let at = (sidHash << 1) & mask;
+    for (; slots[at + 1] !== id; at = (at + 2) & mask) if (slots[at + 1] === 0) return -1;
+    return at;
   }
 
   #ids(): Int32Array {

@@ -297,6 +297,29 @@ describe("an updated account JWT", () => {
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
   });
 
+  test("checks very many subscriptions in slices, and delivers nothing that is denied meanwhile", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const [peer, publisher] = [comes(server, bob), comes(server, bob)];
+    const count = 30_000;
+    peer.send(...Array.from({ length: count }, (_, sid) => `SUB secret.${sid} ${sid}`), "SUB open.* kept");
+    const publishAll = (): string[] => {
+      const subjects = ["open.a", ...Array.from({ length: 100 }, (_, index) => `secret.${index * 300}`)];
+      publisher.send(...subjects.map((subject) => `PUB ${subject} 0\r\n`));
+      return peer.received().filter((line) => line.startsWith("MSG"));
+    };
+    expect(publishAll()).toHaveLength(101);
+    update(server, await renewed(red, { default_permissions: { sub: { allow: ["open.>"] } } }));
+    expect(peer.session.subscriptions.size).toBeGreaterThan(count / 2);
+    expect(publishAll()).toEqual([expect.stringMatching(/^MSG open.a kept 0/)]);
+    expect(peer.session.subscriptions.size).toBeGreaterThan(count / 3);
+    // These take the ids of removed subscriptions that the check has yet to visit.
+    peer.send(...Array.from({ length: 100 }, (_, sid) => `UNSUB ${sid}`));
+    publisher.send(...Array.from({ length: 100 }, (_, sid) => `SUB open.b ${sid}`));
+    while (server.core.cleanup.step());
+    expect([peer.session.subscriptions.size, publisher.session.subscriptions.size]).toEqual([1, 100]);
+  });
+
   test("checks subscriptions without copying them, and only if the permissions have changed", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
