@@ -103,8 +103,8 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
   }
 
   extreme(): void {
-    const template = this.#template();
-    this.send(template.purpose, this.#repeated(template, 0, 1));
+    for (const template of this.draw.some(4, () => this.#template()))
+      this.send(template.purpose, this.#repeated(template, 0, 1));
   }
 
   /** Repeats a line, at once or over some time. The peer may stop reading first, so that the answers pile

@@ -78,11 +78,14 @@ export class Subjects {
     // The subjects that reach the most: all subjects, or one that honest clients use.
     const widest = keepsWildcards ? draw.of([">", ">", ">", "public.>"]) : this.allowed();
     const isWide = draw.chance(extremes.isShort ? 60 : 15);
-    const tokens = (isWide ? widest : draw.of(draw.of(known.filter(({ length }) => length > 0)))).split(".");
+    const hasExtremeToken = draw.chance(extremes.isShort ? 15 : 75);
     const isWild = (token: string): boolean => token === "*" || token === ">";
+    const list = draw.of(known.filter(({ length }) => length > 0));
+    // A subject with an extreme token still matches a known pattern only if that token replaces a wildcard.
+    const patterns = list.filter((subject) => hasExtremeToken && subject.split(".").some(isWild));
+    const tokens = (isWide ? widest : draw.of(patterns.length > 0 ? patterns : list)).split(".");
     const places = [...tokens.keys()].filter((i) => isWild(tokens[i]!));
-    if (draw.chance(extremes.isShort ? 15 : 75))
-      tokens[draw.of(places) ?? tokens.length - draw.below(2)] = extremes.text();
+    if (hasExtremeToken) tokens[draw.of(places) ?? tokens.length - draw.below(2)] = extremes.text();
     const prefixes = draw.chance(10) ? this.prefixes() : "";
     return prefixes + tokens.map((token) => (isWild(token) && !keepsWildcards ? "a" : token)).join(".");
   }
