@@ -55,17 +55,10 @@ export class SubscribeFilter {
     return this.#allow.some(coversSubject) || this.#deny.some(coversSubject);
   }
 
-  /** Reports whether a subscription may receive a message with this literal subject. For a permitted
-   *  subscription, only the deny list matters. */
+  /** Reports whether a permitted subscription may receive a message with this literal subject. */
   allowsMessage(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
     if (this.isOpen) return true;
-    if (this.#denies(buf, from, to, queue)) return false;
-    if (!this.hasUncheckedSubscriptions) return true;
-    return this.plain.allowsAll(buf, from, to) || this.allowsSubscription(buf, from, to, queue);
-  }
-
-  #denies(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
-    return this.plain.denies(buf, from, to) || (queue !== null && this.deniesGroup(buf, from, to, queue));
+    return !this.plain.denies(buf, from, to) && (queue === null || !this.deniesGroup(buf, from, to, queue));
   }
 
   /** Call it for each permitted subscription. */
@@ -80,7 +73,7 @@ export class SubscribeFilter {
    *  deny list applies only once a wildcard or queue subscription has overlapped it. Source: rewrites.md
    *  §5. */
   allowsStored(buf: Uint8Array, from: number, to: number, queue: Uint8Array | null): boolean {
-    return !(this.#hasOverlap || this.hasUncheckedSubscriptions) || !this.#denies(buf, from, to, queue);
+    return !(this.#hasOverlap || this.hasUncheckedSubscriptions) || this.allowsMessage(buf, from, to, queue);
   }
 
   /** Returns the permission as given to the constructor. */

@@ -48,7 +48,7 @@ import { inQueue, type Subscription, type SubscriptionTable } from "./subscripti
 /** Delay of the first PING after a client's login; gateways get theirs sooner. */
 const FIRST_CLIENT_PING_MILLIS = 2_000;
 const NONCE_CHARACTERS = 15;
-/** Holds the subject that removeIfDenied() is checking. */
+/** Holds the subject that isPermitted() is checking. */
 const SUBJECT = new Uint8Array(PATTERN_BYTES_MAX);
 
 /** What client sessions need from the server in addition to SessionCore, and the events they report to it. */
@@ -186,6 +186,13 @@ export class ClientSession extends ProtocolSession {
       reason,
     });
     this.close(reason, null, true);
+  }
+
+  /** Reports whether the subscription gets messages. One that has ended or is denied may stay in the interest
+   *  store for many turns. */
+  isServed(subscription: Subscription): boolean {
+    if (this.closing !== null) return false;
+    return !this.out.hasUncheckedSubscriptions || isPermitted(subscription);
   }
 
   /** Removes a subscription that has reached its maximum number of messages, or has ended for another
@@ -493,9 +500,9 @@ function unsubscribe(session: ClientSession): void {
 }
 
 /** Removes subscriptions that are no longer allowed, and sends an -ERR for each. A client can have millions,
- *  so this may take many turns. Until it is done, the filter checks each message against the allow list. */
+ *  so this may take many turns. Until it is done, isServed() keeps messages from the denied ones. */
 function removeDenied(session: ClientSession): void {
-  const { out, core, host } = session;
+  const { out, host } = session;
   if (out.isOpen) return;
   const subscriptions = session.subscriptions.values();
   out.hasUncheckedSubscriptions = true;
@@ -503,25 +510,32 @@ function removeDenied(session: ClientSession): void {
     // Newer permissions have a check of their own.
     if (session.out !== out) return null;
     const { done, value } = subscriptions.next();
-    if (done !== true) {
-      removeIfDenied(value);
-      return 1;
-    }
-    out.hasUncheckedSubscriptions = false;
-    core.stale(session.account);
-    return null;
+    if (done === true) out.hasUncheckedSubscriptions = false;
+    else if (!isPermitted(value)) removeWithError(value);
+    return done === true ? null : 1;
   });
 }
 
-function removeIfDenied(subscription: Subscription): void {
-  const { session, row, queue } = subscription;
-  const { out } = session;
-  const { store, queues } = session.core;
-  const length = store.copySubject(store.groupNode(store.rowGroup(row)), SUBJECT, 0);
-  const name = queue !== 0 && out.dependsOnQueue(SUBJECT, 0, length) ? queues.bytes(queue) : null;
-  if (out.allowsSubscription(SUBJECT, 0, length, name))
-    return out.subscribed(SUBJECT, 0, length, queue !== 0);
-  const detail = `${inQueue(queue === 0 ? null : queues.bytes(queue))} (sid "${subscription.name}")`;
-  session.denied("Subscription to", textOf(SUBJECT, 0, length), detail);
+/** Checks a subscription against its client's current permissions, whose filter notes it if it is allowed. */
+function isPermitted(subscription: Subscription): boolean {
+  const { queue } = subscription;
+  const { out, core } = subscription.session;
+  const length = copySubject(subscription);
+  const name = queue !== 0 && out.dependsOnQueue(SUBJECT, 0, length) ? core.queues.bytes(queue) : null;
+  if (!out.allowsSubscription(SUBJECT, 0, length, name)) return false;
+  out.subscribed(SUBJECT, 0, length, queue !== 0);
+  return true;
+}
+
+/** Copies the subscription's subject to SUBJECT, and returns its length. */
+function copySubject({ session, row }: Subscription): number {
+  const { store } = session.core;
+  return store.copySubject(store.groupNode(store.rowGroup(row)), SUBJECT, 0);
+}
+
+function removeWithError(subscription: Subscription): void {
+  const { session, queue, name } = subscription;
+  const detail = `${inQueue(queue === 0 ? null : session.core.queues.bytes(queue))} (sid "${name}")`;
+  session.denied("Subscription to", textOf(SUBJECT, 0, copySubject(subscription)), detail);
   session.expire(subscription);
 }

@@ -320,6 +320,45 @@ describe("an updated account JWT", () => {
     expect([peer.session.subscriptions.size, publisher.session.subscriptions.size]).toEqual([1, 100]);
   });
 
+  describe("while a check is unfinished", () => {
+    /** Returns a subscriber whose check comes after that of a client with very many subscriptions. */
+    async function waiting(sub: { allow: string[] }, ...lines: string[]) {
+      const [red, bob] = await accountAndUser();
+      const own = await user(red.keys, { ...NO_LIMITS, sub: { allow: [">"] } });
+      const server = serverOf([red]);
+      const [busy, peer, publisher] = [comes(server, bob), comes(server, bob), comes(server, own)];
+      busy.send(...Array.from({ length: 12_000 }, (_, sid) => `SUB open.${sid} ${sid}`));
+      peer.send(...lines);
+      const publish = (subject: string): string[] => {
+        publisher.send(`PUB ${subject} 0\r\n`);
+        return peer.received().filter((line) => line.startsWith("MSG"));
+      };
+      const jwt = await renewed(red, { default_permissions: { sub } });
+      return { server, peer, publish, restrict: () => update(server, jwt) };
+    }
+
+    test("cached receivers get nothing that is denied", async () => {
+      const { server, publish, restrict } = await waiting({ allow: ["open.>"] }, "SUB secret 1");
+      expect(publish("secret")).toHaveLength(1);
+      restrict();
+      expect(server.core.cleanup.isIdle).toBe(false);
+      expect(publish("secret")).toEqual([]);
+    });
+
+    test("a queue group that is not allowed gets nothing", async () => {
+      const { publish, restrict } = await waiting({ allow: ["open.>", "open.a v1"] }, "SUB open.a v2 1");
+      restrict();
+      expect(publish("open.a")).toEqual([]);
+    });
+
+    test("a permitted subscription gets a subject that looks like a wildcard", async () => {
+      const { publish, restrict } = await waiting({ allow: ["open.*"] }, "SUB open.* 1");
+      expect(publish("open.>")).toHaveLength(1);
+      restrict();
+      expect(publish("open.>")).toHaveLength(1);
+    });
+  });
+
   test("checks subscriptions without copying them, and only if the permissions have changed", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);

@@ -9,7 +9,6 @@ import { MATCH_UNIT_BYTES } from "../../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../protocol/subject/reserved.ts";
-import type { ClientSession } from "../../client/session.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, receiversOf } from "../../inter-server/receivers.ts";
 import type { RouteSession } from "../../route/session.ts";
@@ -239,7 +238,7 @@ export class Resolver {
 
   #addClient(work: Work, id: number, queue: number): void {
     const subscription: Subscription | undefined = this.host.subscriptions.get(id);
-    if (subscription === undefined || !this.#mayReceive(subscription.session, queue, work)) return;
+    if (subscription === undefined || !this.#mayReceive(subscription, work)) return;
     if (queue === 0) work.set.plain.push(subscription);
     else if (subscription.session !== work.except) this.#groupOf(work, queue).members.push(subscription);
   }
@@ -283,10 +282,11 @@ export class Resolver {
   }
 
   /** Reports whether the client may get the subject. This is checked here because a permitted wildcard
-   *  subscription can match denied subjects. A client that is closing gets nothing, even while its rows are
-   *  still in the store. */
-  #mayReceive({ out, closing }: ClientSession, queue: number, work: Work): boolean {
-    if (closing !== null) return false;
+   *  subscription can match denied subjects. */
+  #mayReceive(subscription: Subscription, work: Work): boolean {
+    const { session, queue } = subscription;
+    if (!session.isServed(subscription)) return false;
+    const { out } = session;
     if (out.isOpen) return true;
     const name = queue === 0 ? null : this.host.queues.bytes(queue);
     return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
@@ -330,7 +330,7 @@ export class Resolver {
     if (shadow.holder !== InterestKind.Client)
       return this.#addImportedLeaf(there, work, shadow.whose, queue, weight);
     const subscription = this.host.subscriptions.get(shadow.whose);
-    if (subscription === undefined || !this.#mayReceive(subscription.session, queue, there)) return;
+    if (subscription === undefined || !this.#mayReceive(subscription, there)) return;
     const more = importsOf(work.set);
     if (queue === 0) more.clients.push({ subscription, subject });
     else upsert(more.groups, this.#groupOf(work, queue), () => []).push({ subscription, subject });
