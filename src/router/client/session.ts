@@ -191,7 +191,7 @@ export class ClientSession extends ProtocolSession {
   /** Reports whether the subscription gets messages. One that has ended or is denied may stay in the interest
    *  store for many turns. */
   isServed(subscription: Subscription): boolean {
-    if (this.closing !== null) return false;
+    if (this.closing !== null || subscription.epoch !== this.subscriptions.epoch) return false;
     return !this.out.hasUncheckedSubscriptions || isPermitted(subscription);
   }
 

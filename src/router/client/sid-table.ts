@@ -16,6 +16,8 @@ const SORTED_MAX = 20_000;
  *  empty slot in between. */
 export class SidTable {
   size = 0;
+  /** How often takeAll() has been called. The subscriptions of earlier epochs have ended. */
+  epoch = 0;
   /** The hash of the sid that was last passed to find(), and its last eight bytes in two words. */
   #hash = 0;
   #high = 0;
@@ -56,7 +58,7 @@ export class SidTable {
    *  for the same sid: it reuses the hash and the words that find() computed. */
   make(session: ClientSession, buf: Uint8Array, from: number, to: number, queue: number): Subscription {
     const bytes = to - from > PACKED_BYTES ? buf.slice(from, to) : null;
-    return new Subscription(session, this.#hash, to - from, this.#high, this.#low, bytes, queue);
+    return new Subscription(session, this.#hash, to - from, this.#high, this.#low, bytes, queue, this.epoch);
   }
 
   /** Adds a subscription whose id is already assigned. Its sid must not be in the table yet. */
@@ -118,6 +120,7 @@ export class SidTable {
   takeAll(): Iterator<Subscription | undefined> {
     const slots = this.#slots;
     this.clear();
+    this.epoch++;
     return this.#in(slots);
   }
 

@@ -27,6 +27,8 @@ export class Subscription {
     readonly longSid: Uint8Array | null,
     /** The id of its queue group; 0 for none. */
     readonly queue: number,
+    /** The epoch of its client's SidTable in which it began. */
+    readonly epoch: number,
   ) {}
 
   /** @hot Writes the sid as the client wrote it, and returns the position after it. */

@@ -359,6 +359,20 @@ describe("an updated account JWT", () => {
     });
   });
 
+  test("denies messages to the subscriptions that a second CONNECT is still removing", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const [peer, publisher] = [comes(server, bob), comes(server, bob)];
+    peer.send(...Array.from({ length: 5_000 }, (_, sid) => `SUB secret ${sid}`), "CONNECT {}");
+    update(server, await renewed(red, { default_permissions: { sub: { allow: ["open.>"] } } }));
+    publisher.send("PUB secret 0\r\n");
+    expect([peer.session.closing, server.core.cleanup.isIdle]).toEqual([null, false]);
+    expect(peer.received().filter((line) => line.startsWith("MSG")).length).toBe(0);
+    peer.send("SUB open.a 1");
+    publisher.send("PUB open.a 2", "hi");
+    expect(peer.received()).toEqual(["MSG open.a 1 2", "hi"]);
+  });
+
   test("checks subscriptions without copying them, and only if the permissions have changed", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
