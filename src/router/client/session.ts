@@ -362,8 +362,7 @@ export class ClientSession extends ProtocolSession {
       if (isDeepStrictEqual(out.toPermission(), permissions.subscribe)) this.out = out;
       else removeDenied(this);
     }
-    if (this.subscriptions.size > this.limits.subscriptionsMax)
-      this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
+    closeIfOverLimit(this);
   }
 
   #limit(granted: ConnectionLimits | null): void {
@@ -510,10 +509,20 @@ function removeDenied(session: ClientSession): void {
     // Newer permissions have a check of their own.
     if (session.out !== out) return null;
     const { done, value } = subscriptions.next();
-    if (done === true) out.hasUncheckedSubscriptions = false;
-    else if (!isPermitted(value)) removeWithError(value);
-    return done === true ? null : 1;
+    if (done !== true) {
+      if (!isPermitted(value)) removeWithError(value);
+      return 1;
+    }
+    out.hasUncheckedSubscriptions = false;
+    closeIfOverLimit(session);
+    return null;
   });
+}
+
+/** Denied subscriptions do not count towards the limit, so this waits until they are removed. */
+function closeIfOverLimit(session: ClientSession): void {
+  if (!session.out.hasUncheckedSubscriptions && session.subscriptions.size > session.limits.subscriptionsMax)
+    session.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
 }
 
 /** Checks a subscription against its client's current permissions, whose filter notes it if it is allowed. */

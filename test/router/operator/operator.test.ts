@@ -320,6 +320,20 @@ describe("an updated account JWT", () => {
     expect([peer.session.subscriptions.size, publisher.session.subscriptions.size]).toEqual([1, 100]);
   });
 
+  test.each([
+    ["open.>", null],
+    ["secret.>", "Maximum Subscriptions Exceeded"],
+  ] as const)("applies a lower limit to the subscriptions that %s still allows", async (allowed, reason) => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.send(...Array.from({ length: 12_000 }, (_, sid) => `SUB secret.${sid} ${sid}`));
+    const default_permissions = { sub: { allow: [allowed] } };
+    update(server, await renewed(red, { default_permissions, limits: { subs: 100 } }));
+    while (server.core.cleanup.step());
+    expect(peer.session.closing).toBe(reason);
+  });
+
   describe("while a check is unfinished", () => {
     /** Returns a subscriber whose check comes after that of a client with very many subscriptions. */
     async function waiting(sub: { allow: string[] }, ...lines: string[]) {
