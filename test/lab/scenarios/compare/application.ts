@@ -32,8 +32,9 @@ export class RunningApplication {
   readonly messages: TrackedMessage[] = [];
   /** What has happened although no fault or timing can explain it, and how often. */
   readonly violations = new Map<string, number>();
-  /** The indexes of the requests that the responder has seen. */
+  /** The indexes of the requests and of the responses that have arrived. */
   readonly #requests = new Set<number>();
+  readonly #responses = new Set<number>();
   readonly #markers = new Set<number>();
   #openRequests = 0;
   #consuming: ConsumerMessages | undefined;
@@ -48,11 +49,14 @@ export class RunningApplication {
 
   /** Connects the clients, and creates the stream with its backlog and its durable consumer. */
   static async prepare(plan: PlannedApplication, system: ComparedSystem): Promise<RunningApplication> {
-    const clients = [plan.from, ...plan.to].map((region) => system.client(region, plan.account));
+    const regions = [plan.from, ...plan.to];
+    const clients = regions.map((region) => system.client(region, plan.account, `_INBOX.${plan.name}`));
     const [sender, ...receivers] = await Promise.all(clients);
     const application = new RunningApplication(plan, system, sender!, receivers);
-    const bystander = await system.client(plan.to[0]!, TENANTS.find((each) => each !== plan.account)!);
-    bystander.subscribe(application.#subject, { callback: () => application.#violate("a wrong receiver") });
+    const callback = () => application.#violate("a wrong receiver");
+    const other = TENANTS.find((each) => each !== plan.account)!;
+    for (const region of regions)
+      (await system.client(region, other)).subscribe(application.#subject, { callback });
     if (isReader(plan)) await application.#prepareStream();
     if (plan.kind === "stream publisher")
       await application.#addStream(plan.to[0]!, { subjects: [plan.name] });
@@ -78,6 +82,10 @@ export class RunningApplication {
         for (const member of this.receivers) member.subscribe(name, { queue: "workers", callback: arrive });
         return;
       case "requests":
+        // The client drops a second response unseen, so another client counts the copies.
+        (await this.system.client(from, this.plan.account)).subscribe(`_INBOX.${name}.>`, {
+          callback: (_, { data }) => void this.#once(this.#responses, data),
+        });
         return void this.receivers[0]!.subscribe(name, {
           callback: (_, request) => this.#respond(request),
         });
@@ -218,11 +226,17 @@ export class RunningApplication {
   }
 
   #respond(request: Msg): void {
-    const index = this.#indexOf(request.data);
-    if (index === undefined) return;
-    if (index >= 0 && this.#requests.has(index)) this.#violate("a second copy of a core message");
-    this.#requests.add(index);
-    request.respond(seal(this.#subject, index));
+    const index = this.#once(this.#requests, request.data);
+    if (index !== undefined) request.respond(seal(this.#subject, index));
+  }
+
+  /** Adds the payload's index to `seen`, and returns it. Only a marker may be there already. */
+  #once(seen: Set<number>, payload: Uint8Array): number | undefined {
+    const index = this.#indexOf(payload);
+    if (index === undefined || index < 0) return index;
+    if (seen.has(index)) this.#violate("a second copy of a core message");
+    seen.add(index);
+    return index;
   }
 
   #arrive(payload: Uint8Array): void {

@@ -75,10 +75,10 @@ export class ComparedSystem {
     return this.deployment.servers(region)[0]!;
   }
 
-  client(region: string, account: string): Promise<NatsConnection> {
+  client(region: string, account: string, inboxPrefix = "_INBOX"): Promise<NatsConnection> {
     return this.deployment.world.client(this.first(region).name, {
       account,
-      more: { reconnectTimeWait: 250 },
+      more: { reconnectTimeWait: 250, inboxPrefix },
     });
   }
 
