@@ -23,7 +23,8 @@ export function totalsOf(results: readonly JobResult[]): { passed: number; faile
   return { passed, failed: passed + failed === 0 ? 1 : failed };
 }
 
-/** The replays, the skipped tests, the failures, and last `N passed, N failed`. `command` runs the part again. */
+/** The replays, the skipped tests, the failures, and last `N passed, N failed`. `command` runs the part
+ *  again. */
 export function summaryLines(results: readonly JobResult[], seed: number, command: string): string[] {
   const { passed, failed } = totalsOf(results);
   const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);

@@ -75,10 +75,16 @@ export interface Round {
  *  the same there each time. Throws if a round proves nothing. */
 export async function judge(plan: Plan, settings: Settings, runRound = compare): Promise<Verdict> {
   const first = await runRound(plan, settings, TIMEOUT_MILLIS.first);
+  if (first.differences[0]?.stage === "start" && settings.replays > 0) {
+    // Nothing has been compared yet, so the replay takes the place of the first round.
+    const again = await judge(plan, { ...settings, replays: settings.replays - 1 }, runRound);
+    const late =
+      again.result === "same" && ({ result: "not repeatable", differences: first.differences } as const);
+    return { ...again, ...late, replays: again.replays + 1 };
+  }
   const successes = plan.steps.filter((step) => first.outcomes.get(step)?.hasSucceeded);
   const hasCompleted = first.outcomes.has("final state");
-  if (hasCompleted && !successes.some(({ kind }) => kind === "exchange"))
-    throw new Error("no message has arrived in the control");
+  requireEvidence(first, hasCompleted ? plan.steps : []);
   let latest = first;
   let confirmed = first.differences;
   let isUnstable = false;
@@ -89,7 +95,8 @@ export async function judge(plan: Plan, settings: Settings, runRound = compare):
     latest = await runRound(plan, settings, TIMEOUT_MILLIS.confirming, lastStage);
     const { outcomes, differences } = latest;
     if (!confirmed.every(({ stage }) => outcomes.has(stage)))
-      throw new Error(`a replay has not run: ${latest.violations.map(({ what }) => what)}`);
+      throw new Error("a replay has not run, because its servers did not start");
+    requireEvidence(latest, successes);
     const stable = confirmed.filter(({ stage, control }) =>
       Bun.deepEquals(control, outcomes.get(stage)!.observations),
     );
@@ -102,6 +109,16 @@ export async function judge(plan: Plan, settings: Settings, runRound = compare):
   if (confirmed.length > 0) return { ...common, result: "DIFFERENT", differences: confirmed };
   const result = first.differences.length === 0 ? "same" : isUnstable ? "unstable" : "not repeatable";
   return { ...common, result, differences: first.differences };
+}
+
+/** Throws if the control has run exchanges among `steps` but none has succeeded, or if it could not read
+ *  its streams at the end. */
+function requireEvidence({ outcomes }: Round, steps: readonly Step[]): void {
+  const exchanges = steps.flatMap((step) => (step.kind === "exchange" && outcomes.get(step)) || []);
+  if (exchanges.length > 0 && !exchanges.some(({ hasSucceeded }) => hasSucceeded))
+    throw new Error("no message has arrived in the control");
+  const last = outcomes.get("final state");
+  if (last?.hasSucceeded === false) throw new Error(`in its final state, the control ${last.observations}`);
 }
 
 /** Removes the other steps, and then rules, as long as the stage still differs and the control still
@@ -153,8 +170,7 @@ async function compare(
     pairs.push({ stage, control, tested });
     if (!Bun.deepEquals(control.observations, tested.observations))
       differences.push({ stage, control: control.observations, tested: tested.observations });
-    if (stage === "start" && !tested.hasSucceeded)
-      return { differences, violations: [{ stage, what: "the servers do not start" }], outcomes: new Map() };
+    if (stage === "start" && !tested.hasSucceeded) break;
     if (lastStage === undefined ? differences.length === DIFFERENCES_MAX : stage === lastStage) break;
   }
   const failed = new Set(pairs.filter(({ control }) => hasThrown(control)).map(({ stage }) => stage));

@@ -31,8 +31,9 @@ export class Ledger {
   readonly #receipts = new Map<string, Receipt>();
   readonly #damaged: Violation[] = [];
 
-  /** Returns the payload for one message, which is `text` padded to `bytes`. The padding depends only on the
-   *  text and never repeats, so that a misplaced fragment changes the payload. It compresses to about half. */
+  /** Returns the payload for one message, which is `text` padded to `bytes`. No other stage may use the same
+   *  text. The padding depends only on the text and never repeats, so that a misplaced fragment changes the
+   *  payload. It compresses to about half. */
   payload(text: string, bytes = 0): Buffer {
     const padding = createHash("shake256", { outputLength: bytes }).update(text).digest("hex");
     const payload = Buffer.from(`${text}${padding}`.slice(0, Math.max(bytes, text.length)));
@@ -40,22 +41,22 @@ export class Ledger {
     return payload;
   }
 
-  /** Records damage unless somebody has sent these bytes. `where` describes the receiver and the message. */
+  /** Verifies a stored message, which the running stage must have sent. `where` describes the receiver and
+   *  the message. */
   verify(where: string, payload: Uint8Array): void {
-    if (payload.length > 0 && !this.#sent.has(digestOf(payload))) this.damage(where);
+    if (this.#sent.get(digestOf(payload))?.stage !== this.stage) this.damage(where);
   }
 
   damage(where: string): void {
-    this.#damaged.push({ stage: this.stage, what: `a damaged payload: ${where}` });
+    this.#damaged.push({ stage: this.stage, what: `a damaged or foreign payload: ${where}` });
   }
 
-  /** Verifies a core message, and counts it. A message without a payload is not counted, because the servers
-   *  send those too: whether a request gets "no responders" can be a matter of timing. */
+  /** Verifies a core message, and counts it. */
   receive(where: string, payload: Uint8Array): void {
-    this.verify(where, payload);
-    const sent = this.#sent.get(digestOf(payload));
-    if (sent === undefined) return;
-    this.#receipts.getOrInsert(where, { sent, copies: 0 }).copies++;
+    // Every chunked response ends with the same empty payload.
+    const sent = payload.length === 0 ? { stage: this.stage, count: 1 } : this.#sent.get(digestOf(payload));
+    if (sent === undefined) this.damage(where);
+    else this.#receipts.getOrInsert(where, { sent, copies: 0 }).copies++;
   }
 
   /** The damaged payloads, and the core messages that have arrived here but not in the control, or more

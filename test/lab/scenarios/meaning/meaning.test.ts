@@ -77,11 +77,15 @@ describe("the ledger", () => {
     const payload = ledger.payload("text", 150_000);
     ledger.receive("changed", Buffer.from(payload).fill("!", 149_999));
     ledger.verify("short", payload.subarray(0, -1));
+    ledger.verify("empty", new Uint8Array());
     ledger.verify("whole", payload);
-    expect(ledger.violations(new Ledger(), new Set(["start"])).map(({ what }) => what)).toEqual([
-      "a damaged payload: changed",
-      "a damaged payload: short",
-    ]);
+    ledger.stage = "final state";
+    ledger.verify("of another stage", payload);
+    expect(ledger.violations(new Ledger(), new Set(["start"])).map(({ what }) => what)).toEqual(
+      ["changed", "short", "empty", "of another stage"].map(
+        (where) => `a damaged or foreign payload: ${where}`,
+      ),
+    );
   });
 });
 
@@ -135,6 +139,19 @@ describe("the verdict", () => {
     );
     const silent = new Map(outcomes).set(stage, { hasSucceeded: false, observations: [] });
     expect(await rejectionOf(verdictOf({ ...same, outcomes: silent }))).toMatch(/no message has arrived/);
+    expect(await rejectionOf(verdictOf(missing, { ...same, outcomes: silent }))).toMatch(
+      /no message has arrived/,
+    );
+    const unread = new Map(outcomes).set("final state", outcome("fails"));
+    expect(await rejectionOf(verdictOf({ ...same, outcomes: unread }))).toMatch(/final state/);
+  });
+
+  test("compares the whole plan again if the tested servers have not started", async () => {
+    const differences = [{ stage: "start", control: [], tested: ["fails"] }] as const;
+    const stopped: Round = { differences, violations: [], outcomes: new Map().set("start", outcome()) };
+    expect(await verdictOf(stopped, same)).toBe("not repeatable after 1");
+    expect(await verdictOf(stopped, missing, missing)).toBe("DIFFERENT after 2");
+    expect(await verdictOf(stopped, stopped, stopped)).toBe("DIFFERENT after 2");
   });
 });
 

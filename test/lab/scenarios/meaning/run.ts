@@ -73,8 +73,10 @@ export class Run {
     this.#observations.push(normalize(text, this.configuration.names));
   }
 
-  /** Enters a core message in the ledger. */
+  /** Enters a core message in the ledger. Whether a request gets "no responders" can be a matter of timing,
+   *  so a status is left out. */
   count(receiver: string, message: Msg): void {
+    if (message.headers?.code) return;
     const where = `${receiver} receives ${describeMessage(message, false)}`;
     this.ledger.receive(normalize(where, this.configuration.names), message.data);
   }

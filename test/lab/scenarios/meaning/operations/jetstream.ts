@@ -179,7 +179,9 @@ export const JETSTREAM_OPERATIONS = {
     await new Kvm(owner.jetstream()).create("SETTINGS", { history: 5, ...STORAGE });
     await awaitInterest(actors);
     const bucket = await new Kvm(client).open("SETTINGS", { allow_direct: true });
-    const [first, second, third] = ["first", "second", "third"].map((text) => run.ledger.payload(text));
+    const [first, second, third] = ["first", "second", "third"].map((text) =>
+      run.ledger.payload(`${text} of ${step.id}`),
+    );
     const revision = await bucket.put(step.id, first!);
     run.observe("updated", await bucket.update(step.id, second!, revision));
     run.observe("stale update", await bucket.update(step.id, third!, revision).catch(describeError));
@@ -192,7 +194,7 @@ export const JETSTREAM_OPERATIONS = {
       run.timeoutMillis,
     );
     for (const entry of [latest, ...history])
-      if (entry !== null) run.ledger.verify(`revision ${entry.revision} of a key`, entry.value);
+      if (entry?.operation === "PUT") run.ledger.verify(`revision ${entry.revision} of a key`, entry.value);
     run.observe(
       "history",
       history.map((entry) => [entry.key, entry.revision, entry.operation, entry.string()]),
@@ -224,7 +226,7 @@ async function store({ run, step, owner, subject }: Actors, count = BATCH, bytes
   let sequence = 0;
   for (let index = 1; index <= count; index++) {
     const options = index === 1 ? {} : { msgID: `${step.id}-${index}` };
-    const payload = run.ledger.payload(`${step.owner} ${index}`, bytes);
+    const payload = run.ledger.payload(`${step.owner} ${step.id} ${index}`, bytes);
     sequence = (await owner.jetstream().publish(subject, payload, options)).seq;
   }
   return sequence;
@@ -237,7 +239,7 @@ function observeStored(run: Run, title: string, message: StoredMsg): void {
 
 function observeDelivery(run: Run, title: string, message: Msg): void {
   run.observe(title, describeMessage(message));
-  run.ledger.verify(`${title} ${describeMessage(message)}`, message.data);
+  if (!message.headers?.code) run.ledger.verify(`${title} ${describeMessage(message)}`, message.data);
 }
 
 /** The client creates a durable consumer for the step's subject. Returns its name. */
