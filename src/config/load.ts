@@ -148,7 +148,7 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
 export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
   // nats-server accepts any bytes. Invalid UTF-8 is decoded as U+FFFD, and is refused only in values that
   // Isthmus uses.
-  const read = (path: string): string => textOf(readBytes(path));
+  const read = (path: string): string => textOf(readBytes(path)).toWellFormed();
   return new ClusterFile(read(file), { file, environment, readFile: (path) => readFile(path, read) });
 }
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FILE_BYTES_MAX, loadConfiguration } from "../../src/config/load.ts";
+import { FILE_BYTES_MAX, loadClusterFile, loadConfiguration } from "../../src/config/load.ts";
 import { planOf } from "../../src/config/plan.ts";
 import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { Operator } from "../lab/operator.ts";
@@ -90,6 +90,11 @@ test("a file that is missing, a directory, too large or not text is reported", (
   expect(problems(large)).toEqual([`${large}: is larger than ${FILE_BYTES_MAX} bytes`]);
   const binary = file("binary.yaml", new Uint8Array([0x61, 0xff, 0xfe]));
   expect(problems(binary)).toEqual([`${binary}: is not UTF-8 text`]);
+});
+
+test("a nats-server's file that is not UTF-8 can be read, but not copied", () => {
+  const conf = loadClusterFile(file("latin1.conf", Buffer.from("# Zürich\nport: 4222", "latin1")), {});
+  expect(() => conf.changed()).toThrow("cannot be copied, because it is not UTF-8 text");
 });
 
 test("an endless device is read up to the size limit", () => {
