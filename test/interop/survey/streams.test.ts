@@ -3,11 +3,13 @@
 import { describe, expect, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { kill, throttle } from "../../lab/faults/faults.ts";
+import type { Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/survey.ts";
 import { OLD_LINES } from "../../lab/tools/nats-server.ts";
 import { describeIfInstalled, describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { reachesConsumer } from "../../lab/traffic/jetstream.ts";
+import { electsMetaLeader, reachesConsumer } from "../../lab/traffic/jetstream.ts";
 import { until } from "../../lab/wait.ts";
 
 import { addStream, bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tapped-regions.ts";
@@ -140,7 +142,13 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
   };
   await west.client.request("orders", contentOf("JSON", 500, 0));
   await until("the mirror works", async () => (await errorOfRead()) === "", 20_000);
+  // A server that has not joined the meta group yet does not count, so the others could still have a quorum.
+  await electsMetaLeader(["east", "west"].flatMap((region) => cluster.servers(region)));
   const repairs = await Promise.all([kill(west.other), kill(east.other)]);
+  // A leader without a quorum needs up to 20 s to step down, and until then it can win back a follower.
+  const hasLeader = async (server: Member) =>
+    (await monitor<{ meta_cluster?: { leader?: string } }>(server, "jsz")).meta_cluster?.leader;
+  await until("west has no meta leader", async () => !(await hasLeader(west.holder)), 40_000);
   await until("the meta leader is lost", async () => /unavailable/.test(await errorOfRead()), 40_000);
   const before = crossed(cluster).length;
   await until("the gateways have reconnected", async () => {
