@@ -12,7 +12,7 @@ import { compileExecutable } from "../packaging/executable.ts";
 import { LANES } from "./lab/ports.ts";
 import { TEST_SEED } from "./lab/seed.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
-import { type Plan, planOf } from "./runner/parts.ts";
+import { CORES, type Plan, planOf } from "./runner/parts.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
@@ -45,7 +45,7 @@ async function main(plan: Plan, executable: string, maySkip: boolean): Promise<n
   // The builds end before the tests begin, so that they do not starve the tests that run in real time.
   // If a build fails, the tests that need it fail or are skipped, and are counted.
   await Promise.all([
-    inLanes(LANES, checks),
+    inLanes(CORES, checks),
     part.tools && fetchTools(part.tools),
     compiles && compileExecutable({ outfile: executable }).catch(console.error),
   ]);

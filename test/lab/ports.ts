@@ -1,9 +1,8 @@
 // Free ports for servers of tests, chosen before any process starts, because the servers' configurations
 // contain each other's ports.
 
-/** The number of test processes that run at once, on two cores. A process with real peers uses two thirds of
- *  a core on average, and needs a free core when one of their timers fires. */
-export const LANES = 2;
+/** The number of files with real peers that run at once. Each uses about half a core, and waits otherwise. */
+export const LANES = 3;
 
 /** Bun numbers the workers of `--parallel` from 1, and test/run.ts numbers its own processes likewise. */
 const LANE = (Number(process.env["BUN_TEST_WORKER_ID"] ?? process.env["ISTHMUS_TEST_LANE"] ?? 1) - 1) % LANES;

@@ -4,7 +4,6 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Glob } from "bun";
 import bunfig from "../../bunfig.toml";
-import { LANES } from "../lab/ports.ts";
 import { OLD_MARK } from "../lab/tools/nats-server.ts";
 import { REAL_JIT, UNIT_JIT } from "./jit.ts";
 import type { Job } from "./job.ts";
@@ -36,6 +35,9 @@ export interface Plan {
   readonly alone: readonly Job[];
 }
 
+/** The number of processes for work that never waits. */
+export const CORES = 2;
+
 /** Plain `bun test` leaves these out. */
 const needsPeers = matching(...bunfig.test.pathIgnorePatterns);
 
@@ -57,6 +59,24 @@ const isSlow = matching(
   "test/cli/**/{life,process,watch}.test.ts",
   "**/{*-fuzz,*-property,backpressure,fast-path*,flows,hostile*,repeated,server-load}.test.ts",
 );
+
+/** These take more than a minute and a half, so they start first. The runner prints each file's time. */
+const LONGEST = [
+  "test/interop/scenarios/meaning.test.ts",
+  "test/interop/link/consumer-outage.test.ts",
+  "test/packaging/release.test.ts",
+  "test/interop/scenarios/bench.test.ts",
+  "test/interop/delivery/delivery.test.ts",
+  "test/interop/scenarios/compare.test.ts",
+  "test/interop/tunnel/failover.test.ts",
+  "test/interop/attacks/differential/differential.test.ts",
+  "test/packaging/pages.test.ts",
+  "test/interop/survey/survey.test.ts",
+  "test/interop/sidecar/imports.test.ts",
+  "test/interop/dashboard/page.test.ts",
+  "test/interop/tunnel/host.test.ts",
+  "test/interop/survey/streams.test.ts",
+];
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");
 
@@ -127,10 +147,11 @@ function matching(...patterns: string[]): (file: string) => boolean {
   return (file) => patterns.some((pattern) => new Glob(pattern).match(file));
 }
 
-/** Largest first, as a guess at their time: a long job at the end would leave a core idle. */
+/** Longest first, because a long job at the end would leave a core idle. The size is a guess at the time. */
 function filesIn(path: string): string[] {
   const files = path.endsWith(".ts") ? [path] : [...new Glob(join(path, "**/*.test.ts")).scanSync()];
-  return files.sort().sort((a, b) => Bun.file(b).size - Bun.file(a).size);
+  const bySize = files.sort().sort((a, b) => Bun.file(b).size - Bun.file(a).size);
+  return [...new Set([...LONGEST.filter((file) => files.includes(file)), ...bySize])];
 }
 
 function checkJob(line: string): Job {
@@ -139,7 +160,7 @@ function checkJob(line: string): Job {
 
 /** Without isolation, the files of a worker share their modules, as in plain `bun test`. */
 function unitJob(files: readonly string[], { env }: Part): Job {
-  const flags = [`--parallel=${LANES}`, "--no-isolate", "--dots"];
+  const flags = [`--parallel=${CORES}`, "--no-isolate", "--dots"];
   const command = [process.execPath, "test", ...flags, ...files.map((file) => `./${file}`)];
   return { title: "tests without real peers", command, env: { ...UNIT_JIT, ...env }, kind: "unit" };
 }
