@@ -105,6 +105,29 @@ test("a region under an allow list cannot divert the messages of an edge server 
   expect(messages(toB)).toEqual([`RMSG ACC ${prefixOf("B")}public.news 0`]);
 });
 
+test.each([
+  ["a leaf node", prefixOf("nobody")],
+  ["a leaf node", prefixOf("B") + prefixOf("nobody")],
+  ["a region", prefixOf("B")],
+  ["a region", prefixOf("nobody") + prefixOf("nobody")],
+])("%s cannot divert the messages of another account's edge server with the prefix %s", (sender, prefix) => {
+  const streams = [{ account: "$G", subject: "public.svc", to: "public.svc" }];
+  const server = new TestServer({ traffic: [{ account: "ACC", streams, services: [], mappings: [] }] });
+  server.outbound("B");
+  const edge = server.spoke("edge", { user: "a", pass: "a" });
+  edge.send("LS+ public.svc");
+  const [peer, verb] =
+    sender === "a region" ? [server.inbound("B"), "RMSG $G"] : [server.spoke("other"), "LMSG"];
+  peer.send(
+    `${verb} public.svc ${prefix}secret.news 0\r\n`,
+    `${verb} public.svc ${prefixOf("B")}_INBOX.a 0\r\n`,
+  );
+  expect(messages(edge)).toEqual([
+    "LMSG public.svc secret.news 0",
+    `LMSG public.svc ${prefixOf("B")}_INBOX.a 0`,
+  ]);
+});
+
 test.each(["under an allow list", "denied"])(
   "a region cannot divert the messages of an edge server in an importing account that is %s",
   (state) => {

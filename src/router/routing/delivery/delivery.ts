@@ -39,6 +39,7 @@ import {
   type MessageViews,
   newView,
   replyPathForImporter,
+  replyPathForImportingLeaf,
   viewAs,
   viewForImporter,
   viewOf,
@@ -131,7 +132,7 @@ export class Deliverer {
     const { forServers, replyPath } = views;
     for (const { target, subject } of leafs) {
       const { account, core } = target.session;
-      const guarded = replyPath?.isGuarded === true ? replyPathForImporter(replyPath, account, core) : null;
+      const guarded = replyPath === null ? null : replyPathForImportingLeaf(replyPath, account, core);
       reached += this.toLeafs(frame, viewAs(forServers, subject), [target], from, now, guarded);
     }
     return reached;

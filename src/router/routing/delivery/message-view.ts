@@ -6,7 +6,12 @@ import type { ReplyPath } from "../../../connection/session/routed-replies.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { hashBytes, hashStart } from "../../../lib/hash.ts";
 import type { Frame } from "../../../protocol/frame.ts";
-import { ackSubjectAt, routingPrefixBytes } from "../../../protocol/subject/reserved.ts";
+import {
+  ackSubjectAt,
+  afterPrefixes,
+  inboxPrefixBytes,
+  routingPrefixBytes,
+} from "../../../protocol/subject/reserved.ts";
 
 /** The subject (a range of `subjectBuf`) and the reply (a range of the frame's buffer) for a receiver. */
 export interface MessageView {
@@ -97,6 +102,20 @@ export function stripReply(
 export function replyPathForImporter(path: ReplyPath, account: number, core: SessionCore): ReplyPath {
   const hash = expectResponse(core, account, path.buf, path.from + path.prefixBytes, path.to);
   return { ...path, account, hash, leaf: 0, isImported: true };
+}
+
+/** Like replyPathForImporter(), for a leaf node. Returns null if the reply is an inbox, whose prefix the leaf
+ *  node may see. Any other reply loses all its prefixes. A spoke would put them before its clients' next
+ *  messages on that subject, so a peer in the exporting account could divert the importer's messages. */
+export function replyPathForImportingLeaf(
+  path: ReplyPath,
+  account: number,
+  core: SessionCore,
+): ReplyPath | null {
+  const { buf, from, to } = path;
+  const start = afterPrefixes(buf, from, to);
+  if (inboxPrefixBytes(buf, start, to) > 0) return null;
+  return replyPathForImporter({ ...path, prefixBytes: start - from, isGuarded: true }, account, core);
 }
 
 /** Invalidates the fast path's cache entry for the reply buf[from, to), because only the slow path can
