@@ -46,6 +46,12 @@ export class OwnedRows {
     return true;
   }
 
+  /** Reports whether the row is in this list. It may have been removed from the store. */
+  has(row: number): boolean {
+    const tag = this.core.store.rowTag(row);
+    return tag < this.count && this.#rows[tag] === row;
+  }
+
   /** Returns the row at `index`, which must be below `count`. */
   at(index: number): number {
     return this.#rows[index]!;

@@ -27,11 +27,12 @@ import {
   isStatistics,
 } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
-import { type ResumableOptions, UNREACHABLE_MILLIS } from "../../wan/options.ts";
+import type { ResumableOptions } from "../../wan/options.ts";
 import { CompressibleSession } from "../inter-server/compressible-session.ts";
 import { OwnedRows } from "../inter-server/owned-rows.ts";
 import { PausedConsumers } from "../inter-server/paused-consumers.ts";
 import { ReplyInterest } from "../inter-server/reply-interest.ts";
+import { DisconnectedQueues } from "./disconnected-queues.ts";
 import { LeafInterestSender } from "./interest-sender.ts";
 import type { LeafIdentity, LeafLimits } from "./options.ts";
 import { PayloadLimit } from "./payload-limit.ts";
@@ -71,6 +72,8 @@ export interface LeafHost {
   /** Calls `change` repeatedly until it returns false, spread over this turn and later ones. Each call
    *  changes one row of interest. */
   inSlices(change: () => boolean): void;
+  /** Like inSlices(), but with a much larger first slice; see InterestCleanup. */
+  inBackground(change: () => number | null): void;
   /** Schedules the removal of a closed connection's interest. */
   scheduleRemoval(session: LeafSession): void;
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
@@ -152,7 +155,7 @@ export abstract class LeafSession extends CompressibleSession {
           this.interestSender.write(reply, 0, reply.length, 0, weight);
       },
     );
-    this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
+    this.#disconnectedQueues = new DisconnectedQueues(core, host, this.rows);
     this.pausedConsumers = new PausedConsumers(this, {
       rowIn: (group) => core.store.rowIn(group, this.holder, this.id),
       withdraw: (row) => withdrawStored(this, row),
@@ -466,48 +469,4 @@ function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number):
   if (link.staysInDomain(buf, from, to)) return false;
   if (link.out.isOpen) return true;
   return link.out.allows(buf, from, to) || isServiceReply(buf, from, to);
-}
-
-/** Suspends the queue groups of a peer whose resumable link has lost its connection. After a second, their
- *  messages go to other members, here and on other servers. Requests that only this peer could answer
- *  fail. */
-class DisconnectedQueues {
-  deadline: Millis = NEVER;
-  isUnreachable = false;
-  /** The original number of members of each interest row, saved while its weight in the store is 0. */
-  readonly #weights = new Map<number, number>();
-
-  constructor(
-    private readonly core: SessionCore,
-    /** The peer's interest. Its queue groups must not change until resumed() has been called. */
-    private readonly rows: OwnedRows,
-  ) {}
-
-  paused(disconnectedAt: Millis): void {
-    if (!this.isUnreachable) this.deadline = disconnectedAt + UNREACHABLE_MILLIS;
-  }
-
-  tick(now: Millis): void {
-    if (now < this.deadline) return;
-    this.deadline = NEVER;
-    this.#setReachable(false);
-    const { store, interest } = this.core;
-    for (const row of this.rows) {
-      if (store.groupQueue(store.rowGroup(row)) === 0) continue;
-      this.#weights.set(row, store.rowWeight(row));
-      interest.changeWeight(row, 0);
-    }
-  }
-
-  resumed(): void {
-    this.deadline = NEVER;
-    if (this.isUnreachable) this.#setReachable(true);
-    for (const [row, weight] of this.#weights) this.core.interest.changeWeight(row, weight);
-    this.#weights.clear();
-  }
-
-  #setReachable(isReachable: boolean): void {
-    this.isUnreachable = !isReachable;
-    this.core.generations.moved();
-  }
 }

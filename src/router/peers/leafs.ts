@@ -328,6 +328,10 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     this.core.cleanup.inSlices(change);
   }
 
+  inBackground(change: () => number | null): void {
+    this.core.cleanup.inBackground(change);
+  }
+
   leafWithdrawn(session: LeafSession): void {
     this.#ready.get(session.account)?.remove(session);
     this.core.stale(session.account);
