@@ -9,6 +9,7 @@ import { AgedMap } from "../../lib/aged-map.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
+import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { hasWhiteSpace, isPublishable } from "../../protocol/subject/subject.ts";
 
 interface Expected {
@@ -32,10 +33,11 @@ export class ReplyInterest {
 
   /** Advertises interest in the reply subject, without its prefix. A client may put any text in its reply, so
    *  only valid literal subjects are advertised: the peer would close the connection for an invalid subject,
-   *  and would read a wildcard as interest in other subjects. */
+   *  and would read a wildcard as interest in other subjects. It would take interest in `$LDS.` for a loop,
+   *  another leaf node or the presence of a sidecar. */
   add({ account, buf, from: start, to, prefixBytes, now }: ReplyPath): void {
     const from = start + prefixBytes;
-    if (!isPublishable(buf, from, to) || hasWhiteSpace(buf, from, to)) return;
+    if (!isPublishable(buf, from, to) || hasWhiteSpace(buf, from, to) || isLoopSubject(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);
     const isNew = this.#expected.get(key) === undefined;
     if (isNew && !this.#expected.hasRoom(to - from)) return;

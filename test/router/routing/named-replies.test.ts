@@ -158,3 +158,17 @@ test("a route cannot divert a subject by naming it as a routed reply", () => {
   service.send("PUB orders.new 0\r\n");
   expect(messages(watcher)).toEqual(["MSG orders.new 1 0"]);
 });
+
+/** A server on which the account ACC imports `public.svc` from the global account. */
+function importing(): TestServer {
+  const streams = [{ account: "$G", subject: "public.svc", to: "public.svc" }];
+  return new TestServer({ traffic: [{ account: "ACC", streams, services: [], mappings: [] }] });
+}
+
+test.each(["$LDS.abc", "$LDS.REGION.abc"])("the reply %s is not advertised to a leaf node", (reply) => {
+  const server = importing();
+  const edge = server.spoke("edge", { user: "a", pass: "a" });
+  edge.send("LS+ public.svc");
+  server.spoke("other").send(`LMSG public.svc ${prefixOf("nobody")}${reply} 0\r\n`);
+  expect(edge.received().filter(Boolean)).toEqual([`LMSG public.svc ${reply} 0`]);
+});
