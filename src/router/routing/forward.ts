@@ -268,11 +268,11 @@ export class Forwarder {
     const destination = this.replyRouter.toRequester(account, reply);
     if (destination.to === "denied") return false;
     const isExclusive = destination.to !== "lost" && inboxPrefixBytes(buf, subjectFrom, subjectTo) > 0;
-    const wanted = isExclusive
-      ? "none"
-      : othersWant(this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo), from, destination);
-    const missesRequester = destination.to === "lost" || reply.isImported;
-    if (wanted === "with requester" || (wanted === "others" && missesRequester)) return false;
+    const set = isExclusive ? null : this.lookup(account, Source.Local, hash, buf, subjectFrom, subjectTo);
+    // The prefix of another account's peer must not affect any subscriber here, not even the sender itself.
+    if (reply.isImported && set !== null && hasReceivers(set)) return false;
+    const wanted = set === null ? "none" : othersWant(set, from, destination);
+    if (wanted === "with requester" || (wanted === "others" && destination.to === "lost")) return false;
     const view = viewOf(this.#responseView, frame, 0);
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
@@ -451,6 +451,12 @@ function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession)
   from.egress.text(`${head}${textOf(status)}\r\n`);
   from.counters[Count.OutMessages]!++;
   from.counters[Count.OutBytes]! += status.length;
+}
+
+function hasReceivers({ plain, queues, leafs, routes, gateways, imports }: TargetSet): boolean {
+  return (
+    imports !== null || plain.length + queues.length + leafs.length + routes.length + gateways.length > 0
+  );
 }
 
 /** Whether the only receivers in this region are leaf nodes whose link is disconnected. */

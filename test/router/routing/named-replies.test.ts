@@ -165,6 +165,19 @@ function importing(): TestServer {
   return new TestServer({ traffic: [{ account: "ACC", streams, services: [], mappings: [] }] });
 }
 
+test.each(["nobody", "B"])(
+  "another account's leaf node cannot divert what a client sends to itself with the prefix of %s",
+  (region) => {
+    const server = importing();
+    server.outbound("B").send(start("B", "ACC"), complete("B", "ACC"));
+    const client = server.client({ user: "a", pass: "a" });
+    client.send("SUB public.svc 1", "SUB secret.news 2");
+    server.spoke("other").send(`LMSG public.svc ${prefixOf(region)}secret.news 0\r\n`);
+    client.send("PUB secret.news 0\r\n");
+    expect(messages(client)).toEqual(["MSG public.svc 1 secret.news 0", "MSG secret.news 2 0"]);
+  },
+);
+
 test.each(["$LDS.abc", "$LDS.REGION.abc"])("the reply %s is not advertised to a leaf node", (reply) => {
   const server = importing();
   const edge = server.spoke("edge", { user: "a", pass: "a" });
@@ -172,3 +185,20 @@ test.each(["$LDS.abc", "$LDS.REGION.abc"])("the reply %s is not advertised to a 
   server.spoke("other").send(`LMSG public.svc ${prefixOf("nobody")}${reply} 0\r\n`);
   expect(edge.received().filter(Boolean)).toEqual([`LMSG public.svc ${reply} 0`]);
 });
+
+test.each([[["RS+ ACC secret.news"]], [[]]])(
+  "another account's leaf node cannot make a region's message pass for an echo (interest: %j)",
+  (interest) => {
+    const server = importing();
+    const toB = server.outbound("B");
+    toB.send(start("B", "ACC"), ...interest, complete("B", "ACC"));
+    const edge = server.spoke("edge", { user: "a", pass: "a" });
+    edge.send("LS+ public.svc", "LS+ secret.news");
+    server.spoke("other").send(`LMSG public.svc ${prefixOf("B")}secret.news 0\r\n`);
+    edge.received();
+    edge.send("LMSG secret.news 0\r\n");
+    server.inbound("B").send("RMSG ACC secret.news 0\r\n");
+    expect(messages(edge)).toEqual(["LMSG secret.news 0"]);
+    expect(messages(toB)).toEqual(interest.map(() => "RMSG ACC secret.news 0"));
+  },
+);
