@@ -1,8 +1,9 @@
 // Free ports for servers of tests, chosen before any process starts, because the servers' configurations
 // contain each other's ports.
 
-/** The number of files with real peers that run at once. Each uses about half a core, and waits otherwise. */
-export const LANES = 3;
+/** The number of files with real peers that run at once. Each uses about half a core, but needs a free one
+ *  when a timer of its servers fires. With three, a run is only a little shorter, and some tests time out. */
+export const LANES = 2;
 
 /** Bun numbers the workers of `--parallel` from 1, and test/run.ts numbers its own processes likewise. */
 const LANE = (Number(process.env["BUN_TEST_WORKER_ID"] ?? process.env["ISTHMUS_TEST_LANE"] ?? 1) - 1) % LANES;
