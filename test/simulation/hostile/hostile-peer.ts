@@ -36,7 +36,7 @@ export interface Login {
   /** They are added to the handshake's CONNECT or INFO. */
   readonly fields?: object;
   /** It is sent in the same write as the handshake. */
-  readonly behind?: string;
+  behind?: string | undefined;
 }
 
 export abstract class HostilePeer {
@@ -134,7 +134,10 @@ export abstract class HostilePeer {
   }
 
   /** Sends the rest of a login. */
-  protected finish(link: HostileLink, { fields, behind }: Login): void {
+  protected finish(link: HostileLink, login: Login): void {
+    const { fields, behind } = login;
+    // The link keeps its login, and a flood in it would count towards the servers' heap.
+    login.behind = undefined;
     if (fields !== undefined) this.note(link, `logs in with ${show(JSON.stringify(fields))}`);
     if (behind === undefined) return;
     this.note(link, `behind its handshake ${show(behind)}`);
