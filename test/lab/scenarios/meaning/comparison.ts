@@ -126,13 +126,12 @@ function requireEvidence({ outcomes }: Round, steps: readonly Step[]): void {
 export async function smallestCase(plan: Plan, first: Difference, settings: Settings) {
   let smallest = { plan, difference: first };
   let runs = 0;
-  const hasFailed = (observations: readonly string[]) => hasThrown({ observations });
   const stillDiffers = async (changes: Partial<Plan>): Promise<boolean> => {
     if (++runs > SHRINKING_RUNS_MAX) return false;
     const smaller = { ...smallest.plan, ...changes };
     const { differences } = await compare(smaller, settings, TIMEOUT_MILLIS.first, first.stage);
     const difference = differences.find(({ stage }) => stage === first.stage);
-    if (difference === undefined || hasFailed(difference.control) !== hasFailed(first.control)) return false;
+    if (difference === undefined || hasThrown(difference.control) !== hasThrown(first.control)) return false;
     smallest = { plan: smaller, difference };
     return true;
   };
@@ -173,7 +172,9 @@ async function compare(
     if (stage === "start" && !tested.hasSucceeded) break;
     if (lastStage === undefined ? differences.length === DIFFERENCES_MAX : stage === lastStage) break;
   }
-  const failed = new Set(pairs.filter(({ control }) => hasThrown(control)).map(({ stage }) => stage));
+  const failed = new Set(
+    pairs.filter(({ control }) => hasThrown(control.observations)).map(({ stage }) => stage),
+  );
   return {
     differences,
     violations: [...testedRun.ledger.violations(controlRun.ledger, failed), ...foreignChanges(pairs)],
@@ -198,7 +199,7 @@ export function foreignChanges(pairs: readonly OutcomePair[]): Violation[] {
   }).map((account) => ({ stage, what: `a change to the data of the account ${account}` }));
 }
 
-function hasThrown({ observations }: Pick<Outcome, "observations">): boolean {
+function hasThrown(observations: readonly string[]): boolean {
   return observations.some((line) => line.startsWith("fails"));
 }
 
