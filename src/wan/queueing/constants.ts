@@ -67,6 +67,9 @@ export const UNSORTED_MILLIS = 20;
 /** A message larger than this moves to the fair queue at once if it can be fragmented. Sent whole, it would
  *  block the link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
+/** Output also moves to the fair queue once this much of it has gathered, however new it is. Sorting costs
+ *  more than writing, and nothing else runs meanwhile. */
+export const SORTED_AT_ONCE_BYTES = 8 * 1024 * 1024;
 /** A link that sends this much per UNSORTED_MILLIS, which is 26 Mbit/s, counts as fast for FAST_MILLIS. The
  *  status lasts, because a pause in the traffic or a shortage of CPU time makes any link look slow. */
 export const FAST_PROMPT_BYTES = 64 * 1024;

@@ -10,7 +10,13 @@ import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Encoder } from "../../lib/encoder.ts";
-import { FAST_MILLIS, FAST_PROMPT_BYTES, UNSORTED_MESSAGE_BYTES, UNSORTED_MILLIS } from "./constants.ts";
+import {
+  FAST_MILLIS,
+  FAST_PROMPT_BYTES,
+  SORTED_AT_ONCE_BYTES,
+  UNSORTED_MESSAGE_BYTES,
+  UNSORTED_MILLIS,
+} from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import type { FragmentWriter } from "./fragment.ts";
 import type { MessageSource } from "./source.ts";
@@ -448,7 +454,8 @@ export class Egress implements ArenaBlock {
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();
-      if (this.queue !== null && this.full) this.sort(this.queue);
+      if (this.queue !== null && (this.full || this.#sealedBytes > SORTED_AT_ONCE_BYTES))
+        this.sort(this.queue);
     } else if (this.limit > 0) this.arena.release(this);
     this.arena.acquire(this, size, wanted);
     this.#observedTo = this.to;

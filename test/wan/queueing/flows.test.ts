@@ -10,7 +10,7 @@ import {
 } from "../../../src/wan/queueing/options.ts";
 import { topTalkerOf } from "../../../src/wan/queueing/top-talker.ts";
 import { bytes, latin } from "../../support/bytes.ts";
-import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
+import { blocked, LATE, Link, START_DATE } from "./slow-link.ts";
 
 const KB = 1_000;
 const MB = 1_000_000;
@@ -540,6 +540,19 @@ describe("a large backlog is sorted again in slices", () => {
     link.egress.clear();
     expect([link.queue.drops.messages, link.queue.host.backlogBound.usedBytes]).toEqual([COUNT + 1, 0]);
   });
+});
+
+test("a burst that is written within one turn is sorted as it grows, and keeps its order", () => {
+  const link = new Link(ONE_TRAFFIC_CLASS);
+  const ids = range(3_000);
+  let mostUnsortedBytes = 0;
+  for (const id of ids) {
+    link.send("ONE", "orders.eu", id, 10_000);
+    mostUnsortedBytes = Math.max(mostUnsortedBytes, link.egress.bytesBeforeLines);
+  }
+  expect(mostUnsortedBytes).toBeLessThan(10 * 1024 * 1024);
+  link.takeAll();
+  expect(link.ids).toEqual(ids);
 });
 
 describe("bad input", () => {
