@@ -51,6 +51,7 @@ export function casesOf(isQuick: boolean): Case[] {
     stoppedRegion(),
     ...(isQuick ? [300] : [20, 150, 300]).map(plannedFailovers),
     consumersAfterOutage(),
+    ...(isQuick ? [] : [impatientConsumers(20, -1, 55), impatientConsumers(5, 1, 10)]),
     queueGroup(),
   ];
 }
@@ -196,6 +197,35 @@ function consumersAfterOutage(): Case {
         figure("time until the events' account gets a response", "s", measured, untilAnswered),
       ];
     },
+  };
+}
+
+/** As above, but with single sidecars, and with an `ack_wait` that the outage exceeds. The figures are the size
+ *  of the trade-off "Waiting out an outage", so they have no target. */
+function impatientConsumers(outageSeconds: number, maxDeliver: number, perSecond: number): Case {
+  const acks = { waitSeconds: 5, maxDeliver, maxPending: 1_000 };
+  const consumer = { account: "PAY", perSecond, payloadBytes: 55_000 / perSecond, acks };
+  const link = { deployment: "sidecars", linkBytesPerSecond: 5 * BYTES_PER_MEGABIT, seconds: 45 } as const;
+  return {
+    name: `ack_wait 5s and max_deliver ${maxDeliver}, after a reset of ${outageSeconds} s`,
+    plan: planOf({ ...link, faults: [fault("reset", "west", "region", outageSeconds)] }, [
+      { perSecond: 325, payloadBytes: 1_000 },
+      { ...consumer, kind: "push consumer" },
+      { ...consumer, kind: "pull consumer" },
+    ]),
+    figures: (measured) => [
+      ...["push", "pull"].flatMap((kind, at) =>
+        (["duplicated", "lost"] as const).map((key) =>
+          figure(
+            `the ${kind} consumer: ${key}`,
+            "messages",
+            measured,
+            (all) => deliveryOf(all[at + 1]!)[key],
+          ),
+        ),
+      ),
+      figure("events: lost", "messages", measured, (all) => deliveryOf(all[0]!).lost),
+    ],
   };
 }
 
