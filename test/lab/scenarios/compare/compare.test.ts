@@ -147,6 +147,9 @@ interface Situation {
   /** The fault begins at second 10, and lasts for 20 seconds by default. */
   readonly fault?: FaultKind;
   readonly seconds?: number;
+  /** The fault happens a second time, this many seconds after its end. */
+  readonly againAfterSeconds?: number;
+  readonly withoutTunnel?: readonly string[];
   /** The account of a flood from second 10 to 15, whose last message arrives at second 30. */
   readonly floodIn?: string;
   /** Gateways lose that flood. */
@@ -173,19 +176,21 @@ function madeUp(control: Fates, isthmus: Fates, situation: Situation): [Comparis
     afterSeconds: 10,
     seconds,
   } as const;
+  const starts = [10, ...[situation.againAfterSeconds ?? []].flat().map((pause) => 10 + seconds + pause)];
   const plan = {
     ...planFor(1, "tunnels"),
+    withoutTunnel: situation.withoutTunnel ?? [],
     deployment: situation.deployment ?? "tunnels",
     hasShortPings,
     maxBacklog: situation.maxBacklog ?? null,
     linkBytesPerSecond: 250_000,
     applications: [{ ...PUBLISHER, ...application }, ...(account ? [{ ...flood, account }] : [])],
-    faults: kind === undefined ? [] : [{ ...fault, kind }],
+    faults: kind === undefined ? [] : starts.map(() => ({ ...fault, kind })),
   };
   const observed = {
     control: [messagesOf(control), ...flooded.map((all) => all.map((each) => ({ ...each, ...fateOfFlood })))],
     isthmus: [messagesOf(isthmus), ...flooded],
-    faults: plan.faults.map(() => ({ from: 10_000, to: 10_000 + seconds * 1_000 })),
+    faults: plan.faults.map((_, at) => ({ from: starts[at]! * 1_000, to: (starts[at]! + seconds) * 1_000 })),
     endedAt: 61_000,
     machineDelayMillis: 0,
   };
@@ -397,6 +402,56 @@ describe("the trade-offs", () => {
     expect(p99(redelivered, held(10, 18))).toBe("p99 delay: Own redeliveries");
     expect(p99(redelivered, held(10, 25))).toBe("p99 delay");
     expect(p99(between(10, 15, { copies: 3 }), held(10, 18))).toBe("p99 delay");
+  });
+
+  test("let such a consumer recover later only until the control's overtaken messages have arrived", () => {
+    const acks = { waitSeconds: 1, maxDeliver: -1, maxPending: 200 };
+    const recovery = (second: number) =>
+      worse(between(5, 11, { copies: 8, arrivedAt: 40_000 }), held(10, second), {
+        application: { kind: "push consumer", acks },
+        fault: "kill",
+        seconds: 2,
+      }).at(-1);
+    expect([recovery(40), recovery(50)]).toEqual(["recovery: Own redeliveries", "recovery"]);
+  });
+
+  test("let a consumer get a message twice only if gateways with short pings deliver it out of order", () => {
+    const acks = { waitSeconds: 2, maxDeliver: 5, maxPending: 200 };
+    const duplicated = (to: number, hasShortPings: boolean) =>
+      worse(between(10, 15, { arrivedAt: 17_000 }), between(10, to, { copies: 2 }), {
+        application: { kind: "push consumer", acks },
+        hasShortPings,
+      });
+    expect(duplicated(14, true)).toEqual(["duplicated: Own redeliveries"]);
+    expect([duplicated(20, true), duplicated(14, false)]).toEqual([["duplicated"], ["duplicated"]]);
+  });
+
+  test("let a pull consumer skip only what a server without a tunnel serves in the first 2 s of a reset", () => {
+    const lost = (to: number, maxDeliver: number, withoutTunnel: readonly string[]) =>
+      worse(usual, between(10, to, LOST), {
+        application: { kind: "pull consumer", acks: { waitSeconds: 5, maxDeliver, maxPending: 200 } },
+        fault: "reset",
+        floodIn: "PAY",
+        withoutTunnel,
+      });
+    expect(lost(12, 1, ["east-1"])).toEqual(["lost: Live traffic first"]);
+    expect([lost(14, 1, ["east-1"]), lost(12, 3, ["east-1"]), lost(12, 1, [])]).toEqual(
+      Array(3).fill(["lost"]),
+    );
+  });
+
+  test("let an ordered consumer miss a short pause between two faults of a single sidecar", () => {
+    const p99 = (againAfterSeconds: number, deployment: DeploymentName) =>
+      worse(usual, held(10, 45), {
+        application: { kind: "ordered consumer" },
+        deployment,
+        fault: "restart",
+        target: "sidecar",
+        seconds: 8,
+        againAfterSeconds,
+      }).find((text) => text.startsWith("p99"));
+    expect(p99(3, "sidecars")).toBe("p99 delay: Failing repeatedly");
+    expect([p99(12, "sidecars"), p99(3, "pairs")]).toEqual(["p99 delay", "p99 delay"]);
   });
 
   test("let the backlog of a paused host delay the recovery, but not that of a paused server", () => {

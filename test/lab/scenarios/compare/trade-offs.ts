@@ -2,7 +2,7 @@
 // names in docs/explanation/tunnel-differences.md and docs/explanation/sidecar-differences.md, and a test
 // keeps the lists equal.
 
-import { deliveryOf, sum } from "../../traffic/delivery.ts";
+import { ageMillis, deliveryOf, sum } from "../../traffic/delivery.ts";
 import { type Period, TIMES } from "./measures.ts";
 import {
   bulkBytesOf,
@@ -19,6 +19,7 @@ import {
 import {
   type Comparison,
   compareAll,
+  NEW_CONSUMER_MILLIS,
   type Observations,
   type TrackedMessage,
   WRITE_DEADLINE_SECONDS,
@@ -27,6 +28,8 @@ import {
 interface TradeOff {
   readonly name: string;
   readonly deployments: readonly DeploymentName[];
+  /** If set, it applies only to plans in which a sidecar itself fails. The others never apply to those. */
+  readonly isForSidecarFaults?: true;
   /** The periods in which the trade-off can cause this difference for the messages that are sent. */
   periods(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[];
 }
@@ -44,6 +47,9 @@ const SHORT_PINGS_SECONDS = 3;
 
 /** Sidecars wait at least this long for a nats-server whose connection is open but silent. */
 const SILENT_SERVER_SECONDS = { pair: 10, single: 30 };
+
+/** A nats-server serves open pull requests for this long after their gateway connection has closed. */
+const OPEN_PULL_MILLIS = 2_000;
 
 const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
@@ -137,12 +143,30 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     },
   },
   {
+    name: "Failing repeatedly",
+    deployments: ["sidecars"],
+    isForSidecarFaults: true,
+    periods(difference, _, { faults }) {
+      const { kind } = difference.application;
+      if (!isTime(difference) || (kind !== "ordered consumer" && kind !== "mirror")) return [];
+      // A reader can miss a pause between two faults that is shorter than the interval of its attempts.
+      const runs = [{ ...faults[0]!, count: 0 }];
+      for (const { from, to } of faults) {
+        const last = runs.at(-1)!;
+        if (from - last.to < NEW_CONSUMER_MILLIS) Object.assign(last, { to, count: last.count + 1 });
+        else runs.push({ from, to, count: 1 });
+      }
+      return runs.filter(({ count }) => count > 1);
+    },
+  },
+  {
     name: "Live traffic first",
     deployments: DEPLOYMENTS,
     periods(difference, plan, { faults }) {
       const { application, isthmus } = difference;
       const hasFallenBehind = isReader(application) && faults.length > 0 && bulkBytesOf(plan) > 0;
       if (application.backlog === undefined && !hasFallenBehind) return [];
+      if (difference.measure === "lost") return ofOpenPulls(difference, plan, faults);
       const bulkMillis = (1_000 * bulkBytesOf(plan)) / spareBytesPerSecond(plan);
       const draining = faults.map((fault) => withDraining(fault, plan));
       if (isRedelivery(difference))
@@ -158,28 +182,50 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     deployments: DEPLOYMENTS,
     periods(difference, plan, observed) {
       const { application, control, isthmus } = difference;
+      if (application.acks === undefined) return [];
+      // The control must have the same redeliveries, so that Isthmus cannot be their cause.
+      const messages = observed.control[plan.applications.indexOf(application)]!;
+      const ofControl = deliveryOf(messages);
+      // If a gateway closes and loses the first copy, the second one arrives out of order instead of twice.
+      if (isRedelivery(difference))
+        return plan.hasShortPings && isthmus <= control + ofControl.reordered ? [WHOLE_RUN] : [];
       // The queue drops the copies once they have waited for the write deadline.
       const isBounded = isTime(difference) && isthmus <= control + WRITE_DEADLINE_SECONDS * 1_000;
-      if (application.acks === undefined || !isBounded) return [];
-      // The control must have the same storm of redeliveries, so that Isthmus cannot be its cause.
-      const { sent, duplicated } = deliveryOf(observed.control[plan.applications.indexOf(application)]!);
-      return duplicated > sent / 2 ? [WHOLE_RUN] : [];
+      // The control's first new message can also overtake older ones, which arrive no sooner than ours.
+      const hasOvertaken =
+        difference.measure === "recovery" &&
+        ofControl.reordered > 0 &&
+        isthmus <= (ageMillis(messages, 99) ?? 0);
+      return (isBounded || hasOvertaken) && ofControl.duplicated > ofControl.sent / 2 ? [WHOLE_RUN] : [];
     },
   },
 ];
 
 /** The names of the trade-offs that together explain a difference; empty if they do not. */
 export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, observed: Observations): string[] {
-  if (hasSidecarFaults(plan)) return [];
-  const found = TRADE_OFFS.filter(({ deployments }) => deployments.includes(plan.deployment)).map(
-    ({ name, periods }) => ({
-      name,
-      periods: periods(difference, plan, observed),
-    }),
-  );
+  const applies = ({ deployments, isForSidecarFaults = false }: TradeOff): boolean =>
+    deployments.includes(plan.deployment) && isForSidecarFaults === hasSidecarFaults(plan);
+  const found = TRADE_OFFS.filter(applies).map(({ name, periods }) => ({
+    name,
+    periods: periods(difference, plan, observed),
+  }));
   const causes = found.filter(({ periods }) => periods.length > 0);
   const periods = causes.flatMap(({ periods }) => periods).sort((one, other) => one.to - other.to);
   return isConfinedTo(periods, difference, plan, observed) ? causes.map(({ name }) => name) : [];
+}
+
+/** The periods in which a stream's server that has no tunnel serves pull requests into a closed connection,
+ *  for a consumer that has no second attempt. With gateways, congestion may have stalled that consumer. */
+function ofOpenPulls(
+  { application: { kind, acks, from: region, backlog } }: Comparison,
+  plan: ComparisonPlan,
+  faults: readonly Period[],
+): Period[] {
+  const isLiveAndOnce = kind === "pull consumer" && backlog === undefined && acks?.maxDeliver === 1;
+  if (!isLiveAndOnce || !plan.withoutTunnel.includes(`${region}-1`)) return [];
+  return faults.flatMap(({ from }, at) =>
+    plan.faults[at]!.kind === "reset" ? { from, to: from + OPEN_PULL_MILLIS } : [],
+  );
 }
 
 /** The position of the flood among the plan's applications; -1 if it has none. */

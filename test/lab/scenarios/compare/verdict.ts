@@ -56,7 +56,7 @@ export const WRITE_DEADLINE_SECONDS = 10;
 const ELECTION_MILLIS = 9_000;
 /** A mirror checks its consumer every 10 s (stream.go). The client of an ordered consumer waits for 5 s for a
  *  new one, and then pauses for up to 5 s more. */
-const NEW_CONSUMER_MILLIS = 10_000;
+export const NEW_CONSUMER_MILLIS = 10_000;
 /** TCP does not divide a congested link in the same way twice. */
 const RELATIVE_NOISE = { congested: 0.25, otherwise: 0.05 };
 /** For the scheduling of some twenty processes on a few cores, and for streams that are only polled. */
