@@ -2,21 +2,20 @@
 // including the JetStream API. Such a call travels in the exporting account, and only this header names the
 // caller's account. Source: processServiceImport in client.go of nats-server.
 
-import { CR, LF } from "../lib/ascii.ts";
+import { BACKSLASH, CR, LF, QUOTE } from "../lib/ascii.ts";
 import { bytesOf, startsWith, textOf } from "../lib/bytes.ts";
 import { parseJson } from "../lib/json.ts";
 
-const NAME = bytesOf("Nats-Request-Info");
-/** For each byte, how far the search for NAME may advance if that byte is where the name would end. Source:
- *  Horspool, "Practical fast searching in strings", 1980. */
-const NAME_SHIFTS = Uint8Array.from(
-  { length: 256 },
-  (_, byte) => NAME.length - 1 - NAME.lastIndexOf(byte, -2),
-);
+interface Word {
+  readonly bytes: Uint8Array;
+  /** For each byte, how far a search may advance if that byte is where the word would end. */
+  readonly shifts: Uint8Array;
+}
+
+const NAME = wordOf("Nats-Request-Info");
 const LINE_START = bytesOf("\r\nNats-Request-Info: {");
 /** This text cannot occur inside another field's value, because JSON escapes the quotes within a string. */
-const FIELD = bytesOf('"acc":"');
-const FIELD_VALUE = /^"acc":("(?:[^"\\]|\\.)*")/;
+const FIELD = wordOf('"acc":"');
 /** At most this many bytes of the account field are read. */
 const NAME_BYTES_MAX = 1_024;
 
@@ -44,7 +43,7 @@ const AMBIGUOUS: Caller = { name: null, isFollowed: false };
  * field follows. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
  */
 export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
-  const nameAt = findName(buf, from, to);
+  const nameAt = find(buf, from, to, NAME);
   if (nameAt < 0) return NO_CALLER;
   const lineAt = nameAt - "\r\n".length;
   if (lineAt < from || !startsWith(buf, lineAt, to, LINE_START)) return AMBIGUOUS;
@@ -53,8 +52,9 @@ export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   let lineEnd = lineAt + LINE_START.length;
   while (lineEnd < to && buf[lineEnd] !== CR && buf[lineEnd] !== LF) lineEnd++;
   if (fieldAt > lineEnd) return AMBIGUOUS;
-  const field = textOf(buf, fieldAt, Math.min(lineEnd, fieldAt + NAME_BYTES_MAX));
-  const [, quoted = "null"] = FIELD_VALUE.exec(field) ?? [];
+  const valueAt = fieldAt + FIELD.bytes.length;
+  const valueEnd = stringEnd(buf, valueAt, Math.min(lineEnd, fieldAt + NAME_BYTES_MAX));
+  const quoted = valueEnd < 0 ? "null" : textOf(buf, valueAt - 1, valueEnd);
   try {
     return { name: parseJson(quoted) as string | null, isFollowed: to - lineEnd > "\r\n\r\n".length };
   } catch {
@@ -62,17 +62,22 @@ export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   }
 }
 
-/** @hot A faster find() for NAME, because every message's headers are searched for it. */
-function findName(buf: Uint8Array, from: number, to: number): number {
-  for (let at = from; at <= to - NAME.length; at += NAME_SHIFTS[buf[at + NAME.length - 1]!]!)
-    if (startsWith(buf, at, to, NAME)) return at;
+/** Returns the offset after the quote that ends a JSON string whose content begins at `from`, or -1. */
+function stringEnd(buf: Uint8Array, from: number, to: number): number {
+  for (let at = from; at < to; at += buf[at] === BACKSLASH ? 2 : 1) if (buf[at] === QUOTE) return at + 1;
   return -1;
 }
 
-/** Returns where `word` first occurs in buf[from, to), or -1. */
-function find(buf: Uint8Array, from: number, to: number, word: Uint8Array): number {
-  const first = word[0];
-  for (let at = from; at <= to - word.length; at++)
-    if (buf[at] === first && startsWith(buf, at, to, word)) return at;
+function wordOf(text: string): Word {
+  const bytes = bytesOf(text);
+  const shiftOf = (_: unknown, byte: number): number => bytes.length - 1 - bytes.lastIndexOf(byte, -2);
+  return { bytes, shifts: Uint8Array.from({ length: 256 }, shiftOf) };
+}
+
+/** @hot Returns where `word` first occurs in buf[from, to), or -1. Source: Horspool, "Practical fast
+ *  searching in strings", 1980. */
+function find(buf: Uint8Array, from: number, to: number, { bytes, shifts }: Word): number {
+  for (let at = from; at <= to - bytes.length; at += shifts[buf[at + bytes.length - 1]!]!)
+    if (startsWith(buf, at, to, bytes)) return at;
   return -1;
 }
