@@ -67,9 +67,6 @@ export const UNSORTED_MILLIS = 20;
 /** A message larger than this moves to the fair queue at once if it can be fragmented. Sent whole, it would
  *  block the link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
-/** Output also moves to the fair queue once this much of it has gathered, however new it is. Sorting costs
- *  more than writing, and nothing else runs meanwhile. */
-export const SORTED_AT_ONCE_BYTES = 8 * 1024 * 1024;
 /** A link that sends this much per UNSORTED_MILLIS, which is 26 Mbit/s, counts as fast for FAST_MILLIS. The
  *  status lasts, because a pause in the traffic or a shortage of CPU time makes any link look slow. */
 export const FAST_PROMPT_BYTES = 64 * 1024;
@@ -161,6 +158,9 @@ export const SMALL_BYTES = 64 * 1024;
  *  outside the fair queue, except during a failover. Messages then wait at their sender, which can still
  *  prioritize them. */
 export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
+/** Output moves to the fair queue once this much of it has gathered, however new it is, because nothing else
+ *  runs while it is sorted. A tunnel pauses its reading sooner, so a link that keeps up stays unsorted. */
+export const SORTED_AT_ONCE_BYTES = UNSORTED_BYTES_MAX + 1024 * 1024;
 /** When one of a tunnel connection's two sockets has closed, the other has this long to send its output. An
  *  inbound connection has only a few MiB left for the local server, and may take its time. An outbound
  *  connection gets only as long as a stopping nats-server takes to flush a gateway. That server's clients

@@ -550,7 +550,7 @@ test("a burst that is written within one turn is sorted as it grows, and keeps i
     link.send("ONE", "orders.eu", id, 10_000);
     mostUnsortedBytes = Math.max(mostUnsortedBytes, link.egress.bytesBeforeLines);
   }
-  expect(mostUnsortedBytes).toBeLessThan(10 * 1024 * 1024);
+  expect(mostUnsortedBytes).toBeLessThan(6.5 * 1024 * 1024);
   link.takeAll();
   expect(link.ids).toEqual(ids);
 });
