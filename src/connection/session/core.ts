@@ -59,6 +59,11 @@ export interface SessionCore extends SessionBase {
   };
   /** The WebAssembly fast path; null if it is not available. */
   readonly fastPath: SessionFastPath | null;
+  /** Spreads work over this turn and later ones: src/router/peers/interest-cleanup.ts. */
+  readonly cleanup: {
+    inSlices(change: () => boolean): void;
+    inBackground(change: () => number | null): void;
+  };
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;
   /** Whether this server has gateways. If so, it receives routed replies (`_GR_.…`), and advertises interest

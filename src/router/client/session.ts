@@ -62,8 +62,6 @@ export interface ClientHost {
   unsubscribed(subscription: Subscription): void;
   /** Removes all subscriptions of the client. None of them gets messages from now on. */
   unsubscribeAll(session: ClientSession): void;
-  /** Calls `change` until it returns null, over several turns if necessary; see InterestCleanup. */
-  inBackground(change: () => number | null): void;
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void;
 }
 
@@ -501,11 +499,11 @@ function unsubscribe(session: ClientSession): void {
 /** Removes subscriptions that are no longer allowed, and sends an -ERR for each. A client can have millions,
  *  so this may take many turns. Until it is done, isServed() keeps messages from the denied ones. */
 function removeDenied(session: ClientSession): void {
-  const { out, host } = session;
+  const { out, core } = session;
   if (out.isOpen) return;
   const subscriptions = session.subscriptions.values();
   out.hasUncheckedSubscriptions = true;
-  host.inBackground(() => {
+  core.cleanup.inBackground(() => {
     // Newer permissions have a check of their own.
     if (session.out !== out) return null;
     const { done, value } = subscriptions.next();

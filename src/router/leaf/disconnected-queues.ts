@@ -5,7 +5,6 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/options.ts";
 import type { OwnedRows } from "../inter-server/owned-rows.ts";
-import type { LeafHost } from "./session.ts";
 
 /** Yields the new weight of each row that it visits, or null if the row stays as it is. */
 type Changes = Generator<{ readonly row: number; readonly weight: number } | null, void>;
@@ -20,7 +19,6 @@ export class DisconnectedQueues {
 
   constructor(
     private readonly core: SessionCore,
-    private readonly host: LeafHost,
     /** The peer's interest. */
     private readonly rows: OwnedRows,
   ) {}
@@ -45,7 +43,7 @@ export class DisconnectedQueues {
     this.isUnreachable = isUnreachable;
     this.core.generations.moved();
     this.#work = work;
-    this.host.inBackground(() => {
+    this.core.cleanup.inBackground(() => {
       const { done, value } = this.#work === work ? work.next() : work.return();
       if (done === true) return null;
       if (value === null) return 0;

@@ -261,7 +261,7 @@ export abstract class HubSession extends LeafSession {
     if (!this.isSnapshotSent || this.ignoredInterestCount > 0 || !this.withdraw()) return false;
     this.#echoes = 0;
     this.#storeWithheld();
-    this.host.inSlices(() => {
+    this.core.cleanup.inSlices(() => {
       if (this.ready || this.closing !== null || this.rows.count === 0) return false;
       const line = storedLine(this, this.rows.at(this.rows.count - 1));
       // If `#kept` already has the line, the hub has sent a newer weight meanwhile. Do not overwrite it.
@@ -294,7 +294,7 @@ export abstract class HubSession extends LeafSession {
   protected reviewInterest(): void {
     this.#storeWithheld();
     let at = this.rows.count;
-    this.host.inSlices(() => {
+    this.core.cleanup.inSlices(() => {
       // Iterate backwards, because a removal fills its gap with the last row.
       at = Math.min(at, this.rows.count) - 1;
       if (at < 0 || this.closing !== null) return false;
@@ -312,7 +312,7 @@ export abstract class HubSession extends LeafSession {
   #storeKept(): void {
     if (this.#kept.isEmpty) return;
     const lines = this.#kept.take();
-    this.host.inSlices(() => {
+    this.core.cleanup.inSlices(() => {
       if (!this.ready) return false;
       const { done, value } = lines.next();
       if (done !== true && !this.#keeps(value)) storeInterest(this, value);

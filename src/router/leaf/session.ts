@@ -69,11 +69,6 @@ export interface LeafHost {
   leafWithdrawn(session: LeafSession): void;
   /** Called when the peer is about to close the connection because a message exceeded its size limit. */
   payloadRefused(session: LeafSession): void;
-  /** Calls `change` repeatedly until it returns false, spread over this turn and later ones. Each call
-   *  changes one row of interest. */
-  inSlices(change: () => boolean): void;
-  /** Like inSlices(), but with a much larger first slice; see InterestCleanup. */
-  inBackground(change: () => number | null): void;
   /** Schedules the removal of a closed connection's interest. */
   scheduleRemoval(session: LeafSession): void;
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void;
@@ -155,7 +150,7 @@ export abstract class LeafSession extends CompressibleSession {
           this.interestSender.write(reply, 0, reply.length, 0, weight);
       },
     );
-    this.#disconnectedQueues = new DisconnectedQueues(core, host, this.rows);
+    this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
     this.pausedConsumers = new PausedConsumers(this, {
       rowIn: (group) => core.store.rowIn(group, this.holder, this.id),
       withdraw: (row) => withdrawStored(this, row),

@@ -104,10 +104,6 @@ export class Clients implements ClientHost {
     if (!this.core.cleanup.isIdle) this.core.stale(account);
   }
 
-  inBackground(change: () => number | null): void {
-    this.core.cleanup.inBackground(change);
-  }
-
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
     this.core.logins.members.remove(session);

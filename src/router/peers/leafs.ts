@@ -324,14 +324,6 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     this.#refusedSizes.add(peerOf(session), session.payload, this.core.now());
   }
 
-  inSlices(change: () => boolean): void {
-    this.core.cleanup.inSlices(change);
-  }
-
-  inBackground(change: () => number | null): void {
-    this.core.cleanup.inBackground(change);
-  }
-
   leafWithdrawn(session: LeafSession): void {
     this.#ready.get(session.account)?.remove(session);
     this.core.stale(session.account);
