@@ -16,9 +16,12 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../wan/queueing/backpressure.ts";
-import type { InterestKind } from "./kind.ts";
+import type { InterestKind, Kind } from "./kind.ts";
 import type { ReadGate } from "./read-gate.ts";
 import type { Session } from "./session.ts";
+
+/** A session of one kind. The classes of the sessions are on a higher layer, so they cannot be named here. */
+type SessionOf<Name extends keyof typeof Kind> = Session & { readonly kind: (typeof Kind)[Name] };
 
 /** The parts that a router and a tunnel both provide. */
 export interface SessionBase {
@@ -53,9 +56,9 @@ export interface SessionCore extends SessionBase {
   readonly interest: SharedInterest & VisibleInterest;
   /** Delivers the message in the frame: src/router/routing/forward.ts. */
   readonly forwarder: {
-    fromClient(from: Session, now: Millis): void;
-    fromGateway(from: Session, now: Millis): void;
-    fromLeaf(from: Session, now: Millis): void;
+    fromClient(from: SessionOf<"Client">, now: Millis): void;
+    fromGateway(from: SessionOf<"GatewayInbound">, now: Millis): void;
+    fromLeaf(from: SessionOf<"Leaf">, now: Millis): void;
   };
   /** The WebAssembly fast path; null if it is not available. */
   readonly fastPath: SessionFastPath | null;
@@ -81,9 +84,9 @@ export interface SessionCore extends SessionBase {
 /** The fast path as sessions use it. Each `from…` method forwards messages from the front of the input, and
  *  returns how many it forwarded. */
 interface SessionFastPath {
-  fromClient(from: Session, input: LineReader, now: Millis): number;
-  fromGateway(from: Session, account: number, input: LineReader, now: Millis): number;
-  fromLeaf(from: Session, input: LineReader, now: Millis): number;
+  fromClient(from: SessionOf<"Client">, input: LineReader, now: Millis): number;
+  fromGateway(from: SessionOf<"GatewayInbound">, account: number, input: LineReader, now: Millis): number;
+  fromLeaf(from: SessionOf<"Leaf">, input: LineReader, now: Millis): number;
   /** Call it before a client's subscription gets a maximum number of messages. It brings `delivered` up to
    *  date, because the fast path counts its deliveries separately. */
   onMaxMessages(subscription: { readonly delivered: number }): void;
@@ -117,12 +120,12 @@ export interface SharedInterest {
 interface VisibleInterest {
   /** Returns the weight to advertise to this leaf node for a subject (a node of the store) and a queue group:
    *  the number of members whose interest the leaf node may see. */
-  weightFor(leaf: Session, node: number, queue: number): number;
+  weightFor(leaf: SessionOf<"Leaf">, node: number, queue: number): number;
   /** Finds the interest in a subject and queue group that this route may see, and calls `advertise` once for
    *  each origin of that interest. `origin` is null for our clients; for leaf nodes it is the name of their
    *  cluster. */
   advertiseToRoute(
-    route: Session,
+    route: SessionOf<"Route">,
     node: number,
     queue: number,
     advertise: (origin: string | null, weight: number) => void,
