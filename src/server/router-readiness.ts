@@ -112,10 +112,10 @@ export class Readiness {
     const dialed = gateways.outbounds.filter(({ confirmed }) => confirmed);
     const down = new Set(gateways.options.remotes.map(({ name }) => regionOf(name)));
     for (const { gateway } of dialed) down.delete(regionOf(gateway));
-    for (const { serverName, regionServers } of routes.servers) {
-      const region = regionServers.map(regionOf).find((name) => down.has(name));
+    for (const { peer } of routes.servers) {
+      const region = peer.regionServers.map(regionOf).find((name) => down.has(name));
       if (region !== undefined)
-        return `missing connections that "${serverName}" has: region ${region}${this.#whyDown(region)}`;
+        return `missing connections that "${peer.serverName}" has: region ${region}${this.#whyDown(region)}`;
     }
     return null;
   }

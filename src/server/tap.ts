@@ -171,7 +171,7 @@ function linksOf(core: TapContext, wanted: string): Session[] {
 function ownName(session: Session): string {
   if (isTunneled(session)) return session.serverName;
   if (session instanceof ClientSession) return session.clientName;
-  if (session instanceof LeafSession) return session.remoteName;
+  if (session instanceof LeafSession) return session.peer.serverName;
   return session instanceof GatewayInbound || session instanceof GatewayOutbound ? session.gateway : "";
 }
 

@@ -91,9 +91,9 @@ export class LeafInterestInvariants {
     }
     const { core } = this.places.appliances.get(place)!;
     const id = core.accounts.idOf(account);
-    const sessions = [...core.leafsOf(id)].filter(({ remoteName }) => remoteName === serverName(peer));
+    const sessions = [...core.leafsOf(id)].filter((session) => session.peer.serverName === serverName(peer));
     return sessions
-      .filter((session) => session.isHub === isHub)
+      .filter((session) => session.peer.isSpoke === isHub)
       .map((session) => rowsOf(core, id, isHub ? InterestKind.Spoke : InterestKind.Hub, session.id));
   }
 

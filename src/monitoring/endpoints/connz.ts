@@ -180,7 +180,7 @@ function entryFields(source: RouterSource, entry: Listed, options: ConnzOptions,
 
 /** nats-server does not report a language for leaf nodes. */
 function softwareOf(session: Listed["session"]): Partial<Client> {
-  if (session instanceof LeafSession) return { name: session.remoteName, version: session.remoteVersion };
+  if (session instanceof LeafSession) return { name: session.peer.serverName, version: session.peer.version };
   return { name: session.clientName, lang: session.lang, version: session.version };
 }
 

@@ -133,7 +133,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     subject,
     from,
     size,
-    ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
+    ...omitEmpty({ leaf: sender?.peer.serverName, standby_of: standbyOf(core, name) }),
     ...omitEmpty({
       problems: problemsOfAccount(core, name),
       blocked_by: blockedBy,
@@ -152,7 +152,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
 function senderOf(core: Core, account: number, name: string): LeafSession | null {
   const links = linkedLeafs(core).filter((link) => link.account === account);
   if (name === "") return links.find(leadsToHub) ?? links[0] ?? null;
-  const named = links.find(({ remoteName }) => remoteName === name);
+  const named = links.find(({ peer }) => peer.serverName === name);
   if (named !== undefined) return named;
   const where = `account ${core.accounts.text(account)}`;
   throw new QueryError(
@@ -161,7 +161,7 @@ function senderOf(core: Core, account: number, name: string): LeafSession | null
 }
 
 function leadsToHub(link: LeafSession): boolean {
-  return !link.isHub;
+  return !link.peer.isSpoke;
 }
 
 class Explainer {
@@ -325,7 +325,7 @@ class Explainer {
       ...plain,
       ...refused.slice(0, LIST_MAX).map((id) => ({
         lid: id,
-        name: this.core.leaf(id)!.remoteName,
+        name: this.core.leaf(id)!.peer.serverName,
         by: patterns.of(id),
         refused: "denied by its permissions",
       })),
@@ -399,8 +399,8 @@ function isSubscribed({ row }: Subscription): boolean {
 }
 
 function serverNames({ session }: LeafTarget | RouteTarget): ExplainedReceiver {
-  if (session.kind === Kind.Route) return { rid: session.id, name: session.serverName };
-  return { lid: session.id, name: session.remoteName, is_spoke: !session.isHub };
+  if (session.kind === Kind.Route) return { rid: session.id, name: session.peer.serverName };
+  return { lid: session.id, name: session.peer.serverName, is_spoke: !session.peer.isSpoke };
 }
 
 function chosenOf(clients: number, routes: number): string {

@@ -38,7 +38,7 @@ const REMOTES_SHOWN = 100;
 
 /** The sort keys. A key that also exists in /connz has the same name in both. */
 const ORDERS = {
-  name: ({ link }) => link.remoteName,
+  name: ({ link }) => link.peer.serverName,
   account: ({ account }) => account,
   rtt: ({ link }) => link.keepalive.rttMillis,
   subs: ({ link }) => link.rows.count,
@@ -83,7 +83,7 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
   const { core } = source;
   const { account, listing, subjects } = options;
   const links = chosenLinks(core, options);
-  const namesOf = ({ link, account: name }: Named): string[] => [link.remoteName, name, link.cluster];
+  const namesOf = ({ link: { peer }, account: name }: Named) => [peer.serverName, name, peer.cluster];
   const page = yield* pick(links, selectionOf(listing, ORDERS, namesOf));
   const shown = page.items.map(({ link }) => link);
   const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new ListLimits()) : null;
@@ -94,7 +94,7 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
   for (const [at, remote] of all.entries()) indexes.set(remote, at).set(remote.session, at);
   const paged = isPaged(listing);
   const leafs = yield* rowsOf(shown, (link) => {
-    const looped = loops.get(peerKey(link.account, link.remoteName)) ?? 0;
+    const looped = loops.get(peerKey(link.account, link.peer.serverName)) ?? 0;
     return leafRow(source, link, lists?.get(link.id) ?? null, indexes.get(link), looped);
   });
   return {
@@ -142,9 +142,9 @@ function leafRow(
   const now = core.now();
   return {
     id: link.id,
-    name: link.remoteName,
-    is_spoke: !link.isHub,
-    ...omitEmpty({ is_isolated: link.isolated }),
+    name: link.peer.serverName,
+    is_spoke: !link.peer.isSpoke,
+    ...omitEmpty({ is_isolated: link.peer.isolated }),
     account: nameOf(core, link),
     ip: remote.ip,
     port: remote.port,
@@ -177,10 +177,10 @@ function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
     ...(remote === undefined ? {} : { remote }),
     ...(link instanceof LeafSolicited ? { url: leafUrlText(link.url) } : {}),
     ...omitEmpty({
-      remote_id: link.remoteServerId,
-      version: link.remoteVersion,
-      remote_cluster: link.cluster,
-      remote_account: link.remoteAccount,
+      remote_id: link.peer.serverId,
+      version: link.peer.version,
+      remote_cluster: link.peer.cluster,
+      remote_account: link.peer.remoteAccount,
       authorized_user: link.user,
     }),
   };
@@ -197,8 +197,8 @@ function loopsByPeer(core: Core): Map<string, number> {
   return loops;
 }
 
-function peerKey(account: number, remoteName: string): string {
-  return `${account} ${remoteName}`;
+function peerKey(account: number, serverName: string): string {
+  return `${account} ${serverName}`;
 }
 
 function leafRemoteFields(clock: Clock, remote: LeafRemote, index: number, history: boolean): LeafRemoteInfo {

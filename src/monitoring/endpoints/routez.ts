@@ -41,8 +41,8 @@ function routeFields(source: RouterSource, session: RouteSession, now: Millis): 
   const { counters, egress, keepalive, remote, solicited, share } = session;
   return {
     rid: session.id,
-    remote_id: session.serverId,
-    remote_name: session.serverName,
+    remote_id: session.peer.serverId,
+    remote_name: session.peer.serverName,
     did_solicit: solicited !== null,
     is_configured: solicited?.isExplicit ?? false,
     ip: remote.ip,
@@ -59,7 +59,7 @@ function routeFields(source: RouterSource, session: RouteSession, now: Millis): 
     ...wireFields(session),
     ...omitEmpty({
       account: typeof share.slot === "string" ? share.slot : "",
-      version: session.version,
+      version: session.peer.version,
       dropped: counters[Count.Dropped],
     }),
     ...tlsFields(source, session),

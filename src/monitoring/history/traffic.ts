@@ -96,7 +96,7 @@ export class TrafficHistory {
     for (const { session, gateway } of core.regions.connections)
       record(session, this.#choose("regions"), this.#choose(`gateway:${gateway}`));
     for (const session of core.routes?.ready ?? [])
-      record(session, this.#choose(`route:${session.serverName}`));
+      record(session, this.#choose(`route:${session.peer.serverName}`));
     const leafs = core.leafs?.all ?? [];
     const busiest = yield* pick(leafs, {
       wanted: ({ ready, solicited }) => ready && !solicited,
@@ -160,8 +160,8 @@ export class TrafficHistory {
   }
 }
 
-function keyOf({ isHub, displayCluster }: LeafSession): string {
-  return `${isHub ? "spoke" : "hub"}:${displayCluster}`;
+function keyOf({ peer, displayCluster }: LeafSession): string {
+  return `${peer.isSpoke ? "spoke" : "hub"}:${displayCluster}`;
 }
 
 function rounded(value: number): number | null {

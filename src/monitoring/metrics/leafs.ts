@@ -112,8 +112,8 @@ export function scrapeRoutes(scrape: MetricsWriter, core: Core, past: PastTraffi
   for (const [server, totals] of past.routes) servers.set(server, new LinkTotals(totals));
   for (const session of core.routes.all) {
     if (!session.ready) continue;
-    const totals = servers.get(session.serverName) ?? new LinkTotals();
-    servers.set(session.serverName, totals);
+    const totals = servers.get(session.peer.serverName) ?? new LinkTotals();
+    servers.set(session.peer.serverName, totals);
     totals.add(session);
   }
   for (const [server, totals] of [...servers].slice(0, LEAF_SERIES_MAX))

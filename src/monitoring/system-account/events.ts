@@ -230,7 +230,7 @@ function userFields(session: ClientOrLeaf): JsonObject {
     const { user, clientName: name, lang, version: ver, identity } = session;
     return { user, name, lang, ver, ...identityFields(identity) };
   }
-  return { user: session.user, name: session.remoteName, ...identityFields(session.identity) };
+  return { user: session.user, name: session.peer.serverName, ...identityFields(session.identity) };
 }
 
 function kindOf(session: ClientOrLeaf): JsonObject {

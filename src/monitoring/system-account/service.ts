@@ -243,9 +243,9 @@ function senderOf({ from }: InternalMessage): string {
     case Kind.GatewayInbound:
       return `region "${from.gateway}"`;
     case Kind.Leaf:
-      return `leaf node "${from.remoteName}"`;
+      return `leaf node "${from.peer.serverName}"`;
     case Kind.Route:
-      return `server "${from.serverName}"`;
+      return `server "${from.peer.serverName}"`;
     default:
       return "an unknown user";
   }

@@ -112,10 +112,10 @@ function activeAccounts(core: Core): number {
   return active.size;
 }
 
-function routeStats({ id, serverName, counters, egress }: RouteSession): JsonObject {
+function routeStats({ id, peer, counters, egress }: RouteSession): JsonObject {
   return {
     rid: id,
-    name: serverName,
+    name: peer.serverName,
     sent: { msgs: counters[Count.OutMessages], bytes: counters[Count.OutBytes] },
     received: { msgs: counters[Count.InMessages], bytes: counters[Count.InBytes] },
     pending: egress.pendingBytes,

@@ -91,11 +91,6 @@ export class GatewayOutbound extends GatewaySession {
     return this.#handshake.isDone;
   }
 
-  /** Whether the peer supports headers (HMSG). */
-  get headers(): boolean {
-    return this.peer.headers;
-  }
-
   /** Whether we send the identities of our accounts. */
   get sendsIdentities(): boolean {
     return this.#handshake.hasAnnouncedIdentities;

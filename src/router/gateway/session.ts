@@ -33,11 +33,6 @@ export abstract class GatewaySession extends ProtocolSession {
     return this.#peer.version;
   }
 
-  /** The peer's protocol version, as nats-server numbers it. */
-  get proto(): number {
-    return this.#peer.proto;
-  }
-
   /** Called by the handshake when it has accepted the peer's first INFO. */
   identified(info: GatewayInfo): void {
     this.#peer = peerInfoOf(info);

@@ -17,8 +17,6 @@ import {
 const MINUS = 0x2d;
 
 export abstract class CompressibleSession extends ProtocolSession {
-  /** The peer's protocol version, as nats-server numbers it. */
-  proto = 0;
   /** The compression that the peer announced, or the level that we use, for monitoring. */
   compression = "off";
   decoder: S2Decoder | null = null;

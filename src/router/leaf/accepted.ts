@@ -43,7 +43,7 @@ export class LeafAccepted extends LeafSession {
     context: LeafContext<AcceptedLeafHost>,
     public options: LeafListenOptions,
   ) {
-    super(connection, context, true);
+    super(connection, context, { isSpoke: true });
     const { transport } = connection;
     this.certificate = transport.certificate;
     this.offersResumable = !transport.webSocket && this.host.offersResumable;
@@ -144,16 +144,10 @@ export class LeafAccepted extends LeafSession {
   /** Applies the rest of the login, and completes the handshake. */
   begin(asked: LeafConnect, login: Login, now: Millis): void {
     if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
-    this.isHub = !asked.isHub;
-    this.isolated = this.options.isolate || asked.isolate;
-    this.remoteName = asked.name === "" ? asked.serverId : asked.name;
-    this.remoteServerId = asked.serverId;
-    this.remoteVersion = asked.version;
-    this.proto = asked.protocol;
-    this.remoteAccount = asked.remoteAccount;
-    this.cluster = asked.cluster;
-    this.remoteDomain = asked.domain;
-    this.headers = asked.headers;
+    const { serverId, version, protocol: proto, headers, cluster, domain, remoteAccount } = asked;
+    const names = { serverId, serverName: asked.name || serverId, cluster, domain, remoteAccount };
+    const role = { isSpoke: !asked.isHub, isolated: this.options.isolate || asked.isolate };
+    this.identified({ ...names, ...role, version, proto, headers });
     if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
     this.bind(login.account);
     this.reader.lineMax = this.limits.maxControlLine;

@@ -170,7 +170,7 @@ export abstract class HubSession extends LeafSession {
   #flushedMessages = 0;
 
   constructor(connection: Connection, context: LeafContext<HubHost>, { remote, url }: LeafDialRequest) {
-    super(connection, context, remote.options.hub);
+    super(connection, context, { isSpoke: remote.options.hub, isolated: remote.options.isolate });
     this.entry = remote;
     this.options = remote.options;
     this.url = url;
@@ -194,7 +194,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   get seat(): HubIdentity {
-    return { name: this.own.serverName, cluster: this.loginCluster, hub: this.remoteServerId };
+    return { name: this.own.serverName, cluster: this.loginCluster, hub: this.peer.serverId };
   }
 
   override get isLongDistance(): boolean {
@@ -337,7 +337,7 @@ export abstract class HubSession extends LeafSession {
   /** Returns true if the line is a presence subscription, which only the failover gets. Such a line is never
    *  stored: stored interest is sent to the regions, which could return it to the cluster. */
   #takesPresence({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
-    if (this.isHub || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
+    if (this.peer.isSpoke || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
     const subject = textOf(buf, subjectFrom, subjectTo);
     if (!subject.startsWith(PRESENCE_PREFIX)) return false;
     if (this.#isJoined && queuesTo === queuesFrom) this.host.failover.onPresence(this, subject, isThere);
@@ -365,7 +365,7 @@ export abstract class HubSession extends LeafSession {
 
   #mayBeEcho({ buf, subjectFrom: from, subjectTo: to, queuesFrom, queuesTo }: LeafInterestLine) {
     const withholds = (echo: number): boolean => (this.#echoes & echo) !== 0;
-    if (withholds(Echo.Api) && isOtherDomainApi(buf, from, to, this.ownApi)) return true;
+    if (withholds(Echo.Api) && isOtherDomainApi(buf, from, to, this.peer.ownApi)) return true;
     const { queues, store } = this.core;
     const isPlain = queuesTo === queuesFrom;
     const queue = isPlain ? 0 : queues.find(buf, queuesFrom, queuesTo);

@@ -90,7 +90,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   /** Skips subjects that have only subscribers whose interest this peer does not get. For an isolated leaf
    *  node, that is nearly every subject. */
   protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
-    const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
+    const holders = interestForLeaf(this.session.peer.isSpoke, this.session.peer.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);
     if (node !== 0) this.beginSubject(snapshot, node);
     return true;

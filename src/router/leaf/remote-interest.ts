@@ -96,7 +96,7 @@ function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number
   if (session.staysInDomain(buf, from, to)) return false;
   if (isAnsweredHere(session, buf, from, to)) return false;
   if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;
-  if (!session.solicited && session.isHub && isLiteral(buf, from, to)) {
+  if (!session.solicited && session.peer.isSpoke && isLiteral(buf, from, to)) {
     session.closeForViolation("Subscription", textOf(buf, from, to));
   }
   return false;

@@ -107,7 +107,7 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
       const fence = new Fence(order, urls.length, then);
       for (const url of urls) this.#dial({ ...requestFor(remote, url), fence });
     };
-    const there = this.all.find(({ session }) => session?.remoteServerId === order.seat.hub)?.session;
+    const there = this.all.find(({ session }) => session?.peer.serverId === order.seat.hub)?.session;
     const key = order.seat.hub === "" || there == null ? "" : leafUrlKey(there.url);
     const known = remote.urls.order.filter((url) => leafUrlKey(url) === key);
     const others = remote.urls.order.filter((url) => !known.includes(url));
@@ -200,12 +200,12 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
     return { all, dialed: leafUrlKey(urls.current!), mayBeBalanced: all.length === 1 };
   }
 
-  protected serverOf({ remoteServerId, remoteName }: HubSession): ReachedServer {
-    return { id: remoteServerId, name: remoteName };
+  protected serverOf({ peer }: HubSession): ReachedServer {
+    return { id: peer.serverId, name: peer.serverName };
   }
 
-  protected wordsFor({ remoteName }: HubSession) {
-    return { connection: `Leafnode connection to "${remoteName}"`, peer: remoteName };
+  protected wordsFor({ peer }: HubSession) {
+    return { connection: `Leafnode connection to "${peer.serverName}"`, peer: peer.serverName };
   }
 }
 

@@ -12,7 +12,7 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind, Kind } from "../../connection/session/kind.ts";
 import { type ReplyPath, RoutedReplies } from "../../connection/session/routed-replies.ts";
 import type { Connection } from "../../connection/session/session.ts";
-import { rangeEquals, textOf } from "../../lib/bytes.ts";
+import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { FIRST_PING_MILLIS, LEAF_INTEREST_MAX } from "../../lib/limits.ts";
@@ -39,7 +39,30 @@ import { PayloadLimit } from "./payload-limit.ts";
 import type { RefusedInterest } from "./refused-interest.ts";
 import { addInterest, type LeafInterestLine, removeInterest, withdrawStored } from "./remote-interest.ts";
 
-const NOTHING = new Uint8Array(0);
+/** A peer's identity and role, which the handshake establishes. Later INFOs do not change them. */
+type LeafPeer = Readonly<typeof UNIDENTIFIED>;
+
+const UNIDENTIFIED = {
+  serverId: "",
+  /** The peer's server name, or its id if it has none. */
+  serverName: "",
+  version: "",
+  /** The peer's protocol version, as nats-server numbers it. */
+  proto: 0,
+  /** The peer accepts HMSG. */
+  headers: false,
+  /** The name of the peer's cluster. It is the origin of the peer's messages. */
+  cluster: "",
+  /** The peer's JetStream domain, or "" if it has none. */
+  domain: "",
+  /** The subject prefix of the JetStream API in the domain of a server that we dialed; otherwise empty. */
+  ownApi: bytesOf(""),
+  remoteAccount: "",
+  /** Whether the peer is a spoke and this server is its hub. */
+  isSpoke: false,
+  /** The peer does not get the interest of other leaf nodes. */
+  isolated: false,
+};
 
 /** What a new session gets from the server. A later reload does not change its `identity` and `limits`. */
 export interface LeafContext<Host extends LeafHost = LeafHost> {
@@ -85,26 +108,10 @@ export abstract class LeafSession extends CompressibleSession {
   readonly prefixed = new RoutedReplies();
   /** The local account of the connection; 0 until it is known. */
   account = 0;
-  /** Whether this server is the hub and the peer is a spoke. */
-  isHub: boolean;
-  /** The peer does not get the interest of other leaf nodes. */
-  isolated = false;
-  remoteName = "";
-  remoteServerId = "";
-  remoteVersion = "";
-  /** The peer's JetStream domain, or "" if it has none. */
-  remoteDomain = "";
-  /** The name of the peer's cluster. It is the origin of the peer's messages. */
-  cluster = "";
-  remoteAccount = "";
   /** The name of the peer's user, and that user's identity in operator mode. A server that we
    *  dialed has neither. */
   user = "";
   identity: Identity | null = null;
-  /** The peer accepts HMSG. */
-  headers = false;
-  /** The subject prefix of the JetStream API in the peer's domain; empty if the peer has no domain. */
-  ownApi: Uint8Array = NOTHING;
   readonly payload = new PayloadLimit();
   /** `ready`: the connection sends and receives messages now. `wasReady`: it has done so at some time. They
    *  differ after it has become a standby again. */
@@ -133,13 +140,18 @@ export abstract class LeafSession extends CompressibleSession {
   readonly #disconnectedQueues: DisconnectedQueues;
   readonly pausedConsumers: PausedConsumers;
   readonly interestSender: LeafInterestSender;
+  #peer: LeafPeer;
 
-  constructor(connection: Connection, { identity, limits, core, host }: LeafContext, isHub: boolean) {
+  constructor(
+    connection: Connection,
+    { identity, limits, core, host }: LeafContext,
+    role: Partial<LeafPeer>,
+  ) {
     super(connection, limits, core, LEAF);
     this.own = identity;
     this.limits = limits;
     this.host = host;
-    this.isHub = isHub;
+    this.#peer = { ...UNIDENTIFIED, ...role };
     this.rows = new OwnedRows(core);
     this.interestSender = new LeafInterestSender(core, host, this);
     this.#replyInterest = new ReplyInterest(
@@ -166,6 +178,11 @@ export abstract class LeafSession extends CompressibleSession {
   /** The deadline for the next step of the handshake. If it passes, onHandshakeDue() is called. */
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
+
+  /** Until the peer has identified itself, its names are empty and it has no capabilities. */
+  get peer(): LeafPeer {
+    return this.#peer;
+  }
 
   /** The filters for the subjects in a message's reply and headers. Unlike `in` and `out`, they do not block
    *  the subjects that the cluster imports (import-rule.ts). */
@@ -199,7 +216,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** Whether this is a sidecar's connection to its own cluster. */
   get isSidecarLink(): boolean {
-    return this.solicited && !this.isHub && this.core.hasGateways;
+    return this.solicited && !this.peer.isSpoke && this.core.hasGateways;
   }
 
   /**
@@ -214,7 +231,7 @@ export abstract class LeafSession extends CompressibleSession {
    */
   staysInDomain(buf: Uint8Array, from: number, to: number): boolean {
     if (!isJetStreamOwn(buf, from, to)) return isStatistics(buf, from, to) && this.isSidecarLink;
-    return this.remoteDomain !== this.own.domain || !this.core.isSystem(this.account);
+    return this.peer.domain !== this.own.domain || !this.core.isSystem(this.account);
   }
 
   protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {
@@ -222,7 +239,7 @@ export abstract class LeafSession extends CompressibleSession {
     this.counters[Count.Refused]!++;
     // Close the connection only if the peer is a spoke that connected to us. Only such a peer has been sent
     // its permissions, and so must obey them.
-    if (this.solicited || !this.isHub) return false;
+    if (this.solicited || !this.peer.isSpoke) return false;
     this.closeForViolation("Publish", textOf(buf, from, to));
     return false;
   }
@@ -267,7 +284,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** The kind of subscriber under which the peer's interest is stored. */
   get holder(): InterestKind {
-    return this.isHub ? InterestKind.Spoke : InterestKind.Hub;
+    return this.peer.isSpoke ? InterestKind.Spoke : InterestKind.Hub;
   }
 
   /** Closes the connection because our own `$LDS` interest came back, or would come back. Source: leafnode.md
@@ -304,10 +321,10 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** Whether our interest in this subject may be sent to the peer. */
   maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
-    if (isServersOwn(subject, from, to, !this.isHub)) return true;
+    if (isServersOwn(subject, from, to, !this.peer.isSpoke)) return true;
     // The peer never sends us requests for its own JetStream domain, and closes the connection if we
     // advertise interest in them. Source: leafnode.md §14.
-    const { ownApi } = this;
+    const { ownApi } = this.peer;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
       return false;
     if (this.isSidecarLink && isAccountPing(subject, from, to) && !this.core.isSystem(this.account))
@@ -404,18 +421,18 @@ export abstract class LeafSession extends CompressibleSession {
 
   /** Monitoring groups connections by this name: the peer's cluster, or the peer if it has none. */
   get displayCluster(): string {
-    return this.cluster || this.remoteName;
+    return this.peer.cluster || this.peer.serverName;
   }
 
-  /** Must be called before the peer's first interest, which is stored under this origin. */
-  setOrigin(): void {
-    const own = this.remoteServerId === "" ? this.id : this.remoteServerId;
-    this.originKey = this.cluster === "" ? `#${own}` : this.cluster;
+  /** Called by the handshake with what it has learned of the peer. That must precede the peer's first
+   *  interest, which is stored under its origin. */
+  identified(known: Partial<LeafPeer>): void {
+    this.#peer = { ...this.#peer, ...known };
+    this.originKey = this.peer.cluster || `#${this.peer.serverId || this.id}`;
   }
 
   /** Completes the handshake by sending our interest. Messages are accepted from now on. */
   protected handshakeDone(now: Millis): void {
-    this.setOrigin();
     this.ready = this.wasReady = true;
     this.reader.messageFault = null;
     this.allowLargeBlocks();
@@ -451,7 +468,7 @@ export abstract class LeafSession extends CompressibleSession {
  *  checked at its origin. A peer that dialed us gets no such exception, even if it claims to be a hub. */
 function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = afterPrefixes(buf, start, to);
-  if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
+  if (from > start && link.solicited && !link.peer.isSpoke && link.imports.allows(buf, from, to)) return true;
   if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
   // Allocates only with allow_responses.
   return link.answers?.use(textOf(buf, start, to)) ?? false;

@@ -192,16 +192,11 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
       const text = `Loop detected: ${session.address} is this server`;
       return session.refuse("Loop Detected", text);
     }
-    session.remoteName = info.serverName === "" ? info.serverId : info.serverName;
-    session.proto = info.proto;
-    session.remoteServerId = info.serverId;
-    if (session.fence?.isFor(info.serverId) === false) return session.close("Client Closed");
-    session.remoteVersion = info.version;
-    session.remoteDomain = info.domain;
-    session.cluster = info.cluster;
-    if (info.domain !== "") session.ownApi = bytesOf(`$JS.${info.domain}.API.`);
-    session.setOrigin();
-    session.headers = info.headers;
+    const { serverId, version, proto, headers, cluster, domain } = info;
+    const names = { serverId, serverName: info.serverName || serverId, cluster, domain };
+    const ownApi = bytesOf(domain === "" ? "" : `$JS.${domain}.API.`);
+    session.identified({ ...names, ownApi, version, proto, headers });
+    if (session.fence?.isFor(serverId) === false) return session.close("Client Closed");
     session.payload.announce(info.maxPayload);
   }
 
@@ -233,14 +228,15 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
 
   join(now: Millis): void {
     const { session } = this;
+    const { cluster } = session.peer;
     // Check for equal cluster names only after CONNECT. That gives the hub the chance to refuse the
     // connection first, which it normally does, so that the reason appears in the hub's log too.
-    if (session.cluster !== "" && session.cluster === session.own.cluster) {
+    if (cluster !== "" && cluster === session.own.cluster) {
       session.delayMillis = LOOP_DELAY_MILLIS;
       const text = "remote leafnode has same cluster name";
-      return session.refuse("Cluster Names Identical", `${text} "${session.cluster}"`, text);
+      return session.refuse("Cluster Names Identical", `${text} "${cluster}"`, text);
     }
-    session.remoteAccount = this.#info!.remoteAccount;
+    session.identified({ remoteAccount: this.#info!.remoteAccount });
     if (session.fence !== null) return session.close("Client Closed");
     const mismatch = session.host.checkAccount(session);
     if (mismatch !== null) return session.fail("Account Mismatch", mismatch);

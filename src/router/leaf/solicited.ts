@@ -45,7 +45,6 @@ export class LeafSolicited extends HubSession {
     this.fence = request.fence ?? null;
     this.handshake = new SolicitedHandshake(this);
     this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
-    this.isolated = options.isolate;
     this.useServerLimits(Math.max(SERVER_LINE_BYTES, limits.maxControlLine));
     this.bind(context.core.accounts.idOf(options.account));
   }

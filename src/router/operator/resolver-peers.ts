@@ -60,7 +60,7 @@ export class SystemHubs {
     const { core } = this;
     const account = core.system.account;
     const added = [...core.leafsOf(account)].filter(
-      (each) => !each.isHub && each.isSnapshotSent && !this.#known.has(each),
+      (each) => !each.peer.isSpoke && each.isSnapshotSent && !this.#known.has(each),
     );
     for (const each of added) this.#known.add(each);
     return added.length > 0;

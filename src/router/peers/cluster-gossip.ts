@@ -20,14 +20,14 @@ export class ClusterGossip {
 
   /** Advertises a new server to the others, so that they dial it. Source: nats-server 2.15,
    *  forwardNewRouteInfoToKnownServers. */
-  introduce({ solicited, remote, serverId }: RouteSession, info: RouteInfo): void {
+  introduce({ solicited, remote, peer }: RouteSession, info: RouteInfo): void {
     const isLearned = solicited !== null && !solicited.isExplicit;
     if (info.gossipMode === 1 || (isLearned && solicited.gossipMode !== 2)) return;
     const url = info.url === "" ? routeUrl(remote.ip, info.port) : info.url;
     for (const other of this.routes.servers) {
       const { isExplicit } = solicited ?? other.solicited ?? { isExplicit: false };
       const mode = isExplicit ? 2 : solicited === null ? 1 : 0;
-      if (other.serverId === serverId) continue;
+      if (other.peer.serverId === peer.serverId) continue;
       other.egress.text(routeGossipLine(info, url, mode));
       if (other.share.size === 0) continue;
       for (const account of this.routes.options!.dedicated)
@@ -48,10 +48,8 @@ export class ClusterGossip {
   clientUrls(webSocket: boolean): readonly string[] {
     if (this.routes.options === null || this.routes.options.noAdvertise) return [];
     const own = this.#isLame ? [] : [this.routes.options.identity];
-    const all = [...own, ...this.routes.ready].flatMap(({ addresses: { clients, webSocket: others } }) =>
-      webSocket ? others : clients,
-    );
-    return [...new Set(all)];
+    const servers = [...own, ...this.routes.ready.map(({ peer }) => peer)];
+    return [...new Set(servers.flatMap(({ addresses }) => addresses[webSocket ? "webSocket" : "clients"]))];
   }
 
   /** Sends new URL lists to regions, leaf nodes and clients, after a server with these addresses joined or
@@ -72,12 +70,12 @@ export class ClusterGossip {
   }
 
   /** Stops advertising another server to clients, because that server is about to stop. */
-  lameDuckReceived(session: RouteSession, now: Millis): void {
+  lameDuckReceived({ peer }: RouteSession, now: Millis): void {
     // Only client URLs are removed: leaf nodes and gateways may still connect. A repeated INFO is harmless.
-    const { clients, webSocket } = session.addresses;
+    const { clients, webSocket } = peer.addresses;
     for (const each of this.routes.ready) {
-      if (each.serverId === session.serverId)
-        each.addresses = { ...each.addresses, clients: [], webSocket: [] };
+      if (each.peer.serverId === peer.serverId)
+        each.peerChanged({ addresses: { ...each.peer.addresses, clients: [], webSocket: [] } });
     }
     this.addressesChanged({ ...NO_ADDRESSES, clients, webSocket }, now);
   }

@@ -55,12 +55,12 @@ export class DuplicateLinks {
   joined(session: LeafSession): void {
     this.#warnOfDuplicate(session);
     const { core } = this;
-    const { account, cluster, isHub } = session;
+    const { account, peer } = session;
     // Skip connections to hubs: two hubs with the same cluster name usually belong to two different clusters.
     // If they do belong to one cluster, the presence subscriptions there reveal it
     // (src/router/sidecar/failover/conflicts.ts).
-    if (cluster === "" || !isHub || core.gateways === null || core.system.events === null) return;
-    const name = digest(core.accounts.text(account), cluster);
+    if (peer.cluster === "" || !peer.isSpoke || core.gateways === null || core.system.events === null) return;
+    const name = digest(core.accounts.text(account), peer.cluster);
     const row = core.system.advertise(subjectOf(this.serverId, name));
     this.#advertised.set(session, { name, row });
   }
@@ -96,7 +96,7 @@ export class DuplicateLinks {
     this.regions.set(session, region);
     this.#warn(
       session,
-      `Account "${this.core.accounts.text(session.account)}" has links to one cluster, "${session.cluster}", ` +
+      `Account "${this.core.accounts.text(session.account)}" has links to one cluster, "${session.peer.cluster}", ` +
         `here and in region "${region}": its messages arrive twice. Connect all servers of the cluster to one ` +
         "region, or rename one cluster if there are two",
     );
@@ -116,11 +116,11 @@ export class DuplicateLinks {
 
   /** Finds another connection to the hub's cluster that receives the same messages: both have the same
    *  account, or one account imports a stream from the other. */
-  find({ account, cluster, isHub, id }: LeafSession, among = this.remotes.all): LeafSession | undefined {
-    if (cluster === "" || isHub) return undefined;
+  find({ account, peer, id }: LeafSession, among = this.remotes.all): LeafSession | undefined {
+    if (peer.cluster === "" || peer.isSpoke) return undefined;
     for (const { session: link } of among) {
       if (link?.ready !== true || link.closing !== null || link.id === id) continue;
-      if (link.isHub || link.cluster !== cluster) continue;
+      if (link.peer.isSpoke || link.peer.cluster !== peer.cluster) continue;
       if (link.account === account || this.#imports(account, link.account)) return link;
       if (this.#imports(link.account, account)) return link;
     }
@@ -151,13 +151,14 @@ export class DuplicateLinks {
   #warnOfDuplicate(session: LeafSession): void {
     const duplicate = this.find(session);
     if (duplicate === undefined) return;
-    const { account, cluster, remoteName } = session;
+    const { account } = session;
+    const { cluster, serverName } = session.peer;
     const { accounts } = this.core;
     const [own, other] = [accounts.text(account), accounts.text(duplicate.account)];
     this.#warn(
       session,
       account === duplicate.account
-        ? `Account "${own}" has links to "${duplicate.remoteName}" and "${remoteName}" of one cluster, ` +
+        ? `Account "${own}" has links to "${duplicate.peer.serverName}" and "${serverName}" of one cluster, ` +
             `"${cluster}": its messages arrive twice. Put both URLs in one remote`
         : `Accounts "${other}" and "${own}" have links to one cluster, "${cluster}", and one imports from the ` +
             "other: imported messages arrive twice if the cluster has this import too. Remove the import or a link",
@@ -165,7 +166,7 @@ export class DuplicateLinks {
   }
 
   #warn(session: LeafSession, text: string): void {
-    const fields = { ...session.fields, peer: session.remoteName };
+    const fields = { ...session.fields, peer: session.peer.serverName };
     this.core.world.log.warn(`${session.name} - ${text}`, fields);
   }
 }

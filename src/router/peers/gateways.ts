@@ -191,8 +191,8 @@ export class Gateways implements InboundHost, OutboundHost {
 
   /** Handles a region that another server of this cluster has announced. A nats-server merely relays what
    *  other regions told it, so its announcement is trusted no more than their gossip. */
-  advertisedByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
-    if (isIsthmus) this.remotes.learn(name, urls, now);
+  advertisedByRoute({ peer }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
+    if (peer.isIsthmus) this.remotes.learn(name, urls, now);
     else this.remotes.learnFromRegion(name, urls, now);
     this.remotes.tick(now);
   }
@@ -208,7 +208,7 @@ export class Gateways implements InboundHost, OutboundHost {
     const { options } = this;
     const routes = this.core.routes.ready;
     if (this.#info?.options !== options || this.#info.routes !== routes) {
-      const all = [options.identity.url, ...routes.map(({ addresses }) => addresses.gateway)];
+      const all = [options.identity.url, ...routes.map(({ peer }) => peer.addresses.gateway)];
       const urls = [...new Set(all)].filter((url) => url !== "");
       const line = (offers: boolean, ids = false) => bytesOf(infoLine(options.identity, offers, urls, ids));
       const greeting = line(offersResumable(options.resumable));

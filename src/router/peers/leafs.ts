@@ -158,7 +158,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   /** The options of the listener, with the URLs of the whole cluster. */
   get #listen(): LeafListenOptions | null {
     const { listen } = this.options;
-    const others = this.core.routes.ready.flatMap(({ addresses }) => addresses.leafs);
+    const others = this.core.routes.ready.flatMap(({ peer }) => peer.addresses.leafs);
     return listen === null || others.length === 0
       ? listen
       : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
@@ -230,14 +230,14 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   }
 
   replaceDuplicate(session: LeafAccepted): void {
-    const namesakes = this.#ready.get(session.account)?.named(session.remoteName) ?? [];
+    const namesakes = this.#ready.get(session.account)?.named(session.peer.serverName) ?? [];
     closeOlderLeafs(session, namesakes, this.core.world.log);
   }
 
-  checkAccount({ options, remoteAccount }: HubSession): string | null {
+  checkAccount({ options, peer }: HubSession): string | null {
     const { gateways } = this.core;
-    const wrong = wrongAccount(options, remoteAccount, gateways !== null);
-    return wrong ?? gateways?.identities.loggedIn(options, remoteAccount) ?? null;
+    const wrong = wrongAccount(options, peer.remoteAccount, gateways !== null);
+    return wrong ?? gateways?.identities.loggedIn(options, peer.remoteAccount) ?? null;
   }
 
   leafReady(session: LeafSession, now: Millis): void {
@@ -252,18 +252,18 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     if (!this.#ready.has(account)) this.#ready.set(account, new AccountLeafs());
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
-    const role = session.isHub ? "hub" : "spoke";
+    const role = session.peer.isSpoke ? "hub" : "spoke";
     this.core.world.log.info(
       `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
-        `"${this.core.accounts.text(account)}" with "${session.remoteName}", as ${role}`,
-      { ...session.fields, peer: session.remoteName, account: this.core.accounts.text(account) },
+        `"${this.core.accounts.text(account)}" with "${session.peer.serverName}", as ${role}`,
+      { ...session.fields, peer: session.peer.serverName, account: this.core.accounts.text(account) },
     );
     this.duplicates.joined(session);
     this.core.gateways?.leafJoined(account);
     this.core.system.loggingIn(session);
   }
 
-  #noteHubAccount({ account, remoteAccount }: LeafSession): void {
+  #noteHubAccount({ account, peer: { remoteAccount } }: LeafSession): void {
     const name = this.core.accounts.text(account);
     if (remoteAccount === "" || remoteAccount === name) this.hubAccounts.delete(name);
     else this.hubAccounts.set(name, remoteAccount);
@@ -289,7 +289,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     for (const link of this.all) {
       const isRing =
         link.ready &&
-        gatewayOf(link.cluster) === cluster &&
+        gatewayOf(link.peer.cluster) === cluster &&
         this.core.gateways?.regions.reaches(cluster, link.account);
       if (isRing === true && link.closing === null) link.closeForLoop();
     }
@@ -299,12 +299,12 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
    *  First, the hub's cluster is also a spoke of this server: interest is never sent back to the cluster that
    *  it came from (source: leafnode.md §6). Second, a gateway also reaches the cluster: `$LDS` interest does
    *  not cross gateways. */
-  #closesLoop({ solicited, cluster, account }: LeafSession): boolean {
+  #closesLoop({ solicited, account, peer: { cluster } }: LeafSession): boolean {
     if (cluster === "") return false;
     if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
     if (!solicited) return false;
     return [...this.leafsOf(account)].some(
-      (link) => !link.solicited && link.isHub && link.cluster === cluster,
+      (link) => !link.solicited && link.peer.isSpoke && link.peer.cluster === cluster,
     );
   }
 
@@ -351,7 +351,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     }
     const account = session.account === 0 ? "" : this.core.accounts.text(session.account);
     const said = account === "" ? "" : ` - Account: "${account}"`;
-    const peer = session.remoteName === "" ? (session.fields.peer ?? "") : session.remoteName;
+    const peer = session.peer.serverName || (session.fields.peer ?? "");
     const fields = { ...session.fields, peer, account, reason };
     this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
     this.core.ended(session, reason, now);
@@ -378,17 +378,17 @@ class AccountLeafs {
   readonly #byName = new Map<string, readonly LeafSession[]>();
 
   add(session: LeafSession): void {
-    const { isolated, solicited, remoteName } = session;
+    const { isolated, serverName } = session.peer;
     this.all.add(session);
     if (!isolated) this.#unisolated.add(session);
-    if (!solicited) this.#byName.set(remoteName, [...this.named(remoteName), session]);
+    if (!session.solicited) this.#byName.set(serverName, [...this.named(serverName), session]);
   }
 
   remove(session: LeafSession): void {
     for (const set of [this.all, this.disconnected, this.#unisolated]) set.delete(session);
-    const namesakes = this.named(session.remoteName).filter((other) => other !== session);
-    if (namesakes.length === 0) this.#byName.delete(session.remoteName);
-    else this.#byName.set(session.remoteName, namesakes);
+    const namesakes = this.named(session.peer.serverName).filter((other) => other !== session);
+    if (namesakes.length === 0) this.#byName.delete(session.peer.serverName);
+    else this.#byName.set(session.peer.serverName, namesakes);
   }
 
   /** The accepted connections with this server name. */

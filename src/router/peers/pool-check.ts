@@ -47,7 +47,8 @@ export class PoolCheck {
   #ask(route: RouteSession): void {
     this.#inbox ??= this.#subscribe();
     this.#asked.add(route);
-    this.core.system.publish(`$SYS.REQ.SERVER.${route.serverId}.ROUTEZ`, "", `${this.#inbox}.${route.id}`);
+    const reply = `${this.#inbox}.${route.id}`;
+    this.core.system.publish(`$SYS.REQ.SERVER.${route.peer.serverId}.ROUTEZ`, "", reply);
   }
 
   #subscribe(): string {
@@ -62,15 +63,15 @@ export class PoolCheck {
   }
 
   /** Logs an error for each `expected` account that exists here but has no dedicated route to that server. */
-  #compare({ serverId, serverName, fields }: RouteSession, expected: ReadonlySet<string>): void {
+  #compare({ peer, fields }: RouteSession, expected: ReadonlySet<string>): void {
     const { accounts, ownAccounts, world } = this.core;
-    const routes = this.routes.ready.filter((route) => route.serverId === serverId);
+    const routes = this.routes.ready.filter((route) => route.peer.serverId === peer.serverId);
     for (const id of ownAccounts) {
       const account = accounts.text(id);
       if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;
-      const text = `Messages of account "${account}" are lost, because its route to "${serverName}" is missing`;
+      const text = `Messages of account "${account}" are lost, because its route to "${peer.serverName}" is missing`;
       const fix = "set the same cluster.accounts and system_account on both servers";
-      world.log.error(`${text}: ${fix}`, { ...fields, peer: serverName, account });
+      world.log.error(`${text}: ${fix}`, { ...fields, peer: peer.serverName, account });
     }
   }
 }

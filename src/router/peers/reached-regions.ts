@@ -123,7 +123,7 @@ export class ReachedRegions {
   }
 
   get #accepted(): string[] {
-    return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ regionServers }) => regionServers)];
+    return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ peer }) => peer.regionServers)];
   }
 
   /** The names of the gateways that are connected to this server. Names are used because the login verifies

@@ -34,8 +34,8 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
   // A region may connect to any server of our cluster, so add the inbound gateways of the other servers. A
   // nats-server does not report those. We assume that every gateway we have dialed is connected to it.
-  for (const { isIsthmus, regionServers } of routes.servers)
-    for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
+  for (const { peer } of routes.servers)
+    for (const name of peer.isIsthmus ? peer.regionServers : dialed) accepted.add(name);
   const names = [...new Set([...remotes.all.keys(), ...accepted])].filter((name) => !isOwnRegion(own, name));
   const states = new Map<string, RegionState>();
   for (const [region, gateways] of Map.groupBy(names.sort(), regionOf)) {

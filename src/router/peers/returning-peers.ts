@@ -15,18 +15,18 @@ const DUPLICATE = "Duplicate Remote LeafNode Connection";
  *  resumable link holds messages, so it is closed only if the login is the same too. Source:
  *  leafnode.md §7. */
 export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
-  const { remoteName, cluster, remoteAccount } = session;
+  const { serverName, cluster, remoteAccount } = session.peer;
   if (remoteAccount === "") return;
   for (const other of others) {
-    if (other.cluster !== cluster || other.remoteAccount !== remoteAccount) continue;
+    if (other.peer.cluster !== cluster || other.peer.remoteAccount !== remoteAccount) continue;
     if (other.resumable !== null && leafLoginOf(other) !== leafLoginOf(session)) continue;
     if (other.disconnectedAt !== NEVER) {
       // The leaf node has restarted, so it will never resume its old link.
       other.close("Not Resumed", null, true);
       continue;
     }
-    const text = `${DUPLICATE}: "${remoteName}" connected again, closing the older connection`;
-    log.error(`${other.name} - ${text}`, { ...other.fields, peer: remoteName, reason: DUPLICATE });
+    const text = `${DUPLICATE}: "${serverName}" connected again, closing the older connection`;
+    log.error(`${other.name} - ${text}`, { ...other.fields, peer: serverName, reason: DUPLICATE });
     other.close(DUPLICATE, DUPLICATE);
   }
 }
@@ -45,8 +45,9 @@ export function closeOlderInbounds(session: GatewayInbound, others: Iterable<Gat
 /** Returns a key that is equal for all leaf node connections of one process, login and account. The hubs of
  *  one cluster count as one process: they have the same accounts. */
 export function peerOf(session: LeafSession): string {
-  const { account, solicited, cluster, remoteServerId } = session;
-  return `${account} ${leafLoginOf(session)} ${solicited && cluster !== "" ? cluster : remoteServerId}`;
+  const { cluster, serverId } = session.peer;
+  const process = session.solicited && cluster !== "" ? cluster : serverId;
+  return `${session.account} ${leafLoginOf(session)} ${process}`;
 }
 
 /** Returns a key for the leaf node's login; "" for a hub that we dialed, which does not log in. */

@@ -104,7 +104,7 @@ export class Routes implements RouteHost, RouteTable {
 
   /** One connection to each other server, for control lines that concern no particular account. */
   get servers(): readonly RouteSession[] {
-    return [...new Map(this.ready.map((session) => [session.serverId, session])).values()];
+    return [...new Map(this.ready.map((session) => [session.peer.serverId, session])).values()];
   }
 
   // ---- called by forward ----
@@ -147,21 +147,22 @@ export class Routes implements RouteHost, RouteTable {
   /** Closes the connection if the new options would refuse its login. `known` is the configured password that
    *  the login matched before. */
   #recheckLogin(session: RouteSession, known: string | null): void {
-    const { login } = session;
+    const { login } = session.peer;
     if (login === null) return;
     this.core.logins.passwords.repeat(session, known, (check) => {
       const isRight = this.#isRight(login, check);
-      const why = `Closed after the reload: server "${session.serverName}" is no longer accepted`;
+      const why = `Closed after the reload: server "${session.peer.serverName}" is no longer accepted`;
       if (isRight === false) session.refuse("Authentication Failure", why, "Authorization Violation");
     });
   }
 
   hasRoute(serverId: string): boolean {
-    return this.ready.some((other) => other.serverId === serverId && other.isIsthmus && other.isMutual);
+    return this.ready.some(({ peer, isMutual }) => peer.serverId === serverId && peer.isIsthmus && isMutual);
   }
 
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits" {
-    const { serverId, serverName, name, fields } = session;
+    const { name, fields } = session;
+    const { serverId, serverName } = session.peer;
     const other = this.#duplicateOf(session);
     const stays = other === undefined ? session : this.#routeToKeep(other, session);
     if (stays === other) return "duplicate";
@@ -183,15 +184,15 @@ export class Routes implements RouteHost, RouteTable {
     this.core.world.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
     this.gossip.introduce(session, info);
-    if (session.isIsthmus && this.core.hasGateways)
+    if (session.peer.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
     this.core.gateways?.routeJoined(session);
-    this.gossip.addressesChanged(session.addresses, now);
+    this.gossip.addressesChanged(session.peer.addresses, now);
     return "ready";
   }
 
   isConnected(serverId: string): boolean {
-    return this.ready.some((other) => other.serverId === serverId);
+    return this.ready.some((other) => other.peer.serverId === serverId);
   }
 
   /** Returns the ready connection that carries the same accounts to the same server. */
@@ -203,10 +204,10 @@ export class Routes implements RouteHost, RouteTable {
    *  dial each other, both must keep the same connection. A nats-server keeps the one whose INFO it reads
    *  first, which we cannot know, so we leave the decision to it. */
   #routeToKeep(one: RouteSession, other: RouteSession): RouteSession | null {
-    if (!other.isIsthmus) return null;
+    if (!other.peer.isIsthmus) return null;
     const isOurs = one.solicited !== null;
     if (isOurs === (other.solicited !== null)) return isOurs ? one : null;
-    const isOursFirst = this.options!.identity.serverId < other.serverId;
+    const isOursFirst = this.options!.identity.serverId < other.peer.serverId;
     return isOurs === isOursFirst ? one : other;
   }
 
@@ -214,17 +215,17 @@ export class Routes implements RouteHost, RouteTable {
     if (info.moveId !== "") this.#accountMoves(session, info);
     else if (info.gateway !== "")
       this.core.gateways?.advertisedByRoute(session, info.gateway, info.gatewayUrls, now);
-    else if (info.serverId !== session.serverId) this.gossip.learn(info, now);
-    else if (info.regionServers !== null) session.regionServers = info.regionServers;
+    else if (info.serverId !== session.peer.serverId) this.gossip.learn(info, now);
+    else if (info.regionServers !== null) session.peerChanged({ regionServers: info.regionServers });
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
     else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
   }
 
   /** Another server has moved an account to a dedicated route. It does not withdraw the account's interest on
    *  the old route, so we reconnect and get all interest again. */
-  #accountMoves({ serverId, egress }: RouteSession, { moveId }: RouteInfo): void {
+  #accountMoves({ peer: { serverId }, egress }: RouteSession, { moveId }: RouteInfo): void {
     egress.text(routeMovedLine(moveId));
-    for (const each of this.ready) if (each.serverId === serverId) each.close("Configuration Changed");
+    for (const each of this.ready) if (each.peer.serverId === serverId) each.close("Configuration Changed");
   }
 
   routeMessage(session: RouteSession, now: Millis): void {
@@ -254,11 +255,12 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   routeEnded(session: RouteSession, reason: CloseReason, now: Millis): void {
-    const { name, serverId, serverName, fields, ready } = session;
+    const { name, fields, ready } = session;
+    const { serverId, serverName } = session.peer;
     const { log } = this.core.world;
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
-    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.addresses, now);
+    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.peer.addresses, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;
@@ -273,5 +275,5 @@ export class Routes implements RouteHost, RouteTable {
 }
 
 function isSame(one: RouteSession, other: RouteSession): boolean {
-  return one.serverId === other.serverId && one.share.slot === other.share.slot;
+  return one.peer.serverId === other.peer.serverId && one.share.slot === other.share.slot;
 }

@@ -91,7 +91,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     }
     const refusal = clusterRefusal(asked.cluster, session.options.identity.cluster);
     if (refusal !== null) return session.refuse(...refusal);
-    session.login = asked;
+    session.identified({ login: asked });
     this.on("Admitted", now);
   }
 
@@ -122,16 +122,10 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const info = this.#checkedInfo();
     if (info === null || !this.#joinPool(info)) return;
     if (session.solicited !== null) this.#sendInfo(session.compression);
-    session.serverId = info.serverId;
-    session.serverName = info.serverName;
-    session.version = info.version;
-    session.proto = info.proto;
-    session.headers = info.headers;
-    session.origins = info.origins;
-    session.isIsthmus = info.isIsthmus;
-    session.addresses = info.addresses;
-    session.hash = bytesOf(hash6(info.serverId));
-    if (!info.origins.removes) session.reader.verbs = OLD_ROUTE;
+    const { serverId, serverName, version, proto, headers, origins, isIsthmus, addresses } = info;
+    const capabilities = { version, proto, headers, origins, isIsthmus };
+    session.identified({ serverId, serverName, hash: bytesOf(hash6(serverId)), addresses, ...capabilities });
+    if (!origins.removes) session.reader.verbs = OLD_ROUTE;
     this.#register(info, now);
   }
 
@@ -148,7 +142,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     else if (solicited !== null && host.hasRoute(info.serverId)) {
       // Close before sending our INFO: on receiving it, the other server might close the route that is in
       // use.
-      session.serverId = info.serverId;
+      session.identified({ serverId: info.serverId });
       this.closeDuplicate();
     }
     return session.closing === null ? info : null;
@@ -190,12 +184,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
   }
 
   begin(now: Millis): void {
-    const { session } = this;
-    session.ready = true;
-    session.reader.messageFault = null;
-    session.useServerLimits();
-    if (session.solicited !== null) session.keepalive.start(now, 0);
-    session.interestSender.snapshot(session.core.ownAccounts);
+    this.session.handshakeDone(now);
   }
 
   closeDuplicate(): void {

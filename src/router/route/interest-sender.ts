@@ -46,12 +46,12 @@ export class RouteInterestSender extends PacedInterestSender<RouteSnapshot> {
     origin: string | null,
     weight: number,
   ): void {
-    const { share, origins, in: allowed } = this.session;
+    const { share, peer, in: allowed } = this.session;
     if (!share.has(account) || !allowed.allowsInterest(subject, from, to)) return;
     if (queue === 0 && this.isRepeated(`${account} ${origin ?? ""}`, subject, from, to, weight)) return;
     const line: InterestLine = {
       verb: origin === null ? "RS" : "LS",
-      origin: origin !== null && (weight > 0 || origins.removes) ? bytesOf(origin) : null,
+      origin: origin !== null && (weight > 0 || peer.origins.removes) ? bytesOf(origin) : null,
       account: share.nameOf(account),
       queue: this.queueName(queue),
       weight,

@@ -115,7 +115,7 @@ export class RouteInterest {
    *  clients. */
   #origin(): string {
     const { buf, originFrom, originTo } = this.core.frame;
-    return this.session.origins.removes ? textOf(buf, originFrom, originTo) : "";
+    return this.session.peer.origins.removes ? textOf(buf, originFrom, originTo) : "";
   }
 
   #source(): InterestSource | undefined {

@@ -88,7 +88,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   ready(session: RouteSession, now: Millis): void {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
-    remote.serverId = session.serverId;
+    remote.serverId = session.peer.serverId;
     remote.connected(this.log, `route "${remote.name}"`, now);
     this.#addPool(remote, session.share.size);
   }
@@ -96,7 +96,8 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   /** Call it when a route has ended, whichever end opened it. `isServed` means that another route to the same
    *  server replaces it. */
   ended(session: RouteSession, reason: CloseReason, isServed: boolean, now: Millis): void {
-    const { serverId, share, ready, lastError } = session;
+    const { share, ready, lastError } = session;
+    const { serverId } = session.peer;
     const remote = this.#remoteOf(session);
     if (ready && !isServed) this.#dialJoined(serverId, share.slot, now);
     if (remote === undefined) return;

@@ -16,13 +16,7 @@ import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
-import {
-  NO_ADDRESSES,
-  type OriginSupport,
-  type RouteInfo,
-  routeInfo,
-  type ServerAddresses,
-} from "../../protocol/route-documents.ts";
+import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeRegionsLine } from "../../protocol/route-writer.ts";
 import { afterPrefixes } from "../../protocol/subject/reserved.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
@@ -36,8 +30,21 @@ import type { RouteOptions } from "./options.ts";
 import { PoolShare } from "./pool.ts";
 import { type InterestSource, RouteInterest, UNNAMED } from "./remote-interest.ts";
 
-const NO_ORIGINS: OriginSupport = { names: false, removes: false, unnamed: false };
 const NOTHING = new Uint8Array(0);
+
+type InfoField = "serverId" | "serverName" | "version" | "proto" | "headers" | "origins" | "isIsthmus";
+
+/** What the other server has said about itself. Later INFOs change only `addresses` and `regionServers`. */
+interface RoutePeer extends Pick<RouteInfo, InfoField | "addresses"> {
+  /** The hash of the other server's id, which identifies it in routed replies. */
+  readonly hash: Uint8Array;
+  /** The login that the other server presented; null if this server opened the connection. */
+  readonly login: RouteLogin | null;
+  /** The names of the remote gateways that have an inbound connection to the other server. */
+  readonly regionServers: readonly string[];
+}
+
+const UNIDENTIFIED: RoutePeer = { ...routeInfo(new Map()), hash: NOTHING, login: null, regionServers: [] };
 
 /** What routes need from the server in addition to SessionCore, and the events they report to it. */
 export interface RouteHost {
@@ -78,22 +85,7 @@ export class RouteSession extends CompressibleSession {
   readonly prefixed: RoutedReplies;
   /** The leaf node cluster from which the current message came, or "" if it came from no leaf node. */
   originKey = "";
-  serverId = "";
-  serverName = "";
-  version = "";
-  /** The other server supports headers (HMSG). */
-  headers = false;
-  isIsthmus = false;
-  /** Where the other server's clients, leaf nodes and gateways connect. */
-  addresses: ServerAddresses = NO_ADDRESSES;
-  /** The names of the remote gateways that have an inbound connection to the other server. */
-  regionServers: readonly string[] = [];
-  /** The hash of the other server's id, which identifies it in routed replies. */
-  hash: Uint8Array = NOTHING;
-  origins = NO_ORIGINS;
   readonly share: PoolShare;
-  /** The login that the other server presented; null if this server opened the connection. */
-  login: RouteLogin | null = null;
   /** The other server is known, and no other connection to it carries the same accounts. */
   ready = false;
   /** The other server has sent a line since the route became ready, so it uses this connection too. */
@@ -107,6 +99,7 @@ export class RouteSession extends CompressibleSession {
   /** The limits that have already been logged for this connection. */
   readonly #warned = new Set<string>();
   readonly #handshake: RouteHandshake;
+  #peer = UNIDENTIFIED;
   /** The origin cluster of the last message from a leaf node. It is cached because the next message probably
    *  has the same origin. */
   #origin = NOTHING;
@@ -139,6 +132,25 @@ export class RouteSession extends CompressibleSession {
       },
     );
     this.#handshake = new RouteHandshake(this);
+  }
+
+  /** Until the other server has identified itself, its names are empty and it has no capabilities. */
+  get peer(): RoutePeer {
+    return this.#peer;
+  }
+
+  /** Called by the handshake with what it has learned of the other server. */
+  identified(known: Partial<RoutePeer>): void {
+    this.#peer = { ...this.#peer, ...known };
+  }
+
+  /** Completes the handshake by sending our interest. Messages are accepted from now on. */
+  handshakeDone(now: Millis): void {
+    this.ready = true;
+    this.reader.messageFault = null;
+    this.useServerLimits();
+    if (this.solicited !== null) this.keepalive.start(now, 0);
+    this.interestSender.snapshot(this.core.ownAccounts);
   }
 
   override get deadline(): Millis {
@@ -202,10 +214,15 @@ export class RouteSession extends CompressibleSession {
 
   // ---- called by the server ----
 
+  /** Applies an INFO that follows the handshake. */
+  peerChanged(changes: Partial<Pick<RoutePeer, "addresses" | "regionServers">>): void {
+    this.#peer = { ...this.#peer, ...changes };
+  }
+
   /** Sends the names of the gateways that are connected to this server. Only an Isthmus server gets them: a
    *  nats-server would misread this INFO as a change of permissions. */
   advertiseRegionServers(gateways: readonly string[]): void {
-    if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
+    if (this.peer.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
   /** Call it before sending the other server a request that crossed a gateway, if it gets the reply
@@ -228,9 +245,9 @@ export class RouteSession extends CompressibleSession {
    *  the other server cannot distinguish that interest from the interest of clients. `originKey` identifies
    *  the leaf node's origin. */
   originFor(originKey: string): string | null {
-    if (!this.origins.names) return null;
+    if (!this.peer.origins.names) return null;
     if (!originKey.startsWith("#")) return originKey;
-    return this.origins.unnamed ? UNNAMED : null;
+    return this.peer.origins.unnamed ? UNNAMED : null;
   }
 
   /** Returns the origin cluster to write in a message line. It is null for a message from a client, and if
@@ -291,7 +308,10 @@ export class RouteSession extends CompressibleSession {
     if (this.#warned.has(what)) return;
     this.#warned.add(what);
     const why = "additional ones are ignored until it reconnects";
-    this.log.warn(`${this.name} - Too many ${what} from server "${this.serverName}": ${why}`, this.fields);
+    this.log.warn(
+      `${this.name} - Too many ${what} from server "${this.peer.serverName}": ${why}`,
+      this.fields,
+    );
   }
 
   #info(now: Millis): void {

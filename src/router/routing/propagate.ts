@@ -270,8 +270,8 @@ export class Propagator implements SharedInterest {
     }
   }
 
-  #holdersForLeaf({ isHub, isolated }: LeafSession): Holders {
-    return interestForLeaf(isHub, isolated, this.#isLoopSubject);
+  #holdersForLeaf({ peer }: LeafSession): Holders {
+    return interestForLeaf(peer.isSpoke, peer.isolated, this.#isLoopSubject);
   }
 
   /** True if the current pattern is for replies with a routing prefix. Leaf nodes get such interest

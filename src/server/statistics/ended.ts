@@ -75,12 +75,12 @@ export class EndedSession {
     } else if (session instanceof TunnelSession) {
       this.clientName = truncatedText(session.region ?? session.serverName);
     } else if (session instanceof RouteSession) {
-      this.clientName = truncatedText(session.serverName);
+      this.clientName = truncatedText(session.peer.serverName);
     } else if (session instanceof LeafSession) {
       this.account = session.account;
       this.isListed = session.ready;
-      this.clientName = truncatedText(session.remoteName);
-      this.version = truncatedText(session.remoteVersion);
+      this.clientName = truncatedText(session.peer.serverName);
+      this.version = truncatedText(session.peer.version);
       if (!(session instanceof LeafAccepted)) return;
       this.user = truncatedText(session.user);
       this.identity = shown(session.identity);

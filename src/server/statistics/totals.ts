@@ -142,8 +142,8 @@ export function partsOfAccountKey(key: string): { gateway: string; direction: Di
   return { gateway: rest.join("\n"), direction, account };
 }
 
-export function leafKey({ account, remoteName, isHub }: LeafSession): string {
-  return keyOf(isHub ? "hub" : "spoke", account, remoteName);
+export function leafKey({ account, peer }: LeafSession): string {
+  return keyOf(peer.isSpoke ? "hub" : "spoke", account, peer.serverName);
 }
 
 /** The totals of all connections that have closed. */
@@ -191,7 +191,7 @@ export class PastTraffic {
     } else if (session instanceof LeafSession && session.wasReady) {
       countClosed(this.leafs, leafKey(session), reason)?.add(session);
     } else if (session instanceof RouteSession && session.ready) {
-      countClosed(this.routes, session.serverName, reason)?.add(session);
+      countClosed(this.routes, session.peer.serverName, reason)?.add(session);
     }
     this.onAdded(session, now);
   }

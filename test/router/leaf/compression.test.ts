@@ -336,7 +336,7 @@ describe("solicited", () => {
     end.takeBytes();
     end.send(leafInfoOf("east", { server_name: "renamed", headers: false, info_on_connect: false }));
     expect(end.received()[0]).toStartWith("CONNECT ");
-    const { remoteName, headers, ready } = hub.session;
-    expect([remoteName, headers, ready]).toEqual(["renamed", false, true]);
+    const { peer, ready } = hub.session;
+    expect([peer.serverName, peer.headers, ready]).toEqual(["renamed", false, true]);
   });
 });

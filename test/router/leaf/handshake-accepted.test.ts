@@ -110,8 +110,8 @@ describe("CONNECT", () => {
     expect(interest(lines)).toEqual(["LS+ a"]);
     expect(lines.filter((line) => line.startsWith("LS+ $LDS."))).toHaveLength(1);
     expect(lines.find((line) => line.includes("$LDS."))).toMatch(/^LS\+ \$LDS\.[0-9A-Za-z]{22}$/);
-    const { remoteName, cluster, remoteVersion, remoteServerId, remoteAccount, isHub, ready } = leaf.session;
-    expect([remoteName, cluster, remoteVersion, remoteServerId, remoteAccount, isHub, ready]).toEqual([
+    const { serverName, cluster, version, serverId, remoteAccount, isSpoke } = leaf.session.peer;
+    expect([serverName, cluster, version, serverId, remoteAccount, isSpoke, leaf.session.ready]).toEqual([
       "one",
       "c-one",
       "2.10.29",
@@ -127,19 +127,19 @@ describe("CONNECT", () => {
     const leaf = new TestServer().rawLeaf();
     leaf.send("CONNECT {}");
     expect([leaf.session.ready, leaf.ended]).toEqual([true, null]);
-    expect([leaf.session.headers, leaf.session.compression]).toEqual([false, "off"]);
+    expect([leaf.session.peer.headers, leaf.session.compression]).toEqual([false, "off"]);
   });
 
   test("without a name identifies the leaf node by its server id", () => {
     const leaf = new TestServer().rawLeaf();
     leaf.send('CONNECT {"server_id":"NX"}');
-    expect(leaf.session.remoteName).toBe("NX");
+    expect(leaf.session.peer.serverName).toBe("NX");
   });
 
   test("is parsed whatever the case and order of its fields, and unknown fields are ignored", () => {
     const leaf = new TestServer().rawLeaf();
     leaf.send('connect \t {"x":[{}],"Cluster":"c","NAME":"n","Headers":true} ');
-    expect([leaf.session.cluster, leaf.session.remoteName, leaf.session.headers]).toEqual(["c", "n", true]);
+    expect(leaf.session.peer).toMatchObject({ cluster: "c", serverName: "n", headers: true });
   });
 
   test("is ignored when it is sent again", () => {
@@ -147,8 +147,8 @@ describe("CONNECT", () => {
     const leaf = server.spoke("one");
     leaf.send(connectOf("two", { cluster: "other", is_hub: true }), "PING");
     expect(leaf.received()).toEqual(["PONG"]);
-    const { remoteName, cluster, isHub } = leaf.session;
-    expect([remoteName, cluster, isHub, server.core.leafsOf(server.account("$G")).size]).toEqual([
+    const { serverName, cluster, isSpoke } = leaf.session.peer;
+    expect([serverName, cluster, isSpoke, server.core.leafsOf(server.account("$G")).size]).toEqual([
       "one",
       "one",
       true,
@@ -164,7 +164,7 @@ describe("CONNECT", () => {
     const leaf = server.rawLeaf();
     leaf.received();
     leaf.send(connectOf("hub", { is_hub: true }));
-    expect(leaf.session.isHub).toBe(false);
+    expect(leaf.session.peer.isSpoke).toBe(false);
     expect(interest(leaf.received())).toEqual(["LS+ edges", "LS+ mine"]);
     expect(server.logged('with "hub"', "as spoke")).toHaveLength(1);
   });

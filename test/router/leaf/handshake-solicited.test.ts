@@ -123,8 +123,9 @@ describe("the hub's INFO", () => {
     expect(hub.session.ready).toBe(false);
     hub.send(leafInfoOf("east", { connect_info: true, remote_account: "HUBS" }));
     expect(interest(hub.received())).toEqual(["LS+ a"]);
-    const { remoteName, remoteAccount, remoteServerId, cluster, isHub, ready, rows } = hub.session;
-    expect([remoteName, remoteAccount, remoteServerId, cluster, isHub, ready, rows.count]).toEqual([
+    const { peer, ready, rows } = hub.session;
+    const { serverName, remoteAccount, serverId, cluster, isSpoke } = peer;
+    expect([serverName, remoteAccount, serverId, cluster, isSpoke, ready, rows.count]).toEqual([
       "east",
       "HUBS",
       "Neast",
@@ -165,8 +166,8 @@ describe("the hub's INFO", () => {
 
   test("without a name identifies the hub by its id, and sets headers and max_payload", () => {
     const hub = serverOf().hub("", { server_id: "NX", headers: false, max_payload: 1_000 });
-    const { remoteName, headers, payload } = hub.session;
-    expect([remoteName, headers, payload.max]).toEqual(["NX", false, 1_000]);
+    const { peer, payload } = hub.session;
+    expect([peer.serverName, peer.headers, payload.max]).toEqual(["NX", false, 1_000]);
     expect(serverOf().hub("y", { max_payload: undefined }).session.payload.max).toBe(Number.MAX_SAFE_INTEGER);
   });
 

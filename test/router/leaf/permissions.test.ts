@@ -295,7 +295,7 @@ test("a spoke that we dialed as its hub stays connected when it uses denied subj
   const client = server.client();
   client.send("SUB > 1");
   const spoke = server.hub("edge");
-  expect(spoke.session.isHub).toBe(true);
+  expect(spoke.session.peer.isSpoke).toBe(true);
   spoke.send("LMSG in.a 1\r\nx", "LMSG b 1\r\ny", "LS+ out.a", "LS+ b", "PING");
   expect([spoke.received(), spoke.ended, spoke.session.rows.count]).toEqual([["PONG"], null, 1]);
   expect([client.received(), spoke.session.counters[Count.Refused]]).toEqual([["MSG b 1 1", "y"], 1]);

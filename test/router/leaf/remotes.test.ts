@@ -80,8 +80,8 @@ class Bench {
   open(isReady = true): string {
     const { remote, url } = this.take();
     const times = { startedAt: this.now, lastActivity: this.now };
-    const fields = { ready: isReady, isStandby: false, cluster: "", progress: new LinkProgress(), ...times };
-    this.session = fields as Partial<LeafSolicited> as LeafSolicited;
+    const fields = { ready: isReady, isStandby: false, progress: new LinkProgress(), ...times };
+    this.session = { ...fields, peer: { cluster: "" } } as Partial<LeafSolicited> as LeafSolicited;
     this.remotes.opened(remote, this.session);
     if (isReady) this.remotes.ready(this.session, this.now);
     return url.host;

@@ -17,9 +17,9 @@ test("two connections of one account to one cluster are logged, others are not",
   const told = server.logged("warn", 'of one cluster, "H": its messages arrive twice');
   expect(told).toHaveLength(1);
   expect(told[0]).toContain('links to "h1" and "h3"');
-  expect(sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.remoteName)).toEqual(
-    ["h3", undefined, undefined, "h1"],
-  );
+  expect(
+    sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.peer.serverName),
+  ).toEqual(["h3", undefined, undefined, "h1"]);
   expect(problemsOf(server.core).map(({ kind }) => kind)).toContain("duplicate link");
 });
 
@@ -30,7 +30,7 @@ test("connections of two accounts to one cluster are logged if one imports a str
     const server = new TestServer({ leaf: { remotes: [{}, { account: "ACC" }] }, ...more });
     const sessions = ["h1", "h2"].map((name) => server.hub(name, { cluster: "H" }).session);
     return [
-      ...sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.remoteName),
+      ...sessions.map((session) => server.core.leafs?.duplicates.findAll().get(session)?.peer.serverName),
       server.logged("warn", 'have links to one cluster, "H", and one imports from the other').length,
     ];
   };

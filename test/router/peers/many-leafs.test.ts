@@ -29,7 +29,7 @@ test("a leaf node that connects, subscribes and disconnects causes no scan of th
   const { server, others } = serverWith(10);
   const { session } = others[5]!;
   const read = new Set<string>();
-  for (const key of ["remoteName", "ready", "isolated", "originKey"] as const) {
+  for (const key of ["peer", "ready", "originKey"] as const) {
     const value = session[key];
     Object.defineProperty(session, key, { get: () => read.add(key) && value });
   }

@@ -137,7 +137,7 @@ describe("a message from", () => {
   test("a remote with hub: true is forwarded like a message from a spoke", () => {
     const server = new TestServer({ leaf: { remotes: [{ hub: true }, {}] } });
     const [own, hub] = [server.hub("own"), server.hub("h1")];
-    expect(own.session.isHub).toBe(true);
+    expect(own.session.peer.isSpoke).toBe(true);
     hub.send("LS+ foo");
     own.send("LS+ foo");
     expect(hub.received()).toEqual(["LS+ foo"]);

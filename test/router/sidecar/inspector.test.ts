@@ -69,7 +69,7 @@ class Cluster {
       request = this.inspector!.received().findLast((line) => line.includes(".ACCOUNTZ "));
       if (request === undefined) this.server.wait(100);
     }
-    expect(request).toStartWith(`LMSG $SYS.REQ.SERVER.${this.hub.session.remoteServerId}.ACCOUNTZ _ISTHMUS.`);
+    expect(request).toStartWith(`LMSG $SYS.REQ.SERVER.${this.hub.session.peer.serverId}.ACCOUNTZ _ISTHMUS.`);
     this.inspector!.send(`LMSG ${request!.split(" ")[2]} ${body.length}`, body);
     this.server.wait(100);
   }

@@ -8,7 +8,7 @@ import { PAIR } from "./layout.ts";
 
 /** The nats-servers to which the sidecar is connected. */
 function hubsOf({ core }: DeployedServer): string[] {
-  return [...new Set(core.failover.hubs.keys().map(({ remoteName }) => remoteName))].sort();
+  return [...new Set(core.failover.hubs.keys().map(({ peer }) => peer.serverName))].sort();
 }
 
 /** Starts a world in which each sidecar has its two accounts at exactly these nats-servers. */
@@ -22,8 +22,8 @@ function connectedTo(ofActive: readonly string[], ofStandby: readonly string[]):
     for (const server of world.east) {
       const wanted = server === world.active ? ofActive : ofStandby;
       const [session] = [...server.core.failover.hubs.keys()].filter(
-        ({ account, remoteName }, _, all) =>
-          remoteName !== wanted[all.filter((other) => other.account < account).length % wanted.length],
+        ({ account, peer }, _, all) =>
+          peer.serverName !== wanted[all.filter((other) => other.account < account).length % wanted.length],
       );
       server.command(() => session?.close("Client Closed"));
     }

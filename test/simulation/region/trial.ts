@@ -67,7 +67,7 @@ export function runTrial(
   }
   const standby = world.standby.core.options.leaf!.identity.loginCluster;
   for (const { host, core } of world.hubs) {
-    const isOfStandby = ({ cluster, closing }: LeafSession): boolean =>
+    const isOfStandby = ({ peer: { cluster }, closing }: LeafSession): boolean =>
       cluster === standby && closing === null;
     if (core.leafs!.all.values().some((leaf) => isOfStandby(leaf) && leaf.rows.count > 0))
       world.fail(`interest of the standby: at ${host}`);

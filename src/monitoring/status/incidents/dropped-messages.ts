@@ -93,7 +93,7 @@ export class DroppedMessages {
       return cause !== "closed" || account !== system;
     });
     const about = aboutOf(session);
-    const peers = session instanceof LeafSession && about !== About.Own ? [session.remoteName] : [];
+    const peers = session instanceof LeafSession && about !== About.Own ? [session.peer.serverName] : [];
     const mostFirst = lost.toSorted((one, other) => other[2] - one[2]);
     for (const [cause, all] of Map.groupBy(mostFirst, ([cause]) => cause)) {
       const accounts = all.map(([, account]) => account).filter((account) => account !== "");

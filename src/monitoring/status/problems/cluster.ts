@@ -40,7 +40,10 @@ function* importsUnknown(core: Core): Iterable<Found> {
     const { name: account, error, session } = each;
     if (error === null || session === null) continue;
     const cause = core.inspector.isCutOff(each)
-      ? { code: "Cluster Partitioned", reason: `"${session.remoteName}" does not respond over the routes` }
+      ? {
+          code: "Cluster Partitioned",
+          reason: `"${session.peer.serverName}" does not respond over the routes`,
+        }
       : { reason: error };
     yield {
       kind: "imports unknown",
@@ -116,9 +119,9 @@ const API_INFO = bytesOf("INFO");
  *  region advertises that subject for our domain, that region uses the same domain itself. */
 function* equalDomains({ failover, store, outbounds }: Core): Iterable<Found> {
   const regions = new Map<string, string>();
-  for (const { account, ownApi } of failover.hubs.keys()) {
-    if (ownApi.length === 0) continue;
-    const buf = Buffer.concat([ownApi, API_INFO]);
+  for (const { account, peer } of failover.hubs.keys()) {
+    if (peer.ownApi.length === 0) continue;
+    const buf = Buffer.concat([peer.ownApi, API_INFO]);
     if (store.count(account, buf, 0, buf.length, 0, COLUMNS.region) === 0) continue;
     const key = { account, buf, from: 0, to: buf.length, queue: 0, holder: InterestKind.Gateway };
     for (const { id: owner, gateway } of outbounds)

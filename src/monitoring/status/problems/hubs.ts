@@ -14,11 +14,11 @@ export const HUB_CHECKS = [hubsNotJoined, clusterPartlyReached];
 function* hubsNotJoined({ leafs, gateways, clients, accounts }: Core): Iterable<Found> {
   if (leafs === null || gateways !== null || clients.all.size > 0) return;
   for (const [account, links] of Map.groupBy(leafs.all, ({ account }) => account)) {
-    if (links.some(({ isHub }) => isHub)) continue;
-    const sidecar = links.find(({ remoteDomain }) => remoteDomain === NO_JETSTREAM);
-    const other = links.find(({ cluster }) => cluster !== sidecar?.cluster);
+    if (links.some(({ peer }) => peer.isSpoke)) continue;
+    const sidecar = links.find(({ peer }) => peer.domain === NO_JETSTREAM);
+    const other = links.find(({ peer }) => peer.cluster !== sidecar?.peer.cluster);
     if (sidecar === undefined || other === undefined) continue;
-    const reason = `"${other.remoteName}" and "${sidecar.remoteName}" are both hubs, so nothing passes between them`;
+    const reason = `"${other.peer.serverName}" and "${sidecar.peer.serverName}" are both hubs, so nothing passes between them`;
     yield { kind: "hubs not joined", account: accounts.text(account), reason };
   }
 }

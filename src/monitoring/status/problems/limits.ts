@@ -74,8 +74,8 @@ function largeMessages(core: AnyCore): Found[] {
   );
   const regions = new Set(dropping.map(({ gateway }) => gateway));
   return [
-    ...leafs.values().map(({ account, remoteName, payload }) => ({
-      ...entry(`"${remoteName}"`, payload.max),
+    ...leafs.values().map(({ account, peer, payload }) => ({
+      ...entry(`"${peer.serverName}"`, payload.max),
       account: core.accounts.text(account),
     })),
     ...regions.values().map((about) => ({ ...entry(`"${about}"`), about })),
@@ -87,15 +87,15 @@ function* refusedSubscriptions({ leafs, accounts }: AnyCore): Iterable<Found> {
   const kind = "subscription refused";
   for (const { session } of leafs?.remotes.ofAccounts ?? []) {
     if (session === null || session.closing !== null) continue;
-    const { remoteName, refusedInterest, ignoredInterestCount } = session;
+    const { peer, refusedInterest, ignoredInterestCount } = session;
     const refusedCount = refusedInterest?.count ?? 0;
     const account = accounts.text(session.account);
     if (refusedCount > 0) {
-      const reason = `"${remoteName}" has refused ${refusedCount} subscriptions, so their messages are not forwarded`;
+      const reason = `"${peer.serverName}" has refused ${refusedCount} subscriptions, so their messages are not forwarded`;
       yield { kind, account, about: "by the cluster", reason };
     }
     if (ignoredInterestCount > 0) {
-      const fact = `this server had no room for ${ignoredInterestCount} subscriptions of "${remoteName}"`;
+      const fact = `this server had no room for ${ignoredInterestCount} subscriptions of "${peer.serverName}"`;
       yield { kind, account, about: "by this server", reason: `${fact}; they are missing until a reconnect` };
     }
   }

@@ -185,8 +185,9 @@ function* routesDown(core: Core): Iterable<Found> {
  *  route is not forwarded to any region. */
 function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
   if (gateways === null) return;
-  for (const { serverName: about, addresses } of routes.servers) {
-    if (addresses.gateway !== "") continue;
+  for (const { peer } of routes.servers) {
+    if (peer.addresses.gateway !== "") continue;
+    const about = peer.serverName;
     const reason = `server "${about}" of this cluster has no gateways, so its messages reach no other region`;
     yield { kind: "server without gateways", about, reason };
   }
@@ -225,9 +226,11 @@ function* duplicates({ leafs, accounts }: Core): Iterable<Found> {
   for (const { session, name, options } of leafs.remotes.all) {
     const twin = session === null ? undefined : twins.get(session);
     if (twin === undefined) continue;
-    const how = `the link of account "${accounts.text(twin.account)}" to "${twin.remoteName}"`;
-    yield found(name, options.account, twin.cluster, how);
+    const how = `the link of account "${accounts.text(twin.account)}" to "${twin.peer.serverName}"`;
+    yield found(name, options.account, twin.peer.cluster, how);
   }
-  for (const [{ remoteName, account, cluster }, region] of leafs.duplicates.regions)
-    yield found(remoteName, accounts.text(account), cluster, `its connection to region "${region}"`);
+  for (const [{ peer, account }, region] of leafs.duplicates.regions) {
+    const how = `its connection to region "${region}"`;
+    yield found(peer.serverName, accounts.text(account), peer.cluster, how);
+  }
 }

@@ -143,6 +143,6 @@ function regionLinks(core: AnyCore, direction: Direction): SendingLink[] {
   return connections.map(({ session, gateway }) => [session, { about: gateway }]);
 }
 
-function whoseLeaf({ accounts }: AnyCore, { account, remoteName }: LeafSession): Whose {
-  return { account: accounts.text(account), about: remoteName };
+function whoseLeaf({ accounts }: AnyCore, { account, peer }: LeafSession): Whose {
+  return { account: accounts.text(account), about: peer.serverName };
 }

@@ -56,8 +56,8 @@ export class Border {
     if (!hasFurtherAt(buf, afterPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
     const leafs = this.host.leafsOf(account).values();
     return (
-      leafs.some(({ remoteVersion }) => readsLastAt(remoteVersion)) ||
-      this.host.routes.ready.some(({ version }) => readsLastAt(version))
+      leafs.some(({ peer }) => readsLastAt(peer.version)) ||
+      this.host.routes.ready.some(({ peer }) => readsLastAt(peer.version))
     );
   }
 

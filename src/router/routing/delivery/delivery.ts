@@ -214,7 +214,7 @@ export class Deliverer {
         // prefix, whereas an Isthmus server guards it again.
         const isUnprefixed =
           replyPath !== null &&
-          (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.isIsthmus));
+          (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.peer.isIsthmus));
         this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target, origin);
         count++;
       }
@@ -244,7 +244,8 @@ export class Deliverer {
       if (!isOmitted && !isRefused(target.session, frame)) {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
-        const isUnprefixed = replyPath !== null && (!target.session.isHub || replyPath.isGuarded === true);
+        const isUnprefixed =
+          replyPath !== null && (!target.session.peer.isSpoke || replyPath.isGuarded === true);
         const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
         const sent = this.#requestInfo.sent(frame, seen, target.session);
         this.writer.toLeaf(sent, sent === frame ? seen : viewOf(newView(), sent, sent.subjectFrom), target);

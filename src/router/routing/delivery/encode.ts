@@ -8,7 +8,7 @@ import { writeDecimal } from "../../../lib/decimal.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { Egress } from "../../../wan/queueing/egress.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
-import type { LeafTarget } from "../receivers/targets.ts";
+import type { LeafTarget, RouteTarget } from "../receivers/targets.ts";
 import type { MessageView } from "./message-view.ts";
 
 const MSG = bytesOf("MSG ");
@@ -44,25 +44,26 @@ export function writeClient(frame: Frame, view: MessageView, subscription: Subsc
 
 /** A gateway or route as a receiver: its message lines name the account. */
 interface RemoteServer {
-  readonly session: { readonly egress: Egress; readonly headers: boolean };
+  readonly session: { readonly egress: Egress };
   /** The account name and a space, as written in the line. */
   readonly account: Uint8Array;
 }
 
 /** @hot Writes RMSG or HMSG to the output buffer of an outbound gateway or a route, and returns the number of
  *  bytes written. `prefix` is put before the reply and may be empty. The groups to name are
- *  queues[0, queuesBytes). */
+ *  queues[0, queuesBytes). `headers` says whether the peer supports headers. */
 export function writeRemote(
   frame: Frame,
   view: MessageView,
   { session, account }: RemoteServer,
+  headers: boolean,
   prefix: Uint8Array,
   queues: Uint8Array,
   queuesBytes: number,
 ): number {
   const { egress } = session;
   const { replyFrom, replyTo } = view;
-  const strip = frame.headerBytes > 0 && !session.headers;
+  const strip = frame.headerBytes > 0 && !headers;
   const replyBytes = prefix.length + (replyTo - replyFrom);
   const subjectBytes = view.subjectTo - view.subjectFrom;
   egress.reserve(LINE_BYTES + account.length + subjectBytes + replyBytes + queuesBytes + frame.size);
@@ -86,14 +87,14 @@ export function writeRemote(
 export function writeOrigin(
   frame: Frame,
   view: MessageView,
-  { session, account }: RemoteServer,
+  { session, account }: RouteTarget,
   origin: string,
   queues: Uint8Array,
   queuesBytes: number,
 ): void {
-  const { egress, headers } = session;
+  const { egress, peer } = session;
   const head = bytesOf(`LMSG ${origin} `);
-  const strip = frame.headerBytes > 0 && !headers;
+  const strip = frame.headerBytes > 0 && !peer.headers;
   const names = view.subjectTo - view.subjectFrom + (view.replyTo - view.replyFrom) + queuesBytes;
   egress.reserve(LINE_BYTES + head.length + account.length + names + frame.size);
   const target = egress.buf;
@@ -143,7 +144,7 @@ export function writeLeaf(frame: Frame, view: MessageView, to: LeafTarget): void
   const { session, chosenBy, chosenBytes } = to;
   const { egress } = session;
   const { replyFrom, replyTo } = view;
-  const strip = frame.headerBytes > 0 && !session.headers;
+  const strip = frame.headerBytes > 0 && !session.peer.headers;
   const subjectBytes = view.subjectTo - view.subjectFrom;
   egress.reserve(LINE_BYTES + subjectBytes + (replyTo - replyFrom) + chosenBytes + frame.size);
   const target = egress.buf;

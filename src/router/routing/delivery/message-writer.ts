@@ -39,7 +39,7 @@ export class MessageWriter {
     }
     writeClient(frame, view, subscription);
     counters[Count.OutMessages]!++;
-    counters[Count.OutBytes]! += bytesFor(session, frame);
+    counters[Count.OutBytes]! += bytesFor(session.headers, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
     this.host.backpressure.written(session);
     subscription.delivered++;
@@ -49,22 +49,22 @@ export class MessageWriter {
   /** Writes the message to a route. `origin` is the sending leaf node's cluster, or "" for other senders. */
   toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const { session, account, chosenBy, chosenBytes } = target;
-    const { counters } = session;
+    const { counters, peer } = session;
     const cluster = session.senderFor(origin);
     const room = roomForNames(view, account.length + (cluster?.length ?? 0));
     const named = namedBytes(session, chosenBy, chosenBytes - 1, room, isWanted(target, origin));
     if (named < 0) return;
-    if (cluster === null) writeRemote(frame, view, target, NOTHING, chosenBy, named);
+    if (cluster === null) writeRemote(frame, view, target, peer.headers, NOTHING, chosenBy, named);
     else writeOrigin(frame, view, target, cluster, chosenBy, named);
     counters[Count.OutMessages]!++;
-    counters[Count.OutBytes]! += bytesFor(session, frame);
-    addVolume(target.sent, 1, bytesFor(session, frame));
+    counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
+    addVolume(target.sent, 1, bytesFor(peer.headers, frame));
     this.host.backpressure.written(session);
   }
 
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
     const { session, chosenBy, chosenBytes, plain } = target;
-    const { counters } = session;
+    const { counters, peer } = session;
     if (session.isUnreachable) session.pausedConsumers.queued(session.account, frame, view);
     if (!session.egress.refuses && !session.payload.accepts(frame.size)) {
       counters[Count.Dropped]!++;
@@ -76,7 +76,7 @@ export class MessageWriter {
     target.chosenBytes = named === 0 ? 0 : named + 1;
     writeLeaf(frame, view, target);
     counters[Count.OutMessages]!++;
-    counters[Count.OutBytes]! += bytesFor(session, frame);
+    counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
     this.host.backpressure.written(session);
   }
@@ -95,17 +95,17 @@ export class MessageWriter {
     if (session.isUnreachable) session.pausedConsumers.queued(state.account, frame, view);
     // Allocates only under an allow list.
     if (state.out.tag !== null) [view, prefix] = leaving(frame, view, prefix, state.out);
-    const { counters } = session;
+    const { counters, peer } = session;
     const room = roomForNames(view, account.length + prefix.length);
     const named = namedBytes(session, queues, queuesBytes, room, plain);
     const { meter } = this.host;
     meter?.count(Crossing.Written, session.gateway, state.account, frame, 1);
     if (named < 0) return meter?.count(Crossing.Dropped, session.gateway, state.account, frame, 1);
-    state.wireBytes += writeRemote(frame, view, target, prefix, queues, named);
+    state.wireBytes += writeRemote(frame, view, target, peer.headers, prefix, queues, named);
     counters[Count.OutMessages]!++;
-    counters[Count.OutBytes]! += bytesFor(session, frame);
+    counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
     state.messages++;
-    state.bytes += bytesFor(session, frame);
+    state.bytes += bytesFor(peer.headers, frame);
     this.host.backpressure.written(session);
   }
 }
@@ -134,7 +134,7 @@ function namedBytes(
 
 /** @hot Returns the message's size as the peer receives it, which excludes the headers if the peer does not
  *  support them. */
-function bytesFor({ headers }: { readonly headers: boolean }, { headerBytes, size }: Frame): number {
+function bytesFor(headers: boolean, { headerBytes, size }: Frame): number {
   return headers || headerBytes <= 0 ? size : size - headerBytes;
 }
 

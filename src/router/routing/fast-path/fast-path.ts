@@ -140,7 +140,8 @@ export class FastPath {
   #maySkipLeaf(account: number, originKey: string): boolean {
     const leafs = this.host.leafsOf(account);
     return (
-      leafs.size > LEAFS_MAX || leafs.values().some((leaf) => leaf.isolated || leaf.originKey === originKey)
+      leafs.size > LEAFS_MAX ||
+      leafs.values().some((leaf) => leaf.peer.isolated || leaf.originKey === originKey)
     );
   }
 

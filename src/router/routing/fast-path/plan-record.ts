@@ -1,5 +1,6 @@
 // Writes a plan into the fast path's memory, and reads its counters back. layout.as describes the layout.
 
+import { Kind } from "../../../connection/session/kind.ts";
 import type { Session } from "../../../connection/session/session.ts";
 import { SP } from "../../../lib/ascii.ts";
 import { Subscription } from "../../client/subscriptions.ts";
@@ -85,7 +86,7 @@ function flagsOf(layout: Layout, plan: FastPathPlan): number {
     if ("answers" in session && session.answers !== null) flags |= layout.REFUSES_REPLY;
     // On the way to a region, a reply that matches a recent subscription needs a routing prefix.
     if (state !== null) flags |= layout.CHECKS_REPLY;
-    if (!session.headers) flags |= layout.REFUSES_HEADERS;
+    if (!(session.kind === Kind.Client ? session : session.peer).headers) flags |= layout.REFUSES_HEADERS;
     if (names.length > 0 || sizesHeaders) flags |= layout.HAS_GROUPS;
   }
   return flags;

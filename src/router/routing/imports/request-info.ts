@@ -105,8 +105,8 @@ function loginOf({ user, identity }: Requester, account: string): object {
 /** Returns what the peer has said about itself in its CONNECT. A hub that we dialed sends no CONNECT. */
 function programOf(from: Requester): object {
   if (from.kind === Kind.Leaf) {
-    const { solicited, remoteName, remoteVersion } = from;
-    return { ...(solicited ? {} : { name: some(remoteName), ver: some(remoteVersion) }), kind: "Leafnode" };
+    const { serverName, version } = from.peer;
+    return { ...(from.solicited ? {} : { name: some(serverName), ver: some(version) }), kind: "Leafnode" };
   }
   const { clientName, lang, version, webSocket } = from;
   const client_type = webSocket ? "websocket" : "nats";
@@ -114,7 +114,7 @@ function programOf(from: Requester): object {
 }
 
 function located(info: RequestInfo, from: Requester, { options, outbounds, traffic }: Host): RequestInfo {
-  const server = from.kind === Kind.Leaf ? from.remoteName : options.client.serverName;
+  const server = from.kind === Kind.Leaf ? from.peer.serverName : options.client.serverName;
   const alts = [...(info.alts ?? []), ...outbounds.map(({ gateway }) => gateway)];
   const location = { server: some(server), cluster: some(traffic.cluster), alts: some(alts) };
   return { ...info, ...location };

@@ -6,7 +6,6 @@ import { InterestKind } from "../../../connection/session/kind.ts";
 import type { ProtocolSession } from "../../../connection/session/protocol-session.ts";
 import { IMPORT_COPIES_BYTES_MAX, PATTERN_BYTES_MAX, TRANSFORM_BYTES_MAX } from "../../../lib/limits.ts";
 import { hasRoutingPrefix, isLoopSubject } from "../../../protocol/subject/reserved.ts";
-import type { InterestCleanup } from "../../peers/interest-cleanup.ts";
 import type { StreamImport } from "./imports.ts";
 
 /** The bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
@@ -24,9 +23,8 @@ const COMPARISONS_PER_COPY = 64;
 export interface ShadowHost
   extends Pick<
     SessionCore,
-    "accounts" | "generations" | "interest" | "now" | "queues" | "refusals" | "store"
+    "accounts" | "cleanup" | "generations" | "interest" | "now" | "queues" | "refusals" | "store"
   > {
-  readonly cleanup: Pick<InterestCleanup, "inBackground">;
   readonly subscriptions: { get(id: number): { readonly session: ProtocolSession } | undefined };
   leaf(id: number): ProtocolSession | undefined;
 }

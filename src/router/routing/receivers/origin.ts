@@ -26,10 +26,11 @@ export interface Origin {
  *  must not, because it would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
-  const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
-  if (session.isolated && from.isBehindService !== true && !(isFromHub && session.isHub)) return true;
+  const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).peer.isSpoke;
+  const { isolated, isSpoke } = session.peer;
+  if (isolated && from.isBehindService !== true && !(isFromHub && isSpoke)) return true;
   if (session.originKey !== from.originKey) return false;
-  return !isImported || (!session.isHub && isFromHub);
+  return !isImported || (!isSpoke && isFromHub);
 }
 
 /** @hot Like isSkipped(), for a queue group member, which may be behind a leaf node or a route. */
@@ -50,6 +51,6 @@ export function isWanted({ origins }: RouteTarget, from: string): boolean {
  *  again. */
 export function originBehindService(from: Sender | null): Origin | null {
   if (from?.kind === Kind.Client) return from;
-  if (from?.kind !== Kind.Leaf || from.isHub) return null;
+  if (from?.kind !== Kind.Leaf || from.peer.isSpoke) return null;
   return { kind: from.kind, originKey: from.originKey, isBehindService: true };
 }

@@ -133,8 +133,8 @@ export class ReplyRouter {
     if (routingPrefixBytes(buf, subjectFrom, subjectTo) !== ROUTING_PREFIX_BYTES) return HERE;
     const { routes } = this.host;
     const session = routes.ready.find(
-      ({ hash, share }) =>
-        rangeEquals(buf, subjectFrom + SERVER.from, subjectFrom + SERVER.to, hash) && share.has(account),
+      ({ peer, share }) =>
+        rangeEquals(buf, subjectFrom + SERVER.from, subjectFrom + SERVER.to, peer.hash) && share.has(account),
     );
     if (session === undefined) return HERE;
     if (!session.out.allows(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo)) return DENIED;

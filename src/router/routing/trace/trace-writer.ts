@@ -1,7 +1,6 @@
 // Writes a traced message to its receivers. It records each target, and gives each server its hop number.
 // Clients do not get a trace-only message.
 
-import type { Session } from "../../../connection/session/session.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
@@ -15,6 +14,8 @@ import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type
 /** Messages above this size in bytes get no hop number header. The added header could push them over a later
  *  server's max_payload, which is unknown here. */
 const NUMBERED_BYTES_MAX = 16_384;
+
+type Receiver = (Subscription | GatewayTarget | LeafTarget | RouteTarget)["session"];
 
 export interface TraceNames {
   queueName(queue: number): string;
@@ -84,14 +85,14 @@ export class TraceWriter extends MessageWriter {
    *  get it. The changes do not make the message larger than `sizeMax` bytes. */
   #toServer(
     frame: Frame,
-    session: Session & { readonly proto: number },
+    session: Exclude<Receiver, Subscription["session"]>,
     account: number,
     sizeMax = Number.POSITIVE_INFINITY,
   ): Frame | null {
     const { trace } = this;
     // A trace must not be visible from another account, and must reveal nothing about that account.
     if (account !== trace.account) return trace.only ? null : withoutTrace(this.#untraced, frame, sizeMax);
-    const tracesToo = session.proto >= TRACE_PROTO;
+    const tracesToo = session.peer.proto >= TRACE_PROTO;
     if (trace.only && !tracesToo) {
       this.#note(session, "", NOT_SENT);
       return null;
@@ -102,7 +103,7 @@ export class TraceWriter extends MessageWriter {
     return numbered.size <= sizeMax ? numbered : frame;
   }
 
-  #note(session: Session, hop: string, error: string, subscription?: Subscription): void {
+  #note(session: Receiver, hop: string, error: string, subscription?: Subscription): void {
     const queue = subscription?.queue ?? 0;
     this.trace.left(() => ({
       session,

@@ -12,6 +12,8 @@ import { headerBlockOf, headerLineEnd, headerLines, headerValue } from "../../..
 import { hasRoutingPrefix, isRaftSubject } from "../../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../../protocol/subject/subject.ts";
 import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
+import type { GatewayOutbound } from "../../gateway/outbound.ts";
+import type { Sender } from "../receivers/sender.ts";
 
 export const DESTINATION = "Nats-Trace-Dest";
 const ONLY = "Nats-Trace-Only";
@@ -83,7 +85,7 @@ export class Trace {
 
   constructor(
     frame: Frame,
-    from: Session,
+    from: Sender,
     account: string,
     private readonly now: Millis,
   ) {
@@ -212,7 +214,6 @@ function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, str
 }
 
 /** Returns the name that the peer gave itself. */
-export function nameOf(session: Session): string {
-  const named = session as Session & { clientName?: string; serverName?: string; remoteName?: string };
-  return named.clientName ?? named.serverName ?? named.remoteName ?? "";
+export function nameOf(session: Sender | GatewayOutbound): string {
+  return session.kind === Kind.Client ? session.clientName : session.peer.serverName;
 }

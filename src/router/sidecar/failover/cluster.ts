@@ -317,7 +317,7 @@ export class Cluster {
 }
 
 function byServer(checks: readonly Check[]): Check[][] {
-  return [...Map.groupBy(checks, ({ session }) => session.remoteServerId).values()];
+  return [...Map.groupBy(checks, ({ session }) => session.peer.serverId).values()];
 }
 
 /** Whether the connection's last PING has been answered. */

@@ -41,7 +41,7 @@ export function linksToCheck(
     ...inbounds.map((session) => ofRegion(session, `the link from "${session.gateway}"`)),
     ...hubs.map((session) => ({
       session,
-      name: `the connection to the nats-server "${session.remoteName}" in account "${session.options.account}"`,
+      name: `the connection to the nats-server "${session.peer.serverName}" in account "${session.options.account}"`,
       limitMillis: SUSPECT_MILLIS,
     })),
   ];

@@ -74,7 +74,7 @@ export class InspectSession extends LeafSolicited {
   askForGateways(now: Millis): void {
     const reply = this.#inbox + GATEWAYS_KEY;
     if (!this.clusterGateways.beginsRound(now) || !allows(this.out, GATEWAYS_REQUEST)) return;
-    if (allows(this.in, reply)) this.#request(GATEWAYS_REQUEST, reply, { cluster: this.cluster });
+    if (allows(this.in, reply)) this.#request(GATEWAYS_REQUEST, reply, { cluster: this.peer.cluster });
   }
 
   #request(subject: string, reply: string, options: object): void {
@@ -103,11 +103,12 @@ export class InspectSession extends LeafSolicited {
     const subject = textOf(buf, subjectFrom, subjectTo);
     const key = subject.startsWith(this.#inbox) ? subject.slice(this.#inbox.length) : "";
     const from = payloadFrom + Math.max(0, headerBytes);
-    if (key === GATEWAYS_KEY) return this.clusterGateways.read(buf, from, payloadFrom + size, this.cluster);
+    if (key === GATEWAYS_KEY)
+      return this.clusterGateways.read(buf, from, payloadFrom + size, this.peer.cluster);
     const inspection = this.#pending.get(key);
     if (inspection === undefined) return;
     this.#pending.delete(key);
-    const names = { account: inspection.account, system: this.remoteAccount };
+    const names = { account: inspection.account, system: this.peer.remoteAccount };
     inspection.done(readAccountDetails(buf, from, payloadFrom + size, names), bytes);
   }
 

@@ -108,7 +108,7 @@ export class Inspector {
   /** Whether the route between two nats-servers seems broken: the account's server has responded before but
    *  no longer does, and the `inspect` remote is connected to a different server. */
   isCutOff({ session, details, error }: InspectedAccount): boolean {
-    const isOtherServer = this.#link !== null && this.#link.remoteServerId !== session?.remoteServerId;
+    const isOtherServer = this.#link !== null && this.#link.peer.serverId !== session?.peer.serverId;
     return error === NO_RESPONSE && details !== null && isOtherServer;
   }
 
@@ -128,7 +128,7 @@ export class Inspector {
     return (session?.rule.matching(subject) ?? []).map(({ type, subject, exporter }) => ({
       type,
       subject,
-      account: this.#localNameOf(exporter, session!.cluster) ?? exporter,
+      account: this.#localNameOf(exporter, session!.peer.cluster) ?? exporter,
     }));
   }
 
@@ -136,7 +136,7 @@ export class Inspector {
   add(session: HubSession, now: Millis): void {
     const isInspected = this.remote !== null;
     const name = session.options.account;
-    const clusterName = session.remoteAccount || name;
+    const clusterName = session.peer.remoteAccount || name;
     const known = this.#accounts.get(keyOf(session));
     const { details = null, exposure = null } = known ?? {};
     const state = { details, exposure, error: null, pollsAt: now, isPending: false };
@@ -242,17 +242,17 @@ export class Inspector {
       if (typeof result === "string") return;
       const hasNewLimit = result.payloadMax !== account.details?.payloadMax;
       account.details = result;
-      account.exposure = this.#exposureOf(account.name, result, session.cluster);
+      account.exposure = this.#exposureOf(account.name, result, session.peer.cluster);
       this.#apply(account);
       if (hasNewLimit) this.core.leafs?.limitPayload(session);
     };
-    link?.inspect(String(session.id), { server: session.remoteServerId, account: account.clusterName, done });
+    link?.inspect(String(session.id), { server: session.peer.serverId, account: account.clusterName, done });
   }
 
   #apply({ session, details }: InspectedAccount): void {
     if (session === null) return;
     const imports = importsToBlock(details?.imports ?? [], (exporter) =>
-      this.#crosses(exporter, session.cluster),
+      this.#crosses(exporter, session.peer.cluster),
     );
     if (!isDeepStrictEqual(imports, session.rule.imports)) session.follow(new ImportRule(imports));
   }
@@ -291,6 +291,6 @@ export class Inspector {
   }
 }
 
-function keyOf({ cluster, remoteAccount, options }: HubSession): string {
-  return `${cluster} ${remoteAccount || options.account}`;
+function keyOf({ peer, options }: HubSession): string {
+  return `${peer.cluster} ${peer.remoteAccount || options.account}`;
 }

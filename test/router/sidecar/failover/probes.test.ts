@@ -14,9 +14,9 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
   const egress = { sentBytes: 0, bytesBeforeLines: 0, pendingBytes: 0 };
   const entry = { stallMillis: 0 };
   for (let i = 0; i < 1_000; i++) {
-    const remoteServerId = i < 500 ? "one" : "two";
+    const serverId = i < 500 ? "one" : "two";
     const session = {
-      remoteServerId,
+      peer: { serverId },
       ready: true,
       lastActivity: 0,
       isChecking: false,
@@ -27,7 +27,7 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
     };
     function check(): void {
       pings++;
-      session.isChecking = remoteServerId === lost;
+      session.isChecking = serverId === lost;
     }
     cluster.add({ session } as unknown as Hub, now);
   }
