@@ -30,6 +30,15 @@ test.each(OWNERS)("%s has no public mutable fields", (name, path) => {
   expect(writableMembers(name, readFileSync(join(ROOT, path), "utf8"))).toEqual([]);
 });
 
+// Routing reads these fields from several kinds of session, or they change throughout a session's life.
+test.each([
+  ["LeafSession", "leaf", ["originKey", "account", "ready", "wasReady", "ignoredInterestCount"]],
+  ["RouteSession", "route", ["originKey", "ready", "isMutual"]],
+])("%s keeps what it knows of its peer in read-only values", (name, folder, others) => {
+  const text = readFileSync(join(ROOT, "src/router", folder, "session.ts"), "utf8");
+  expect(writableMembers(name, text)).toEqual(others);
+});
+
 test("the check for mutable fields finds fields, parameter properties and setters", () => {
   const members = [
     "a = 0;",

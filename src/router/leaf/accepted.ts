@@ -34,6 +34,9 @@ export class LeafAccepted extends LeafSession {
   /** The text that the leaf node signs. */
   readonly nonce = base62(this.core.random, NONCE_CHARACTERS);
   protected readonly handshake: AcceptedHandshake;
+  /** As for a client, the login sets these two fields, and a reload may rename the user. */
+  declare user: string;
+  declare identity: LeafSession["identity"];
   certificate: CertificateNames | null;
   readonly offersResumable: boolean;
   #isUntrusted = false;
@@ -99,7 +102,7 @@ export class LeafAccepted extends LeafSession {
    *  the leaf node logs in again, because wider permissions cannot be sent to a connected leaf node. */
   changePermissions(limits: ConnectionLimits, permissions: EffectivePermissions | null): void {
     this.#limit(limits);
-    if (this.rows.count > this.interestMax) {
+    if (this.rows.count > this.rights.interestMax) {
       return this.close("Maximum Subscriptions Exceeded", "maximum subscriptions exceeded");
     }
     if (permissions === null || this.identity === null) return;
@@ -111,7 +114,7 @@ export class LeafAccepted extends LeafSession {
 
   /** Applies the smaller of the server's and the account's limits. */
   #limit({ subs, payload }: ConnectionLimits): void {
-    this.interestMax = subs < 0 ? LEAF_INTEREST_MAX : Math.min(LEAF_INTEREST_MAX, subs);
+    this.grant({ interestMax: subs < 0 ? LEAF_INTEREST_MAX : Math.min(LEAF_INTEREST_MAX, subs) });
     const { maxPayload } = this.own;
     this.reader.payloadMax = payload < 0 ? maxPayload : Math.min(maxPayload, payload);
   }
@@ -151,12 +154,13 @@ export class LeafAccepted extends LeafSession {
     if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
     this.bind(login.account);
     this.reader.lineMax = this.limits.maxControlLine;
-    this.in = new SubjectFilter(login.publish ?? EVERYTHING);
     const responses = login.responses ?? null;
-    this.answers = responses && new ResponsePermissions(responses, () => this.core.now());
-    this.groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
-    this.out = this.groups.plain.alsoDenying({ deny: asked.denyPub });
-    this.#isUntrusted = this.out.hasAllowList;
+    const answers = responses && new ResponsePermissions(responses, () => this.core.now());
+    const groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
+    const out = groups.plain.alsoDenying({ deny: asked.denyPub });
+    const permitted = { in: new SubjectFilter(login.publish ?? EVERYTHING), out };
+    this.grant({ ...permitted, permitted, groups, answers });
+    this.#isUntrusted = out.hasAllowList;
     this.host.replaceDuplicate(this);
     this.welcome(login);
     this.handshakeDone(now);

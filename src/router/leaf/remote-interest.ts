@@ -40,7 +40,7 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const hasNoId = hasQueue && queue === 0;
   const row = hasNoId
     ? "full"
-    : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
+    : session.rows.add(interestOf(session, frame, queue), frame.weight, session.rights.interestMax);
   if (row === "full") session.refuseInterest();
   // A reply subject gets a gateway routing prefix while it matches recently added interest. A change of
   // weight must not count as such an addition, or the subject could keep getting the prefix for ever.
@@ -95,7 +95,7 @@ function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number
   if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return true;
   if (session.staysInDomain(buf, from, to)) return false;
   if (isAnsweredHere(session, buf, from, to)) return false;
-  if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;
+  if (session.rights.out.isOpen || session.rights.out.allowsInterest(buf, from, to)) return true;
   if (!session.solicited && session.peer.isSpoke && isLiteral(buf, from, to)) {
     session.closeForViolation("Subscription", textOf(buf, from, to));
   }

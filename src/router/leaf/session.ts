@@ -64,6 +64,24 @@ const UNIDENTIFIED = {
   isolated: false,
 };
 
+/** What may cross the connection. A hub's INFO, the cluster's imports and a reload can change it. */
+type LeafRights = Readonly<typeof UNRESTRICTED>;
+
+const UNRESTRICTED = {
+  /** Subjects that we may send to the peer, and that it may send to us. */
+  out: SubjectFilter.ALL,
+  in: SubjectFilter.ALL,
+  /** The filters for the subjects in a message's reply and headers. Unlike `in` and `out`, they do not block
+   *  the subjects that the cluster imports (import-rule.ts). */
+  permitted: { in: SubjectFilter.ALL, out: SubjectFilter.ALL } as const,
+  /** The subscribe permissions that name queue groups, which limit what may be sent to those groups. */
+  groups: SubscribeFilter.ALL,
+  /** The responses that the peer may publish in addition to its permissions (allow_responses), if any. */
+  answers: null as ResponsePermissions | null,
+  /** Maximum number of the peer's subscriptions. */
+  interestMax: LEAF_INTEREST_MAX,
+};
+
 /** What a new session gets from the server. A later reload does not change its `identity` and `limits`. */
 export interface LeafContext<Host extends LeafHost = LeafHost> {
   readonly core: SessionCore;
@@ -110,24 +128,15 @@ export abstract class LeafSession extends CompressibleSession {
   account = 0;
   /** The name of the peer's user, and that user's identity in operator mode. A server that we
    *  dialed has neither. */
-  user = "";
-  identity: Identity | null = null;
+  readonly user: string = "";
+  readonly identity: Identity | null = null;
   readonly payload = new PayloadLimit();
   /** `ready`: the connection sends and receives messages now. `wasReady`: it has done so at some time. They
    *  differ after it has become a standby again. */
   ready = false;
   wasReady = false;
-  /** Subjects that we may send to the peer, and that it may send to us. */
-  out = SubjectFilter.ALL;
-  in = SubjectFilter.ALL;
-  /** Subjects that our own deny_imports lets the peer send. Unlike `in`, it ignores the hub's permissions. */
-  imports = SubjectFilter.ALL;
-  /** The subscribe permissions that name queue groups, which limit what may be sent to those groups. */
-  groups = SubscribeFilter.ALL;
-  /** The responses that the peer may publish in addition to its permissions (allow_responses), if any. */
-  answers: ResponsePermissions | null = null;
-  /** Maximum number of the peer's subscriptions. */
-  interestMax = LEAF_INTEREST_MAX;
+  /** Subjects that our own deny_imports lets the peer send. It ignores the hub's permissions. */
+  readonly imports: SubjectFilter = SubjectFilter.ALL;
   /** The number of the peer's subscriptions that we have refused. It does not send them again. */
   ignoredInterestCount = 0;
   /** The part of our interest that the peer has refused; null if the peer has connected to us. */
@@ -141,6 +150,7 @@ export abstract class LeafSession extends CompressibleSession {
   readonly pausedConsumers: PausedConsumers;
   readonly interestSender: LeafInterestSender;
   #peer: LeafPeer;
+  #rights = UNRESTRICTED;
 
   constructor(
     connection: Connection,
@@ -184,10 +194,12 @@ export abstract class LeafSession extends CompressibleSession {
     return this.#peer;
   }
 
-  /** The filters for the subjects in a message's reply and headers. Unlike `in` and `out`, they do not block
-   *  the subjects that the cluster imports (import-rule.ts). */
-  get permitted(): { readonly in: SubjectFilter; readonly out: SubjectFilter } {
-    return this;
+  get rights(): LeafRights {
+    return this.#rights;
+  }
+
+  protected grant(changes: Partial<LeafRights>): void {
+    this.#rights = { ...this.#rights, ...changes };
   }
 
   protected override fastPath(now: Millis): number {
@@ -203,11 +215,11 @@ export abstract class LeafSession extends CompressibleSession {
     // A standby advertises no interest, so it drops any message that arrives.
     if (!this.ready) return;
     if (this.isUnreachable) this.#restoreInterest(now);
-    if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
+    if (!this.rights.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
     // headers before it sends a message.
     const isOwn = this.staysInDomain(buf, afterPrefixes(buf, subjectFrom, subjectTo), subjectTo);
-    if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
+    if (isOwn || !allowsNamedSubjects(this.rights.permitted.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
       return;
     }
@@ -320,7 +332,7 @@ export abstract class LeafSession extends CompressibleSession {
   }
 
   /** Whether our interest in this subject may be sent to the peer. */
-  maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
+  maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.rights.in): boolean {
     if (isServersOwn(subject, from, to, !this.peer.isSpoke)) return true;
     // The peer never sends us requests for its own JetStream domain, and closes the connection if we
     // advertise interest in them. Source: leafnode.md §14.
@@ -469,9 +481,9 @@ export abstract class LeafSession extends CompressibleSession {
 function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = afterPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.peer.isSpoke && link.imports.allows(buf, from, to)) return true;
-  if (link.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
+  if (link.rights.in.allows(buf, from, to) || isServiceReply(buf, from, to)) return true;
   // Allocates only with allow_responses.
-  return link.answers?.use(textOf(buf, start, to)) ?? false;
+  return link.rights.answers?.use(textOf(buf, start, to)) ?? false;
 }
 
 /** Whether a message with this literal subject may be sent to the peer. Routed replies are checked too,
@@ -479,6 +491,6 @@ function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: numbe
 function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = afterPrefixes(buf, start, to);
   if (link.staysInDomain(buf, from, to)) return false;
-  if (link.out.isOpen) return true;
-  return link.out.allows(buf, from, to) || isServiceReply(buf, from, to);
+  if (link.rights.out.isOpen) return true;
+  return link.rights.out.allows(buf, from, to) || isServiceReply(buf, from, to);
 }

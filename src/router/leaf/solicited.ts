@@ -33,7 +33,7 @@ export class LeafSolicited extends HubSession {
   readonly fence: Fence | null;
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
-  #permitted = { in: SubjectFilter.ALL, out: SubjectFilter.ALL };
+  override readonly imports = SubjectFilter.ALL.alsoDenying({ deny: this.options.denyImports });
 
   constructor(
     connection: Connection,
@@ -44,7 +44,6 @@ export class LeafSolicited extends HubSession {
     const { options, limits } = this;
     this.fence = request.fence ?? null;
     this.handshake = new SolicitedHandshake(this);
-    this.imports = SubjectFilter.ALL.alsoDenying({ deny: options.denyImports });
     this.useServerLimits(Math.max(SERVER_LINE_BYTES, limits.maxControlLine));
     this.bind(context.core.accounts.idOf(options.account));
   }
@@ -117,10 +116,6 @@ export class LeafSolicited extends HubSession {
     this.fence?.attemptEnded(this.handshake.isDone, closedEarly(this.closing!, this.lastError));
   }
 
-  override get permitted(): HubSession["permitted"] {
-    return this.#permitted;
-  }
-
   override closeForLoop(): void {
     this.delayMillis = LOOP_DELAY_MILLIS;
     super.closeForLoop();
@@ -133,11 +128,10 @@ export class LeafSolicited extends HubSession {
     // A later INFO without permissions only updates the URLs.
     if (this.handshake.isDone && !hasPermissions) return;
     this.hasPermissions = hasPermissions;
-    this.#permitted = {
+    const before = this.#setFilters({
       in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
       out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),
-    };
-    const before = this.#setFilters();
+    });
     if (!this.ready) return;
     this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
   }
@@ -149,7 +143,7 @@ export class LeafSolicited extends HubSession {
     // interest lines the hub already has, and the hub would count a repeated line twice.
     if (allowsMore && !interestSender.isIdle) return;
     this.rule = rule;
-    const before = this.#setFilters();
+    const before = this.#setFilters(this.rights.permitted);
     if (!this.ready) return;
     if (allowsMore) interestSender.again((...subject) => this.maySendInterest(...subject, before));
     else if (rule.streams.join() !== old.streams.join()) interestSender.removeDenied();
@@ -157,10 +151,10 @@ export class LeafSolicited extends HubSession {
   }
 
   /** Recomputes `in` and `out` from the permissions and the import rule. Returns the previous `in`. */
-  #setFilters(): SubjectFilter {
-    const before = this.in;
-    this.in = this.#permitted.in.alsoDenying({ deny: this.rule.streams });
-    this.out = this.#permitted.out.alsoDenying({ deny: this.rule.services });
+  #setFilters(permitted: HubSession["rights"]["permitted"]): SubjectFilter {
+    const before = this.rights.in;
+    const out = permitted.out.alsoDenying({ deny: this.rule.services });
+    this.grant({ permitted, in: permitted.in.alsoDenying({ deny: this.rule.streams }), out });
     if (this.ready) this.core.stale(this.account);
     return before;
   }
@@ -180,6 +174,6 @@ export class LeafSolicited extends HubSession {
     if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to, false))
       return super.mayReceive(buf, from, to);
     const { queuesFrom, queuesTo } = this.core.frame;
-    return queuesTo > queuesFrom && this.#permitted.in.allows(buf, from, to);
+    return queuesTo > queuesFrom && this.rights.permitted.in.allows(buf, from, to);
   }
 }

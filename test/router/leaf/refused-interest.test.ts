@@ -114,7 +114,7 @@ test("a new presence subscription can replace the old one at a hub that is at it
 
 test("a hub's interest that exceeds this server's limit is reported as a problem until the connection closes", () => {
   const hub = new LimitedHub(10);
-  hub.peer.session.interestMax = 1;
+  hub.peer.session["grant"]({ interestMax: 1 });
   hub.peer.send("LS+ a", "LS+ b");
   expect(hub.problems).toEqual([expect.stringContaining('no room for 1 subscriptions of "H"')]);
   hub.peer.session.close("Client Closed");

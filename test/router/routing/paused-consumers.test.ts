@@ -160,7 +160,7 @@ describe("a leaf node whose inbox has been withdrawn", () => {
 
   test("is disconnected if the subscription no longer fits its limit", () => {
     const { server, edge } = withdrawn();
-    edge.session.interestMax = 1;
+    edge.session["grant"]({ interestMax: 1 });
     edge.session.linkResumed(server.now);
     expect(edge.session.closing).toBe("Maximum Subscriptions Exceeded");
   });

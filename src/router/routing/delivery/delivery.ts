@@ -322,7 +322,7 @@ function isStoredSubjectDenied(views: MessageViews, { session, queue }: Subscrip
 /** @hot Returns true, and counts the message as refused, if its reply or headers name a subject that the leaf
  *  node or route is not permitted to receive. */
 function isRefused(session: LeafSession | RouteSession, frame: Frame): boolean {
-  const { out } = session.kind === Kind.Leaf ? session.permitted : session;
+  const { out } = session.kind === Kind.Leaf ? session.rights.permitted : session;
   if (allowsNamedSubjects(out, frame)) return false;
   session.counters[Count.Refused]!++;
   return true;

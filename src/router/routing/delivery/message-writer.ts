@@ -77,7 +77,7 @@ export class MessageWriter {
     writeLeaf(frame, view, target);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
-    if (session.answers !== null) grant(session.answers, frame, view);
+    if (session.rights.answers !== null) grant(session.rights.answers, frame, view);
     this.host.backpressure.written(session);
   }
 

@@ -324,7 +324,8 @@ export class FastPath {
       const isUsual = state.in.isOpen && state.mode === "InterestOnly";
       return isUsual ? sharedScope(account, Source.Gateway) : this.#scopeOf(state, state.in, account);
     }
-    const isUsual = from.kind === Kind.Client && from.in.isOpen && from.prefixed.count === 0;
+    if (from.kind === Kind.Leaf) return this.#scopeOf(from, from.rights.in, account);
+    const isUsual = from.in.isOpen && from.prefixed.count === 0;
     return isUsual ? sharedScope(account, Source.Local) : this.#scopeOf(from, from.in, account);
   }
 
@@ -375,6 +376,7 @@ function sharedScope(account: number, source: Source): number {
  *  unchanged. It is false for responses that only allow_responses permits, because each must be counted, and
  *  for subjects with a tag to remove. */
 function maySend(sender: Sender, account: number, buf: Uint8Array, from: number, to: number): boolean {
+  if (sender.kind === Kind.Leaf) return sender.rights.in.allows(buf, from, to);
   if (sender.kind !== Kind.GatewayInbound) return sender.in.allows(buf, from, to);
   const rules = sender.accounts.state(account).in;
   return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);

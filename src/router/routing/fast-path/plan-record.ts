@@ -83,7 +83,8 @@ function flagsOf(layout: Layout, plan: FastPathPlan): number {
   if (refused.length > 0) flags |= layout.IS_NEVER_SAMPLED;
   for (const { session, state, names, sizesHeaders } of all) {
     // With allow_responses, the slow path must grant the receiver permission to respond.
-    if ("answers" in session && session.answers !== null) flags |= layout.REFUSES_REPLY;
+    if (session.kind === Kind.Client && session.answers !== null) flags |= layout.REFUSES_REPLY;
+    if (session.kind === Kind.Leaf && session.rights.answers !== null) flags |= layout.REFUSES_REPLY;
     // On the way to a region, a reply that matches a recent subscription needs a routing prefix.
     if (state !== null) flags |= layout.CHECKS_REPLY;
     if (!(session.kind === Kind.Client ? session : session.peer).headers) flags |= layout.REFUSES_HEADERS;

@@ -129,7 +129,8 @@ export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null 
   if ((isOfRegion && all.length === 0) || all.length > TARGETS_MAX || all.some(isUnusual)) return null;
   for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;
   const takesServerReplies =
-    (isOfRegion || (from.kind !== Kind.Client && !from.in.hasAllowList)) && all.every(takesServerReply);
+    (isOfRegion || (from.kind !== Kind.Client && !filtersOf(from).in.hasAllowList)) &&
+    all.every(takesServerReply);
   const regions = gateways.length === 0 ? NONE : targets.flatMap(gatewayNameOf);
   const subject = mapped === null ? null : Uint8Array.from(mapped);
   return { ...receivers, mapped: subject, isOfRegion, regions, takesServerReplies, tagsReplies, omitted };
@@ -151,7 +152,11 @@ function withSubject(
 
 function takesServerReply({ session, state }: FastPathTarget): boolean {
   if (session.kind === Kind.Client) return false;
-  return !(session.kind === Kind.GatewayOutbound ? state! : session).out.hasAllowList;
+  return !(session.kind === Kind.GatewayOutbound ? state! : filtersOf(session)).out.hasAllowList;
+}
+
+function filtersOf(session: LeafSession | RouteSession) {
+  return session.kind === Kind.Leaf ? session.rights : session;
 }
 
 /** Returns all receivers other than clients' plain subscriptions, or null if they need the slow path. */

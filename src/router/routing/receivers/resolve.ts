@@ -275,7 +275,7 @@ export class Resolver {
   #addLeafToGroup(work: Work, there: Work, target: LeafTarget, queue: number, weight: number): void {
     // The weight is 0 while the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;
-    const { groups } = target.session;
+    const { groups } = target.session.rights;
     const name = this.host.queues.bytes(queue);
     if (!groups.isOpen && check(there, (buf, from, to) => groups.deniesGroup(buf, from, to, name))) return;
     this.#groupOf(work, queue).leafs.push({ target, weight, origin: target.session.originKey });

@@ -64,8 +64,8 @@ export class InspectSession extends LeafSolicited {
     const reply = this.#inbox + key;
     if (!/^\w+$/.test(inspection.server)) return inspection.done("the hub has an invalid server id");
     // The hub would close the connection for a request that its permissions deny.
-    if (!allows(this.out, subject)) return inspection.done(`the user may not publish to ${subject}`);
-    if (!allows(this.in, reply)) return inspection.done(`the user may not subscribe to ${INBOX}.>`);
+    if (!allows(this.rights.out, subject)) return inspection.done(`the user may not publish to ${subject}`);
+    if (!allows(this.rights.in, reply)) return inspection.done(`the user may not subscribe to ${INBOX}.>`);
     this.#pending.set(key, inspection);
     this.#request(subject, reply, { account: inspection.account });
   }
@@ -73,8 +73,8 @@ export class InspectSession extends LeafSolicited {
   /** Asks each server of the cluster for its gateways, if that is due and the user's permissions allow it. */
   askForGateways(now: Millis): void {
     const reply = this.#inbox + GATEWAYS_KEY;
-    if (!this.clusterGateways.beginsRound(now) || !allows(this.out, GATEWAYS_REQUEST)) return;
-    if (allows(this.in, reply)) this.#request(GATEWAYS_REQUEST, reply, { cluster: this.peer.cluster });
+    if (!this.clusterGateways.beginsRound(now) || !allows(this.rights.out, GATEWAYS_REQUEST)) return;
+    if (allows(this.rights.in, reply)) this.#request(GATEWAYS_REQUEST, reply, { cluster: this.peer.cluster });
   }
 
   #request(subject: string, reply: string, options: object): void {
@@ -117,7 +117,7 @@ export class InspectSession extends LeafSolicited {
   }
 }
 
-function allows(filter: LeafSolicited["in"], subject: string): boolean {
+function allows(filter: LeafSolicited["rights"]["in"], subject: string): boolean {
   const bytes = bytesOf(subject);
   return filter.allows(bytes, 0, bytes.length);
 }
