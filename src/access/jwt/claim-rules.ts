@@ -10,7 +10,6 @@ import { isPublicKey } from "./nkey.ts";
 import { quoted, truncated } from "./refusal.ts";
 import type { PermissionClaims, UserRights } from "./rights.ts";
 import {
-  hasBlank,
   isContained,
   isPattern,
   localPattern,
@@ -54,7 +53,6 @@ function importFaults(claim: ImportClaim, importer: string): string[] {
     faults.push(...localSubjectFaults(localSubject, subject));
     if (to !== "") faults.push("Local Subject replaces To");
   }
-  if (hasBlank(to)) faults.push(...subjectFaults(to));
   if (claim.share && kind !== "service") {
     const what = "sharing information (for latency tracking) is only valid for services";
     faults.push(`${what}: ${quoted(subject)}`);

@@ -21,7 +21,7 @@ export function subjectFaults(subject: string): string[] {
 
 /** Reports whether the subject has white space. NATS's tools reject only spaces, but a tab or line break
  *  would also split a control line. */
-export function hasBlank(subject: string): boolean {
+function hasBlank(subject: string): boolean {
   return /[ \t\r\n]/.test(subject);
 }
 

@@ -4,9 +4,12 @@
 import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
 import { activation } from "../../access/jwt/activation.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
+import { isPattern } from "../../access/jwt/subject-rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { covers } from "../../protocol/subject/match.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
+import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { canRename } from "../routing/imports/imports.ts";
 import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
 import {
   type ImportOptions,
@@ -42,14 +45,18 @@ export function trafficOf(
   const streams: StreamImportOptions[] = [];
   const services: ServiceImportOptions[] = [];
   const refused = ignoredIn(claims);
+  const imported = new Set<string>();
   let until = 0;
   for (const each of claims.imports) {
     const exporter = claimsOf(each.account);
     const found = exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, nowSeconds);
-    if (typeof found === "string") {
-      refused.push(`import of ${JSON.stringify(each.subject)} from ${each.account}: ${found}`);
+    const name = `import of ${JSON.stringify(each.subject)} from ${each.account}`;
+    const isRepeated = each.kind === "stream" && imported.has(name);
+    if (typeof found === "string" || isRepeated) {
+      refused.push(`${name}: ${isRepeated ? "the stream is already imported" : found}`);
       continue;
     }
+    if (each.kind === "stream") imported.add(name);
     if (found.until > 0) until = until === 0 ? found.until : Math.min(until, found.until);
     if (each.kind === "stream") streams.push(streamOf(each));
     else services.push(serviceOf(each, found.exported));
@@ -108,8 +115,10 @@ function grantOf(
 ): Grant | string {
   if (usesAccountHash(claim.subject, claim.localSubject, claim.to)) return NO_ACCOUNT_HASH;
   const wanted = exportedSubject(claim);
+  const fault = renamingFault(claim);
+  if (fault !== null) return fault;
   const named = exporter.exports.filter(
-    ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject),
+    ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject) && isSubject(subject),
   );
   const exact = named.findLast(({ subject }) => subject === wanted);
   let why = "the account does not export it";
@@ -128,28 +137,48 @@ function grantOf(
   return why;
 }
 
+/** Returns why the import's subjects do not fit together, or null. The validation of a JWT misses these
+ *  errors, so nats-server accepts the JWT and leaves out the import. */
+function renamingFault(claim: ImportClaim): string | null {
+  const [exported, local] = [exportedSubject(claim), localSubjectOf(claim)];
+  if (!isSubject(exported) || !isSubject(local)) return "it has an invalid subject";
+  if (claim.kind === "stream" && isPattern(claim.to)) return "a prefix cannot have wildcards";
+  if (canRename(claim.kind!, exported, local)) return null;
+  return `${JSON.stringify(local)} does not match the wildcards of ${JSON.stringify(exported)}`;
+}
+
 /** The subject as the exporting account names it. */
 function exportedSubject({ kind, subject, localSubject, to }: ImportClaim): string {
   return kind === "service" && localSubject === "" && to !== "" ? to : subject;
 }
 
-function streamOf({ account, subject, localSubject, to: prefix }: ImportClaim): StreamImportOptions {
-  const prefixed = prefix === "" ? subject : `${prefix.replace(/\.$/, "")}.${subject}`;
-  return { account, subject, to: localSubject === "" ? prefixed : localSubject };
+/** The subject as the importing account names it. */
+function localSubjectOf({ kind, subject, localSubject, to: prefix }: ImportClaim): string {
+  if (localSubject !== "") return localSubject;
+  return kind === "service" || prefix === "" ? subject : `${prefix.replace(/\.$/, "")}.${subject}`;
+}
+
+function streamOf(claim: ImportClaim): StreamImportOptions {
+  return { account: claim.account, subject: claim.subject, to: localSubjectOf(claim) };
 }
 
 function serviceOf(claim: ImportClaim, exported: ExportClaim): ServiceImportOptions {
-  const { account, subject, localSubject, share } = claim;
+  const { account, share } = claim;
   const { responseType, responseThresholdNanos: threshold } = exported;
   return {
     account,
     subject: exportedSubject(claim),
     exported: exported.subject,
-    to: localSubject === "" ? subject : localSubject,
+    to: localSubjectOf(claim),
     response: RESPONSES[responseType] ?? "single",
     thresholdMillis: threshold > 0 ? Math.ceil(threshold / NANOS_PER_MILLI) : THRESHOLD_MILLIS,
     share,
   };
+}
+
+function isSubject(subject: string): boolean {
+  const bytes = bytesOf(subject);
+  return isValidSubject(bytes, 0, bytes.length);
 }
 
 function isWithin(subject: string, pattern: string): boolean {

@@ -679,6 +679,43 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(two.received()).toEqual(["MSG _INBOX.x 2 1", "7"]);
   });
 
+  test.each([
+    ["secret.>", { subject: "secret.>", to: "public.*" }, "secret.x"],
+    ["a literal", { subject: "secret", to: "public.*" }, "secret"],
+    ["$0", { subject: "public.*", local_subject: "secret.$0" }, "secret.$0"],
+  ])("cannot reach a subject that is not exported by renaming a service to %s", async (_, names, subject) => {
+    const [shop, seller] = await accountAndUser({ exports: [{ subject: "public.*", type: "service" }] });
+    const [buyer, eve] = await accountAndUser({ imports: [importOf(shop, { ...names, type: "service" })] });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    one.send("SUB > 1");
+    one.received();
+    two.send(`PUB ${subject} 1`, "a");
+    expect(one.received()).toEqual([]);
+    expect(server.logged("import of", 'does not match the wildcards of "public.*"')).not.toEqual([]);
+  });
+
+  test("are left out if they repeat a stream, or have an invalid subject or prefix", async () => {
+    const exports = ["a", "b", "c", "d.>.x"].map((subject) => ({ subject, type: "stream" }));
+    const [shop, seller] = await accountAndUser({ exports });
+    const imports = [
+      { subject: "a", to: "first" },
+      { subject: "a", to: "second" },
+      { subject: "b", to: "*" },
+      { subject: "c", to: "x y" },
+      { subject: "d.y.x" },
+    ].map((names) => importOf(shop, { ...names, type: "stream" }));
+    const [buyer, eve] = await accountAndUser({ imports });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    two.send("SUB > 1");
+    two.received();
+    one.send(...["a", "b", "c", "d.y.x"].flatMap((subject) => [`PUB ${subject} 1`, "m"]));
+    expect(two.received()).toEqual(["MSG first.a 1 1", "m"]);
+    for (const why of ["already imported", "prefix cannot have wildcards", "invalid subject", "not export"])
+      expect(server.logged("import of", why)).not.toEqual([]);
+  });
+
   test("of private exports need an activation token that has not expired", async () => {
     const [shop, seller] = await accountAndUser({
       exports: [{ name: "s", subject: "orders.>", type: "stream", token_req: true }],

@@ -79,6 +79,7 @@ export class ServiceImport {
   /** The subject pattern in the importing account. */
   readonly local: Uint8Array;
   readonly #subject: Uint8Array;
+  readonly #isRenamed: boolean;
   readonly #out: SubjectTransform | null = null;
 
   constructor(
@@ -92,17 +93,19 @@ export class ServiceImport {
     this.share = share;
     this.#subject = bytesOf(subject);
     this.local = bytesOf(to);
-    if (to === subject || !hasWildcard(this.#subject, 0, this.#subject.length)) return;
-    const { pattern } = withWildcards(subject);
+    this.#isRenamed = to !== subject;
+    if (!this.#isRenamed || !hasWildcard(this.#subject, 0, this.#subject.length)) return;
     this.local = bytesOf(withWildcards(to).pattern);
-    this.#out = strict(pattern, withPlaceholders(to))?.reverse() ?? null;
+    this.#out = requestTransform(subject, to);
   }
 
   /** Translates a request's literal subject into its subject in the exporting account. Returns null if it has
    *  none; see SubjectTransform.map(). */
   subjectOf(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     if (this.#out !== null) return this.#out.map(buf, from, to);
-    return hasWildcard(this.#subject, 0, this.#subject.length) ? buf.slice(from, to) : this.#subject;
+    if (!hasWildcard(this.#subject, 0, this.#subject.length)) return this.#subject;
+    // The importer chooses its local subject freely, so that subject must never reach the exporter.
+    return this.#isRenamed ? null : buf.slice(from, to);
   }
 }
 
@@ -170,6 +173,17 @@ function whole(source: string, chosen: readonly DestinationOptions[]): readonly 
   const sum = chosen.reduce((total, { weight }) => total + weight, 0);
   if (sum === PERCENT) return chosen;
   return [...chosen, { destination: withPlaceholders(source), weight: PERCENT - sum, cluster: null }];
+}
+
+/** Reports whether an import can translate between the exporter's `subject` and the importer's `to`. */
+export function canRename(kind: "stream" | "service", subject: string, to: string): boolean {
+  const bytes = bytesOf(subject);
+  if (to === subject || !hasWildcard(bytes, 0, bytes.length)) return true;
+  return (kind === "stream" ? strict(subject, withPlaceholders(to)) : requestTransform(subject, to)) !== null;
+}
+
+function requestTransform(subject: string, to: string): SubjectTransform | null {
+  return strict(withWildcards(subject).pattern, withPlaceholders(to))?.reverse() ?? null;
 }
 
 function strict(source: string, destination: string): SubjectTransform | null {
