@@ -3,6 +3,7 @@
 
 import type { ClaimHead } from "./claim-head.ts";
 import type { ClaimReader } from "./claim-reader.ts";
+import { quoted } from "./refusal.ts";
 import { readPermissions, readRights, type UserRights } from "./rights.ts";
 
 export type ImportClaim = ReturnType<typeof readImport>;
@@ -13,6 +14,8 @@ export interface Scope {
   readonly key: string;
   readonly role: string;
   readonly template: UserRights;
+  /** A text that changes whenever anything in the scope changes. */
+  readonly mark: string;
 }
 
 export type WeightedMapping = ReturnType<typeof readMapping>;
@@ -31,7 +34,9 @@ export function readAccount(head: ClaimHead, reader: ClaimReader) {
     exports: nats.objects("exports").map(readExport),
     limits: readLimits(nats.object("limits"), head.version),
     /** Maps each signing key to its scope, or to null if it has none. */
-    signingKeys: readSigningKeys(nats),
+    signingKeys: readSigningKeys(nats, head.version),
+    /** Whether only signing keys may sign users and activation tokens, and not the account's main key. */
+    strictSigningKeyUsage: rest.flag("strict_signing_key_usage"),
     /** Maps a public user key, or "*" for all users, to a time in seconds since 1970. JWTs issued at or
      *  before that time are revoked. */
     revocations: nats.integers("revocations"),
@@ -138,18 +143,24 @@ function readJetStream(reader: ClaimReader) {
 }
 
 /** Each entry is either a key, or an object with a key and the rights of its users. */
-function readSigningKeys(nats: ClaimReader): ReadonlyMap<string, Scope | null> {
+function readSigningKeys(nats: ClaimReader, version: 1 | 2): ReadonlyMap<string, Scope | null> {
   const keys = new Map<string, Scope | null>();
-  for (const item of nats.list("signing_keys")) {
-    if (typeof item === "string") keys.set(item, null);
-    else {
-      const reader = nats.inner(item, "signing_keys");
-      if (reader.text("kind") !== "user_scope") reader.addFault("unknown signing key scope");
-      const key = reader.text("key");
-      keys.set(key, { key, role: reader.text("role"), template: readRights(reader.object("template"), -1) });
-    }
+  for (const item of version === 1 ? nats.texts("signing_keys") : nats.list("signing_keys")) {
+    const scope = typeof item === "string" ? null : readScope(nats.inner(item, "signing_keys"));
+    const key = scope?.key ?? String(item);
+    // Otherwise the order of the entries would decide whether the scope applies.
+    const isAmbiguous = keys.has(key) && (keys.get(key) === null) !== (scope === null);
+    if (isAmbiguous) nats.addFault(`duplicate signing key ${quoted(key)}`);
+    keys.set(key, scope);
   }
   return keys;
+}
+
+function readScope(reader: ClaimReader): Scope {
+  if (reader.text("kind") !== "user_scope") reader.addFault("unknown signing key scope");
+  const template = readRights(reader.object("template"), -1);
+  const scope = { key: reader.text("key"), role: reader.text("role"), template };
+  return { ...scope, mark: JSON.stringify([scope, reader.text("description")]) };
 }
 
 const WEIGHT_MAX = 255;

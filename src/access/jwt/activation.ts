@@ -7,6 +7,7 @@ import { isSigned, unsigned } from "./jwt.ts";
 import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { isContained, subjectFaults } from "./subject-rules.ts";
+import type { Trust } from "./trust.ts";
 
 /** Returns the claims of a token whose signature matches its stated issuer. It does not check whether that
  *  issuer is trusted. */
@@ -28,7 +29,7 @@ export function activationFaults(claim: ImportClaim, importer: string): string[]
   if (isRefusal(activation)) return [`import ${name} contains an invalid activation token`];
   const { issuer, issuerAccount, importSubject, importType } = activation;
   const faults: string[] = [];
-  if (issuer !== claim.account && issuerAccount !== claim.account) {
+  if ((issuerAccount || issuer) !== claim.account) {
     faults.push(`activation token doesn't match account for import ${name}`);
   }
   if (activation.subject !== importer) {
@@ -56,6 +57,7 @@ export function activation(
   importer: string,
   exporter: AccountClaims,
   exported: ExportClaim,
+  trust: Pick<Trust, "signsActivations">,
   nowSeconds: number,
 ): ActivationClaims | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
@@ -64,12 +66,9 @@ export function activation(
   const claims = activationOf(claim.token);
   if (isRefusal(claims)) return claims;
   const { issuer, issuerAccount, expires, issuedAt } = claims;
-  const isTrusted =
-    issuerAccount === ""
-      ? issuer === exporter.subject
-      : issuerAccount === exporter.subject && exporter.signingKeys.has(issuer);
-  if (!isTrusted) {
-    return refuse("untrusted", `activation token is not signed by account ${exporter.subject}`);
+  if ((issuerAccount || issuer) !== exporter.subject || !trust.signsActivations(exporter, issuer)) {
+    const signer = `${issuer}, which may not sign tokens for account ${exporter.subject}`;
+    return refuse("untrusted", `activation token is signed by ${signer}`);
   }
   const untimely = timeRefusal(claims, nowSeconds);
   if (untimely !== null) return untimely;

@@ -167,13 +167,16 @@ function mappingFaults({ mappings }: AccountClaims): string[] {
   });
 }
 
-function keyFaults({ signingKeys, authorization }: AccountClaims): string[] {
+function keyFaults({ signingKeys, strictSigningKeyUsage, authorization }: AccountClaims): string[] {
   const { users, accounts, curveKey } = authorization;
   const faults: string[] = [];
   for (const [key, scope] of signingKeys) {
     if (isPublicKey(key, "account")) continue;
     if (scope === null) faults.push(`${quoted(key)} is not a valid account signing key`);
     else faults.push(`${truncated(key)} is not an account public key`);
+  }
+  if (strictSigningKeyUsage && signingKeys.size === 0) {
+    faults.push("strict signing key usage requires at least one signing key");
   }
   if (accounts.length > 0 && users.length === 0) {
     faults.push("External authorization cannot have accounts without users specified");

@@ -17,7 +17,7 @@ import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { effectivePermissions, hasNoRights, type UserRights } from "./rights.ts";
 import { expandTemplate } from "./scope.ts";
 import { openUntil } from "./time-of-day.ts";
-import { type LoginAttempt, scopeMark, type UserLogin } from "./user-login.ts";
+import { type LoginAttempt, scopeMark, scopeOf, type UserLogin } from "./user-login.ts";
 
 export interface TrustOptions {
   /** The operators in the configuration, as read by operatorOf(). */
@@ -93,6 +93,11 @@ export class Trust {
   /** Reports whether this public key may sign accounts, and belongs to an operator that is valid now. */
   signsAccounts(key: string, nowSeconds: number): boolean {
     return this.#keys.has(key) && this.#isOperatorValid(key, nowSeconds);
+  }
+
+  /** Reports whether this key may sign the account's activation tokens. A scoped key may sign only users. */
+  signsActivations(account: AccountClaims, key: string): boolean {
+    return this.#mayIssue(account, key) && scopeOf(account, key) === null;
   }
 
   /** Validates an account JWT from a resolver. It must be signed by an operator, well formed and currently
@@ -226,9 +231,11 @@ export class Trust {
     return this.#pinned === null || this.#pinned.has(account);
   }
 
+  /** Reports whether this key may sign for the account. With strict signing key usage, whether the account or
+   *  its operator demands it, the main key may not, even if it is listed among the signing keys. */
   #mayIssue(account: AccountClaims, issuer: string): boolean {
-    if (account.signingKeys.has(issuer)) return true;
-    return issuer === account.subject && !this.#strictKeys.has(account.issuer);
+    if (issuer !== account.subject) return account.signingKeys.has(issuer);
+    return !account.strictSigningKeyUsage && !this.#strictKeys.has(account.issuer);
   }
 
   /** Returns a refusal if the user does not belong to the account, or if the account is not accepted; else
@@ -244,6 +251,10 @@ export class Trust {
     }
     if (this.#mayIssue(account, claims.issuer)) return null;
     const who = `user ${quoted(claims.subject)}`;
+    if (claims.issuer === name) {
+      const reason = `strict_signing_key_usage requires a signing key of account ${name}`;
+      return refuse("untrusted", `${who} is signed by the account's main key, but ${reason}`);
+    }
     return refuse("untrusted", `${who} is not signed by a key of account ${name}`);
   }
 }
@@ -263,7 +274,7 @@ function accountTime(account: AccountClaims, nowSeconds: number): JwtRefusal | n
 
 /** Returns the user's own rights, or those of its signing key's template. */
 function rightsOf(claims: UserClaims, account: AccountClaims): UserRights | JwtRefusal {
-  const scope = account.signingKeys.get(claims.issuer) ?? null;
+  const scope = scopeOf(account, claims.issuer);
   if (scope === null) return claims.rights;
   if (hasNoRights(claims.rights)) return expandTemplate(scope.template, claims, account);
   const reason = "scoped users require no permissions or limits set";

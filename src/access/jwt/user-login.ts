@@ -2,7 +2,7 @@
 
 import type { Permission } from "../permissions/permission.ts";
 import type { AllowedResponses } from "../permissions/response-permissions.ts";
-import type { AccountClaims } from "./account-claims.ts";
+import type { AccountClaims, Scope } from "./account-claims.ts";
 import { type EffectivePermissions, effectivePermissions } from "./rights.ts";
 
 /** Types of client connections. Source: nats-server 2.15, convertAllowedConnectionTypes. */
@@ -50,9 +50,15 @@ export interface UserLogin {
   readonly scope: string;
 }
 
+/** Returns the scope of one of the account's keys, or null if it has none. The main key never has one, even
+ *  if it is listed among the signing keys. */
+export function scopeOf({ subject, signingKeys }: AccountClaims, key: string): Scope | null {
+  return key === subject ? null : (signingKeys.get(key) ?? null);
+}
+
 /** Returns a text that changes whenever the scope of this key changes. */
 export function scopeMark(account: AccountClaims, key: string): string {
-  return JSON.stringify(account.signingKeys.get(key) ?? null);
+  return scopeOf(account, key)?.mark ?? "";
 }
 
 /** Returns one connection's limits, each the smaller of the user's and the account's. -1 means unlimited. */

@@ -5,6 +5,7 @@ import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/a
 import { activation } from "../../access/jwt/activation.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
 import { isPattern } from "../../access/jwt/subject-rules.ts";
+import type { Trust } from "../../access/jwt/trust.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { covers } from "../../protocol/subject/match.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
@@ -39,6 +40,7 @@ export interface AccountTraffic {
 export function trafficOf(
   claims: AccountClaims,
   claimsOf: (key: string) => AccountClaims | null,
+  trust: Trust,
   nowSeconds: number,
   server: Omit<JetStreamAccess, "isEnabled">,
 ): AccountTraffic {
@@ -49,7 +51,8 @@ export function trafficOf(
   let until = 0;
   for (const each of claims.imports) {
     const exporter = claimsOf(each.account);
-    const found = exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, nowSeconds);
+    const found =
+      exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, trust, nowSeconds);
     const name = `import of ${JSON.stringify(each.subject)} from ${each.account}`;
     const isRepeated = each.kind === "stream" && imported.has(name);
     if (typeof found === "string" || isRepeated) {
@@ -111,6 +114,7 @@ function grantOf(
   claim: ImportClaim,
   { subject: importer }: AccountClaims,
   exporter: AccountClaims,
+  trust: Trust,
   nowSeconds: number,
 ): Grant | string {
   if (usesAccountHash(claim.subject, claim.localSubject, claim.to)) return NO_ACCOUNT_HASH;
@@ -129,7 +133,7 @@ function grantOf(
       why = "the account token names another account";
     } else if (!tokenRequired) return { exported, until: 0 };
     else {
-      const held = activation(claim, importer, exporter, exported, nowSeconds);
+      const held = activation(claim, importer, exporter, exported, trust, nowSeconds);
       if (!isRefusal(held)) return { exported, until: held.expires };
       why = held.text;
     }

@@ -78,7 +78,7 @@ export class Operator {
     );
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
     const claimsOf = (key: string) => this.resolver.store.lastClaims(key);
-    this.#imports = new AccountImports(core, claimsOf, (key) => this.#startFetch(key));
+    this.#imports = new AccountImports(core, this.#trust, claimsOf, (key) => this.#startFetch(key));
     this.#preloaded = new Set(this.#storeAll(this.resolver.restore(this.resolver.read()), preload));
     serveResolverRequests(core.system, this.resolver, log);
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
@@ -401,6 +401,7 @@ class AccountImports {
 
   constructor(
     private readonly core: OperatorContext,
+    private readonly trust: Trust,
     private readonly claimsOf: (key: string) => AccountClaims | null,
     /** Called for an exporting account that is not known yet. */
     private readonly requestAccount: (key: string) => void,
@@ -440,7 +441,7 @@ class AccountImports {
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { accounts, client } = this.core.options;
     const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
-    const { options, until, refused } = trafficOf(claims, this.claimsOf, nowSeconds, server);
+    const { options, until, refused } = trafficOf(claims, this.claimsOf, this.trust, nowSeconds, server);
     for (const why of refused) log.warn(`Account ${key}: ${why}`);
     if (until > 0) this.#expiries.set(key, until * MILLIS_PER_SECOND);
     else this.#expiries.delete(key);

@@ -6,13 +6,15 @@ import { createAccount, type KeyPair } from "@nats-io/nkeys";
 import type { ImportClaim } from "../../../src/access/jwt/account-claims.ts";
 import { activation } from "../../../src/access/jwt/activation.ts";
 import { exportFor } from "../../../src/access/jwt/claim-rules.ts";
+import { Trust } from "../../../src/access/jwt/trust.ts";
 import { codeOf } from "./corpus.ts";
-import { account, accountJwt, NOW, publicKey, trust, user } from "./identity.ts";
+import { account, accountJwt, NOW, publicKey, signed, trust, user } from "./identity.ts";
 
 const signing = createAccount();
+const role = createAccount();
 const importer = createAccount();
 const exporting = await account({
-  signing_keys: [publicKey(signing)],
+  signing_keys: [publicKey(signing), { kind: "user_scope", key: publicKey(role), template: {} }],
   exports: [
     { subject: "private.>", type: "stream", token_req: true, revocations: { "*": 5 } },
     { subject: "private.svc", type: "service" },
@@ -24,14 +26,14 @@ const token = (options: object = {}, subject = "private.>", to: KeyPair = import
   encodeActivation("t", to, exporting.keys, "stream", { subject }, options);
 
 /** The result of importing private.a with this token. */
-function asked(given: string, more: Partial<ImportClaim> = {}, exports = exporter): string {
+function asked(given: string, more: Partial<ImportClaim> = {}, exports = exporter, by = trust): string {
   const claim: ImportClaim = {
     ...{ name: "i", account: exporter.subject, subject: "private.a", localSubject: "", to: "" },
     ...{ token: given, share: false, allowTrace: false },
     kind: "stream",
     ...more,
   };
-  return codeOf(activation(claim, publicKey(importer), exports, exportFor(exports, claim)!, NOW));
+  return codeOf(activation(claim, publicKey(importer), exports, exportFor(exports, claim)!, by, NOW));
 }
 
 test("an activation token signed by the exporter or one of its signing keys is valid", async () => {
@@ -43,6 +45,27 @@ test("an activation token signed by another account is invalid, whatever issuer 
   expect(asked(await token({ signer: createAccount() }))).toBe("untrusted");
   const foreign = await encodeActivation("t", importer, createAccount(), "stream", { subject: "private.>" });
   expect(asked(foreign)).toBe("activation");
+});
+
+test("a scoped signing key cannot sign an activation token", async () => {
+  expect(asked(await token({ signer: role }))).toBe("untrusted");
+});
+
+test("with strict signing key usage, the main key cannot sign an activation token", async () => {
+  const tokens = [await token(), await token({ signer: signing })];
+  const strict = { ...exporter, strictSigningKeyUsage: true };
+  expect(tokens.map((each) => asked(each, {}, strict))).toEqual(["untrusted", "granted"]);
+  const operator = { ...trust.operators[0]!, signingKeys: [exporter.issuer], strictSigningKeyUsage: true };
+  const by = new Trust({ operators: [{ ...operator, subject: "O" }], systemAccount: null });
+  expect(tokens.map((each) => asked(each, {}, exporter, by))).toEqual(["untrusted", "granted"]);
+});
+
+test("a token of the main key may name its own account as issuer_account, but no other", () => {
+  const naming = (issuer_account: string): string => {
+    const nats = { type: "activation", version: 2, kind: "stream", subject: "private.>", issuer_account };
+    return asked(signed(exporting.keys, { sub: publicKey(importer), iat: NOW, nats }));
+  };
+  expect([exporter.subject, publicKey(importer)].map(naming)).toEqual(["granted", "activation"]);
 });
 
 test("a missing or damaged token, a user JWT, and a token for another account or subject are invalid", async () => {

@@ -145,6 +145,12 @@ describe("new claims of an account", () => {
     expect(await codes(await followed(NO_LIMITS), {})).toBe("stays");
   });
 
+  test("end logins of the main key if they demand strict signing key usage", async () => {
+    const strict = { ...BEFORE, strict_signing_key_usage: true };
+    expect(await codes(await followed(NO_LIMITS), strict)).toBe("untrusted");
+    expect(await codes(await followed(NO_LIMITS, signing), strict)).toBe("stays");
+  });
+
   test("end logins of bearer tokens if they are forbidden, and all when the account expires", async () => {
     const bearer = await followed({ ...NO_LIMITS, bearer_token: true });
     expect(await codes(bearer, { ...BEFORE, limits: { disallow_bearer: true } })).toBe("bearer-forbidden");
