@@ -1,7 +1,8 @@
 // Validates the claims of account and user JWTs, with nats-server's messages, which are shown to the
 // account's owner. Source: client-and-auth.md §4.
 
-import type { AccountClaims, ExportClaim, ImportClaim } from "./account-claims.ts";
+import { SubjectTransform } from "../../protocol/subject/mapping.ts";
+import type { AccountClaims, ExportClaim, ImportClaim, WeightedMapping } from "./account-claims.ts";
 import { activationFaults } from "./activation.ts";
 import { parseBlock } from "./cidr.ts";
 import type { UserClaims } from "./claims.ts";
@@ -12,6 +13,7 @@ import type { PermissionClaims, UserRights } from "./rights.ts";
 import {
   isContained,
   isPattern,
+  isSubject,
   localPattern,
   localSubjectFaults,
   overlap,
@@ -149,22 +151,63 @@ function limitFaults({ limits, imports, exports }: AccountClaims): string[] {
 
 function mappingFaults({ mappings }: AccountClaims): string[] {
   return [...mappings].flatMap(([source, targets]) => {
-    const name = `apping ${quoted(source)}`;
+    const name = `Mapping ${quoted(source)}`;
     const faults = [source, ...targets.map(({ subject }) => subject)].flatMap(subjectFaults);
     const totals = new Map<string, number>();
-    const seen = new Set<string>();
-    for (const { subject, weight, cluster } of targets) {
-      if (weight > 100) faults.push(`M${name} has a weight ${weight} that exceeds 100`);
-      if (seen.has(subject)) faults.push(`m${name}: duplicate entry for ${quoted(subject)}`);
-      seen.add(subject);
+    for (const { weight, cluster } of targets) {
+      if (weight > 100) faults.push(`${name} has a weight ${weight} that exceeds 100`);
       totals.set(cluster, (totals.get(cluster) ?? 0) + weight);
     }
     for (const [cluster, total] of totals) {
       const where = cluster === "" ? "" : ` in cluster ${quoted(cluster)}`;
-      if (total > 100) faults.push(`M${name}${where} exceeds 100% among all of it's weighted to mappings`);
+      if (total > 100) faults.push(`${name}${where} exceeds 100% among all of it's weighted to mappings`);
     }
     return faults;
   });
+}
+
+/** Returns why an update of the account must be refused, or null. It checks more than accountFaults(), because
+ *  the sender of an update can correct it. Source: nats-server 2.15.4, claimValidate. */
+export function updateFault(claims: AccountClaims): string | null {
+  const faults = accountFaults(claims);
+  if (faults.length > 0) return `validation errors: [${faults.join(" ")}]`;
+  for (const [source, targets] of claims.mappings) {
+    const fault = transformFault(source, targets);
+    if (fault !== null) return fault;
+  }
+  return null;
+}
+
+/** Returns why a mapping cannot be applied although its JWT is valid, or null. Source: nats-server 2.15.4,
+ *  validateAccountClaimMappings. */
+export function transformFault(source: string, targets: readonly WeightedMapping[]): string | null {
+  const name = `mapping ${quoted(source)}`;
+  const from = withoutAccountHash(source);
+  if (from === null || !isSubject(from)) return `${name}: invalid subject`;
+  const seen = new Set<string>();
+  for (const { subject } of targets) {
+    if (seen.has(subject)) return `${name}: duplicate entry for ${quoted(subject)}`;
+    seen.add(subject);
+    const to = withoutAccountHash(subject);
+    const made = to === null || !isSubject(to) ? INVALID_TRANSFORM : SubjectTransform.compile(from, to);
+    if (made instanceof SubjectTransform) continue;
+    return `${name} -> ${quoted(subject)}: ${made.natsText.slice(0, TRANSFORM_FAULT_CHARACTERS_MAX)}`;
+  }
+  return null;
+}
+
+const INVALID_TRANSFORM = { natsText: "invalid mapping destination: invalid transform" };
+
+/** The reason ends with a token, which may be as long as the JWT. */
+const TRANSFORM_FAULT_CHARACTERS_MAX = 256;
+
+/** Replaces {{account-hash()}} by a literal, because the JWT is valid for nats-server, which supports that
+ *  function. Returns null for its variants and for arguments, which no mapping may have. */
+function withoutAccountHash(subject: string): string | null {
+  const tokens = subject
+    .split(".")
+    .map((token) => (/^\{\{[aA]ccount-[hH]ash\(\)\}\}$/.test(token) ? "hash" : token));
+  return tokens.some((token) => /^\{\{account-hash.*\)\}\}$/i.test(token)) ? null : tokens.join(".");
 }
 
 function keyFaults({ signingKeys, strictSigningKeyUsage, authorization }: AccountClaims): string[] {

@@ -2,7 +2,7 @@
 // account JWTs. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
 
 import { jsonOf } from "../../lib/json.ts";
-import { accountFaults } from "./claim-rules.ts";
+import { updateFault } from "./claim-rules.ts";
 import { readClaims } from "./claims.ts";
 import { readDeletion, type TombstoneReader } from "./deletion.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
@@ -154,9 +154,8 @@ function update(wanted: string | null, jwt: string, host: ResolverHost): Resolve
   if (isCache && store.lastClaims(claims.subject) === null) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
-  const faults = accountFaults(claims);
-  const fault = `validation errors: [${faults.join(" ")}]`;
-  if (faults.length > 0) return failed(host, claims.subject, notValid, refuse("malformed", fault));
+  const fault = updateFault(claims);
+  if (fault !== null) return failed(host, claims.subject, notValid, refuse("malformed", fault));
   const account = wanted ?? claims.subject;
   const deny = (refusal: JwtRefusal): ResolverResponse => failed(host, account, notUpdated, refusal);
   if (claims.subject !== account) {

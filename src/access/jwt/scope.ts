@@ -1,13 +1,12 @@
 // Computes the rights of a user who was signed by a scoped signing key. It expands the placeholders in the
 // key's template with the names and tags of the user and the account. Source: client-and-auth.md §4.2.
 
-import { bytesOf } from "../../lib/bytes.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Permission } from "../permissions/permission.ts";
 import type { AccountClaims, UserClaims } from "./claims.ts";
 import { TEMPLATE_CHARACTERS_MAX, TEMPLATE_SUBJECTS_MAX } from "./limits.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import type { UserRights } from "./rights.ts";
+import { isSubject } from "./subject-rules.ts";
 
 /** Expands a template. Fails if a placeholder is unknown, or if a deny entry cannot be expanded to valid
  *  subjects. */
@@ -69,11 +68,6 @@ function expandEntries(
 }
 
 const tooMany = (): JwtRefusal => refuse("template", "a template expands to too many subjects");
-
-function isSubject(text: string): boolean {
-  const bytes = bytesOf(text);
-  return isValidSubject(bytes, 0, bytes.length);
-}
 
 interface Placeholder {
   /** The placeholder, including its braces. */

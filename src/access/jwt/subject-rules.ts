@@ -1,7 +1,7 @@
 // Validates subjects in JWTs, with the messages of NATS's tools. Source: client-and-auth.md §4.
 
 import { bytesOf } from "../../lib/bytes.ts";
-import { hasWildcard } from "../../protocol/subject/subject.ts";
+import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import { SUBJECT_TOKENS_MAX } from "./limits.ts";
 import { quoted } from "./refusal.ts";
 
@@ -23,6 +23,13 @@ export function subjectFaults(subject: string): string[] {
  *  would also split a control line. */
 function hasBlank(subject: string): boolean {
   return /[ \t\r\n]/.test(subject);
+}
+
+/** Reports whether the server can use the subject. It is stricter than subjectFaults(), which NATS's tools
+ *  apply: for example, nothing may follow `>`. */
+export function isSubject(subject: string): boolean {
+  const bytes = bytesOf(subject);
+  return isValidSubject(bytes, 0, bytes.length);
 }
 
 export function isPattern(subject: string): boolean {

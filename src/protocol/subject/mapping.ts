@@ -19,14 +19,33 @@ type Part = string | MappingFunction;
 /** Explains why a source and a destination cannot form a transform. */
 export interface BadTransform {
   readonly problem: string;
+  /** The same in nats-server's words, for the answers that must equal its own. */
+  readonly natsText: string;
 }
 
-const PROBLEMS: Readonly<Record<MappingProblem, string>> = {
-  "function-unknown": "an unknown mapping function",
-  "arguments-few": "a mapping function with too few arguments",
-  "arguments-many": "a mapping function with too many arguments",
-  "argument-wrong": "a mapping function with a wrong argument",
+const PROBLEMS: Readonly<Record<MappingProblem, readonly [ours: string, theirs: string]>> = {
+  "function-unknown": ["an unknown mapping function", "unknown function"],
+  "arguments-few": [
+    "a mapping function with too few arguments",
+    "not enough arguments passed to the function",
+  ],
+  "arguments-many": [
+    "a mapping function with too many arguments",
+    "too many arguments passed to the function",
+  ],
+  "argument-wrong": [
+    "a mapping function with a wrong argument",
+    "function argument is invalid or in the wrong format",
+  ],
 };
+
+function badSubject(problem: string): BadTransform {
+  return { problem, natsText: "invalid subject" };
+}
+
+function badDestination(problem: string, natsReason: string): BadTransform {
+  return { problem, natsText: `invalid mapping destination: ${natsReason}` };
+}
 
 export class SubjectTransform {
   readonly #parts: readonly Part[];
@@ -50,12 +69,12 @@ export class SubjectTransform {
   static compile(source: string, destination: string, isStrict = false): SubjectTransform | BadTransform {
     const from = infoOf(source);
     const to = infoOf(destination);
-    if (from === null) return { problem: `"${source}" is not a valid subject` };
-    if (to === null) return { problem: `"${destination}" is not a valid subject` };
+    if (from === null) return badSubject(`"${source}" is not a valid subject`);
+    if (to === null) return badDestination(`"${destination}" is not a valid subject`, "invalid transform");
     if (to.stars.length > 0)
-      return { problem: `"${destination}" has a *; name the token as {{wildcard(1)}}` };
+      return badSubject(`"${destination}" has a *; name the token as {{wildcard(1)}}`);
     if (from.hasTail !== to.hasTail) {
-      return { problem: `"${source}" and "${destination}" must both end in > or neither` };
+      return badSubject(`"${source}" and "${destination}" must both end in > or neither`);
     }
     const isLiteral = from.stars.length === 0 && !from.hasTail;
     const parts: Part[] = [];
@@ -66,20 +85,27 @@ export class SubjectTransform {
         parts.push(byteCharacters(token));
         continue;
       }
-      if (isBroken(part)) return { problem: `"${token}" has ${PROBLEMS[part.broken]}` };
+      if (isBroken(part)) {
+        const [ours, theirs] = PROBLEMS[part.broken];
+        return badDestination(`"${token}" has ${ours}`, `${theirs} in ${token}`);
+      }
       if (isStrict && !isLiteral && part.name !== "wildcard") {
-        return { problem: `"${token}": imports take wildcards only, no other functions` };
+        const theirs = `the only mapping function allowed for import transforms is {{Wildcard()}} in ${token}`;
+        return badDestination(`"${token}": imports take wildcards only, no other functions`, theirs);
       }
       // As in nats-server, a literal source always maps to the same partition, whatever tokens are named.
       const wanted = isLiteral && part.name === "partition" ? [] : part.tokens;
-      if (wanted.some((at) => isLiteral || at > from.stars.length)) {
-        return { problem: `"${token}" names a wildcard that "${source}" does not have` };
+      const missing = wanted.find((at) => isLiteral || at > from.stars.length);
+      if (missing !== undefined) {
+        const theirs = `wildcard index out of range in ${token}${isLiteral ? "" : `: [${missing}]`}`;
+        return badDestination(`"${token}" names a wildcard that "${source}" does not have`, theirs);
       }
       used += wanted.length;
       parts.push({ ...part, tokens: wanted.map((at) => from.stars[at - 1] ?? 0) });
     }
     if (isStrict && used < from.stars.length) {
-      return { problem: `"${destination}" does not use all wildcards of "${source}"` };
+      const theirs = `not using all of the token wildcard(s) in ${destination}`;
+      return badDestination(`"${destination}" does not use all wildcards of "${source}"`, theirs);
     }
     return new SubjectTransform(source, destination, parts, from.hasTail ? from.tokens.length - 1 : -1);
   }

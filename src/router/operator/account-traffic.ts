@@ -3,13 +3,13 @@
 
 import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
 import { activation } from "../../access/jwt/activation.ts";
+import { transformFault } from "../../access/jwt/claim-rules.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { isPattern } from "../../access/jwt/subject-rules.ts";
+import { isPattern, isSubject } from "../../access/jwt/subject-rules.ts";
 import type { Trust } from "../../access/jwt/trust.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { covers } from "../../protocol/subject/match.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { canRename } from "../routing/imports/imports.ts";
 import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
 import {
@@ -68,6 +68,11 @@ export function trafficOf(
   for (const [source, weighted] of claims.mappings) {
     if (usesAccountHash(source, ...weighted.map(({ subject }) => subject))) {
       refused.push(`mapping of ${JSON.stringify(source)}: ${NO_ACCOUNT_HASH}`);
+      continue;
+    }
+    const fault = transformFault(source, weighted);
+    if (fault !== null) {
+      refused.push(fault);
       continue;
     }
     const destinations = weighted.map(({ subject, weight, cluster }) => ({
@@ -178,11 +183,6 @@ function serviceOf(claim: ImportClaim, exported: ExportClaim): ServiceImportOpti
     thresholdMillis: threshold > 0 ? Math.ceil(threshold / NANOS_PER_MILLI) : THRESHOLD_MILLIS,
     share,
   };
-}
-
-function isSubject(subject: string): boolean {
-  const bytes = bytesOf(subject);
-  return isValidSubject(bytes, 0, bytes.length);
 }
 
 function isWithin(subject: string, pattern: string): boolean {

@@ -37,7 +37,7 @@ function hostOf(run: Run, server: Readonly<Record<string, unknown>>): ResolverHo
 const parsed = (reply: string): { server?: Record<string, unknown>; data?: unknown; error?: unknown } =>
   JSON.parse(reply) as Record<string, Record<string, unknown>>;
 
-for (const run of [...corpus<Run>("resolver.json"), ...corpus<Run>("deletions.json")]) {
+for (const run of ["resolver.json", "deletions.json", "updates.json"].flatMap(corpus<Run>)) {
   describe(`a nats-server${run.strict ? " with a strict operator" : ""} answers`, () => {
     const { server } = parsed(run.steps[0]!.replies[0]!);
     const host = hostOf(run, { name: server!["name"] });

@@ -791,6 +791,34 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(peer.received()).toEqual(["MSG b.x 1 1", "1"]);
   });
 
+  test("keep the previous mapping if a pushed JWT has an invalid one", async () => {
+    const [red, bob] = await accountAndUser({ mappings: { "old.*": [{ subject: "new.$1" }] } });
+    const server = serverOf([red], { directory: FULL });
+    const peer = comes(server, bob);
+    peer.send("SUB > 1");
+    peer.received();
+    const invalid = await renewed(red, { mappings: { "old.*": [{ subject: "new.$2" }] } });
+    expect(update(server, invalid)).toContain("wildcard index out of range");
+    peer.send("PUB old.x 1", "1");
+    expect(peer.received()).toEqual(["MSG new.x 1 1", "1"]);
+  });
+
+  test("leave out an invalid mapping of a JWT that was not pushed, and lose no message", async () => {
+    const mappings = {
+      "old.*": [{ subject: "new.$2" }],
+      twice: ["A", "B"].map((cluster) => ({ subject: "b", cluster })),
+      good: [{ subject: "mapped" }],
+    };
+    const [red, bob] = await accountAndUser({ mappings });
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.send("SUB > 1");
+    peer.received();
+    peer.send("PUB old.x 1", "1", "PUB good 1", "2");
+    expect(peer.received()).toEqual(["MSG old.x 1 1", "1", "MSG mapped 1 1", "2"]);
+    for (const why of ["out of range", "duplicate entry"]) expect(server.logged("mapping", why)).toHaveLength(1);
+  });
+
   test("fetch the exporting account", async () => {
     const [shop, seller] = await accountAndUser({ exports: [{ name: "s", subject: "o", type: "stream" }] });
     const [buyer, eve] = await accountAndUser({

@@ -292,5 +292,37 @@ const strict = await run(true, false, [
     payload: await deletion([B], operatorSigner),
   },
 ]);
+const MAPPINGS: readonly (readonly [source: string, ...destinations: string[]])[] = [
+  ["old.*", "new.$1"],
+  ["old.*", "new.$2"],
+  ["old", "new.$1"],
+  ["old.*", "new.*"],
+  ["old.>", "new"],
+  ["old.>.x", "new"],
+  ["old.*", "new.{{color(1)}}"],
+  ["old.*", "new.{{wildcard()}}"],
+  ["old.*", "new.{{wildcard(1,1)}}"],
+  ["old.*", "new.{{wildcard(x)}}"],
+  ["old.*", "new.{{partition(3,2)}}"],
+  ["old", "new", "new"],
+  ["old.{{account-hash()}}", "new.{{account-hash()}}"],
+];
+const pushed = async (says: string, nats: object) => ({
+  says: `an account with ${says} is pushed`,
+  subject: UPDATE,
+  payload: await account(createAccount(), nats),
+});
+const updates = await run(false, false, [
+  ...(await Promise.all(
+    MAPPINGS.map(([source, ...subjects]) =>
+      pushed(`a mapping of ${source} to ${subjects.join(" and ")}`, {
+        mappings: { [source]: subjects.map((subject) => ({ subject, weight: 50 })) },
+      }),
+    ),
+  )),
+  await pushed("strict signing key usage and no signing key", { strict_signing_key_usage: true }),
+  await pushed("an import with a blank in its prefix", { imports: [{ ...stream("a"), account: A, to: "x y" }] }),
+]);
+await Bun.write(join(import.meta.dir, "../updates.json"), `${JSON.stringify([updates], null, 2)}\n`);
 await Bun.write(join(import.meta.dir, "../resolver.json"), `${JSON.stringify([main, strict], null, 2)}\n`);
 await Bun.write(join(import.meta.dir, "../deletions.json"), `${JSON.stringify([deletions], null, 2)}\n`);
