@@ -99,6 +99,7 @@ function readExport(reader: ClaimReader) {
     latency: latency === null ? null : { sampling: sampling(latency), results: latency.text("results") },
     /** The position of the subject token that names the importing account, or 0 if there is none. */
     accountTokenPosition: position,
+    advertise: reader.flag("advertise"),
     allowTrace: reader.flag("allow_trace"),
     description: reader.text("description"),
     infoUrl: reader.text("info_url"),

@@ -39,9 +39,10 @@ export function activationFaults(claim: ImportClaim, importer: string): string[]
     const types = `${importType ?? "unknown"} and type of import ${claim.kind ?? "unknown"}`;
     faults.push(`mismatch between token import type ${types}`);
   }
+  if (importType === null) faults.push('invalid import type: "unknown"');
   faults.push(...subjectFaults(importSubject));
   if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
-    faults.push("account_id is not an account public key");
+    faults.push(`account_id ${quoted(issuerAccount)} is not an account ID`);
   }
   const wanted = claim.kind === "service" && claim.to !== "" ? claim.to : claim.subject;
   if (!isContained(wanted, importSubject)) {

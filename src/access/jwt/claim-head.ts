@@ -7,6 +7,7 @@ import type { Jwt } from "./jwt.ts";
 export type ClaimHead = ReturnType<typeof readHead>;
 
 export function readHead(reader: ClaimReader, { version }: Jwt) {
+  const expires = reader.integer("exp");
   return {
     version,
     /** The public keys of the signer and of the entity that the JWT describes. */
@@ -16,7 +17,9 @@ export function readHead(reader: ClaimReader, { version }: Jwt) {
     id: reader.text("jti"),
     issuedAt: reader.integer("iat"),
     notBefore: reader.integer("nbf"),
-    expires: reader.integer("exp"),
+    // nats-server treats a negative expiry as one in the past, and not as none.
+    expires: expires < 0 ? 1 : expires,
+    audience: reader.text("aud"),
     tags: (version === 1 ? reader : reader.object("nats")).texts("tags"),
   } as const;
 }

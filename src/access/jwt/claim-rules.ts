@@ -225,13 +225,13 @@ function keyFaults({ signingKeys, strictSigningKeyUsage, authorization }: Accoun
     faults.push("External authorization cannot have accounts without users specified");
   }
   for (const user of users) {
-    if (!isPublicKey(user, "user")) faults.push(`AuthUser ${quoted(user)} is not a valid user public key`);
+    if (!isPublicKey(user, "user")) faults.push(`AuthUser ${quoted(user)} is not a valid user ID`);
   }
   for (const account of accounts) {
     if (account === "*" && accounts.length > 1) {
       faults.push('AllowedAccounts can only be a list of accounts or "*"');
     } else if (account !== "*" && !isPublicKey(account, "account")) {
-      faults.push(`Account ${quoted(account)} is not a valid account public key`);
+      faults.push(`Account ${quoted(account)} is not a valid account ID`);
     }
   }
   if (curveKey !== "" && !isPublicKey(curveKey, "curve")) {
@@ -254,15 +254,20 @@ function traceFaults({ trace }: AccountClaims): string[] {
   return faults;
 }
 
-const INFO_CHARACTERS_MAX = 8 * 1024;
+const INFO_BYTES_MAX = 8 * 1024;
+
+/** A URL's scheme, optional user, host and optional port. */
+const URL_START = /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#\s]*@)?(?:\[[^\]/]+\]|[^/?#@:\s\\^`{|}]+)(?::\d*)?(?:[/?#]|$)/i;
+/** A control character before the fragment, or an invalid escape outside the query. */
+const URL_DAMAGE = /^[^#]*(?![\x80-\x9f])\p{Cc}|(?:^[^?#]*|^[^#]*#.*)%(?![\da-f]{2})/isu;
 
 function infoFaults({ description, infoUrl }: { description: string; infoUrl: string }): string[] {
   const faults: string[] = [];
-  if (description.length > INFO_CHARACTERS_MAX) faults.push("Description is too long");
-  if (infoUrl.length > INFO_CHARACTERS_MAX) faults.push("Info URL is too long");
-  if (infoUrl !== "" && !/^[a-z][a-z\d+.-]*:\/\/[^/?#\s]/i.test(infoUrl)) {
-    faults.push("error parsing info url: no hostname or scheme");
-  }
+  if (Buffer.byteLength(description) > INFO_BYTES_MAX) faults.push("Description is too long");
+  if (infoUrl === "") return faults;
+  if (Buffer.byteLength(infoUrl) > INFO_BYTES_MAX) faults.push("Info URL is too long");
+  else if (!URL_START.test(infoUrl)) faults.push("error parsing info url: no hostname or scheme");
+  else if (URL_DAMAGE.test(infoUrl)) faults.push("error parsing info url: invalid character or escape");
   return faults;
 }
 
@@ -278,7 +283,7 @@ export function exportFor(exporter: AccountClaims, claim: ImportClaim): ExportCl
 export function userFaults(claims: UserClaims): string[] {
   const faults = [...permissionFaults(claims.rights.permissions), ...rightFaults(claims.rights)];
   if (claims.issuerAccount !== "" && !isPublicKey(claims.issuerAccount, "account")) {
-    faults.push("account_id is not an account public key");
+    faults.push(`account_id ${quoted(claims.issuerAccount)} is not an account ID`);
   }
   if (!isPublicKey(claims.subject, "user")) faults.push("subject is not a user public key");
   return faults;

@@ -36,7 +36,15 @@ export function readClaims<K extends ClaimKind>(
   if (jwt.kind !== kind) return refuse("wrong-kind", `not ${kind} claim`);
   const reader = new ClaimReader(jwt.fields);
   const claims = READERS[kind](readHead(reader, jwt), reader) as ClaimsOf<K>;
+  if (kind !== "activation" && jwt.version === 2) checkPublicKey(reader.object("nats"), claims.subject);
   return reader.fault === null ? { jwt, claims } : refuse("malformed", `${kind} claims: ${reader.fault}`);
+}
+
+/** `public_key` replaces the subject's key by a post-quantum key. To ignore it would keep the old key valid. */
+function checkPublicKey(nats: ClaimReader, subject: string): void {
+  const key = nats.text("public_key");
+  if (key === "" || key === subject) return;
+  nats.addFault("public_key differs from the subject, and post-quantum keys are not supported");
 }
 
 /** Reads only the common fields of a JWT of any kind. */

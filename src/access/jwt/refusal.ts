@@ -6,6 +6,7 @@ import { QUOTED_CHARACTERS_MAX } from "./limits.ts";
 export type RefusalCode =
   | "too-large"
   | "malformed"
+  | "post-quantum"
   | "wrong-kind"
   | "bad-signature"
   | "untrusted"

@@ -37,7 +37,7 @@ export function isPattern(subject: string): boolean {
   return hasWildcard(bytes, 0, bytes.length);
 }
 
-const REFERENCE = /^\$(\d+)$/;
+const REFERENCE = /^\$([+-]?\d+)$/;
 const endsWide = (subject: string): boolean => subject === ">" || subject.endsWith(".>");
 
 /** Returns the errors in an import's local subject. That subject must use each `*` in the exporter's subject

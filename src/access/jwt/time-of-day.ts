@@ -4,7 +4,7 @@
 import type { TimeOfDayRange } from "./rights.ts";
 
 const DAY_SECONDS = 86_400;
-const TIME = /^(\d{1,2}):(\d{2}):(\d{2})(?:\.\d+)?$/;
+const TIME = /^(\d{1,2}):(\d{2}):(\d{2})(?:[.,]\d+)?$/;
 
 /** Returns the seconds since midnight, or null if the text is not "HH:MM:SS". */
 export function parseTimeOfDay(text: string): number | null {

@@ -59,6 +59,7 @@ export function operatorOfKey(key: string): OperatorClaims {
     issuedAt: 0,
     notBefore: 0,
     expires: 0,
+    audience: "",
     tags: [],
     signingKeys: [],
     accountServerUrl: "",

@@ -50,6 +50,11 @@ describe("validity period", () => {
     expect(asAccount(await accountJwt(createAccount(), {}, { exp: NOW - 1 }))).toBe("expired");
   });
 
+  test("a JWT with a negative expiry has expired", async () => {
+    expect(codeOf(login(await dated({ exp: -1 }), home.claims))).toBe("expired");
+    expect(asAccount(await accountJwt(createAccount(), {}, { exp: -1 }))).toBe("expired");
+  });
+
   test("a JWT is valid from the second in its nbf", async () => {
     const from = await dated({ nbf: NOW + 1 });
     expect(codeOf(login(from, home.claims))).toBe("not-yet-valid");

@@ -49,6 +49,11 @@ const FEWER: Record<string, number> = {
   "an account with more imports than allowed": 1,
 };
 
+/** Sorts the errors, and removes the details that come from Go's parser of URLs. */
+function comparable(faults: readonly string[]): string[] {
+  return faults.map((fault) => fault.replace(/^(error parsing info url): (?:parse|invalid) .*/s, "$1: …")).sort();
+}
+
 describe("the Go library decodes", () => {
   for (const { says, jwt, decodes } of VERDICTS) {
     test(`${decodes ? "" : "not "}${says}, and so does Isthmus`, () => {
@@ -68,7 +73,7 @@ describe("the Go library finds", () => {
       if (says in FEWER) {
         expect(found).toHaveLength(FEWER[says]!);
         expect(faults).toContain(found[0]!);
-      } else expect([...found].sort()).toEqual([...faults].sort());
+      } else expect(comparable(found)).toEqual(comparable(faults));
       expect(timeRefusal(claims, Math.floor(Date.now() / 1_000)) !== null).toBe(expired);
     });
   }

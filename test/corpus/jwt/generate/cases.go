@@ -44,6 +44,14 @@ func accounts(k keys) []verdict {
 	named := func(subject string) object {
 		return object{"subject": subject, "type": "service", "account": other}
 	}
+	scope := object{"kind": "user_scope", "key": other}
+	activated := func(more object) object {
+		nats := object{"type": "activation", "version": 2, "kind": "stream", "subject": "a.*"}
+		for name, value := range more {
+			nats[name] = value
+		}
+		return imported(object{"token": raw(k.other, object{"sub": public(k.account), "nats": nats})})
+	}
 	cases := []struct {
 		says string
 		nats object
@@ -114,6 +122,32 @@ func accounts(k keys) []verdict {
 		{"limits that are text", object{"limits": object{"subs": "1"}}},
 		{"limits with a fraction", object{"limits": object{"subs": 1.5}}},
 		{"names in other letters", object{"EXPORTS": list{object{"Subject": "a", "TYPE": "stream"}}}},
+		{"strict signing key usage", object{"strict_signing_key_usage": true, "signing_keys": list{other}}},
+		{"strict signing key usage without a signing key", object{"strict_signing_key_usage": true}},
+		{"a signing key twice", object{"signing_keys": list{other, other}}},
+		{"a scope twice", object{"signing_keys": list{scope, scope}}},
+		{"a signing key after its scope", object{"signing_keys": list{scope, other}}},
+		{"a signing key before its scope", object{"signing_keys": list{other, scope}}},
+		{"its main key as a signing key", object{"signing_keys": list{public(k.account)}}},
+		{"its main key as public_key", object{"public_key": public(k.account)}},
+		{"another key as public_key", object{"public_key": other}},
+		{"a revocation of no key", object{"revocations": object{"x": 5}}},
+		{"an import renamed by a number with a sign", imported(object{"local_subject": "x.$+1"})},
+		{"an import with a blank in its prefix", imported(object{"to": "x y"})},
+		{"an import with a token", activated(object{})},
+		{"an import with a token for another account's export", activated(object{"issuer_account": public(k.account)})},
+		{"an import with a token whose account is none", activated(object{"issuer_account": "AX"})},
+		{"an import with a token of no type", activated(object{"kind": nil})},
+		{"an export that is advertised by a text", exported(object{"advertise": "yes"})},
+		{"a mapping to a wildcard that is not there", object{"mappings": object{"a.*": list{object{"subject": "b.$2"}}}}},
+		{"a mapping to one subject twice", object{"mappings": object{"a": list{object{"subject": "b", "weight": 1}, object{"subject": "b", "weight": 1}}}}},
+		{"a description that is long in bytes", object{"description": strings.Repeat("é", 4097)}},
+		{"an info URL with everything", object{"info_url": "https://me:pw@[::1]:80/a%20b c?d=%#e"}},
+		{"an info URL with only a port", object{"info_url": "https://:80"}},
+		{"an info URL with a wrong port", object{"info_url": "https://host:x"}},
+		{"an info URL with a blank in its host", object{"info_url": "https://a b"}},
+		{"an info URL with a wrong escape", object{"info_url": "https://host/%x"}},
+		{"an info URL with a line break", object{"info_url": "https://host/\n"}},
 		{"nulls", object{"imports": nil, "exports": nil, "signing_keys": nil, "mappings": nil}},
 	}
 	var judged []verdict
@@ -149,6 +183,9 @@ func users(k keys) []verdict {
 		{"an empty permission", object{"sub": object{"allow": list{""}}}},
 		{"a permission that is a text", object{"sub": object{"allow": "a"}}},
 		{"responses", object{"resp": object{"max": 3}}},
+		{"hours with a comma", object{"times": list{object{"start": "08:00:00,5", "end": "17:00:00"}}}},
+		{"its own key as public_key", object{"public_key": public(k.user)}},
+		{"another key as public_key", object{"public_key": public(k.other)}},
 		{"unknown connection types", object{"allowed_connection_types": list{"PIGEON"}}},
 	}
 	var judged []verdict
@@ -164,6 +201,10 @@ func users(k keys) []verdict {
 	return append(judged,
 		whole("a user of version 1", rawHeader(k.account, object{"typ": "jwt", "alg": "ed25519"}, old(object{"sub": object{"allow": list{"a"}}}))),
 		whole("an account of version 1", rawHeader(k.operator, object{"typ": "jwt", "alg": "ed25519"}, oldAccount)),
+		judge("a user of version 1 with the new algorithm", raw(k.account, old(object{}))),
+		judge("an account of version 1 with a scope", rawHeader(k.operator, object{"typ": "jwt", "alg": "ed25519"}, object{
+			"type": "account", "sub": public(k.account), "nats": object{"signing_keys": list{object{"kind": "user_scope", "key": public(k.other)}}},
+		})),
 		judge("a user that an operator signed", raw(k.operator, user(k, object{}))))
 }
 
@@ -182,9 +223,8 @@ func broken(k keys) []verdict {
 		claims["nats"].(object)["version"] = version
 		return raw(k.account, claims)
 	}
-	header := func(typ, alg string) string {
-		return rawHeader(k.account, object{"typ": typ, "alg": alg}, user(k, object{}))
-	}
+	headed := func(header object) string { return rawHeader(k.account, header, user(k, object{})) }
+	header := func(typ, alg string) string { return headed(object{"typ": typ, "alg": alg}) }
 	badKey := public(k.account)
 	badKey = badKey[:20] + flip(badKey[20]) + badKey[21:]
 	return []verdict{
@@ -198,6 +238,12 @@ func broken(k keys) []verdict {
 		judge("the algorithm none", header("JWT", "none")), judge("another algorithm", header("JWT", "HS256")),
 		judge("another type", header("JWE", "ed25519-nkey")), judge("letters of another case", header("jwt", "ED25519-NKEY")),
 		judge("the old algorithm with new claims", header("JWT", "ed25519")),
+		judge("a header with names in capitals", headed(object{"TYP": "JWT", "ALG": "ed25519-nkey"})),
+		judge("a header with a critical extension", headed(object{"typ": "JWT", "alg": "ed25519-nkey", "crit": list{}})),
+		judge("a header for an unencoded payload", headed(object{"typ": "JWT", "alg": "ed25519-nkey", "b64": false})),
+		judge("a header for an encoded payload", headed(object{"typ": "JWT", "alg": "ed25519-nkey", "b64": true})),
+		judge("an audience that is a list", raw(k.account, with(object{"aud": list{"a"}}))),
+		judge("a type that is a number", raw(k.account, with(object{"type": 5}))),
 		judge("a newer version", versioned(3)), judge("version 0", versioned(0)), judge("a version that is text", versioned("2")),
 		judge("an expired user", raw(k.account, with(object{"exp": 1000}))),
 		judge("a user of tomorrow", raw(k.account, with(object{"nbf": 4_000_000_000}))),

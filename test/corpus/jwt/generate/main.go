@@ -113,7 +113,7 @@ func rawHeader(signer nkeys.KeyPair, header, claims object) string {
 	body := part(claims)
 	signed := part(header) + "." + body
 	covered := signed
-	if _, ok := claims["type"]; ok {
+	if _, ok := claims["type"].(string); ok {
 		covered = body
 	}
 	signature, err := signer.Sign([]byte(covered))
