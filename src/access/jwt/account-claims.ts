@@ -4,7 +4,7 @@
 import type { ClaimHead } from "./claim-head.ts";
 import type { ClaimReader } from "./claim-reader.ts";
 import { quoted } from "./refusal.ts";
-import { readPermissions, readRights, type UserRights } from "./rights.ts";
+import { limitOf, readPermissions, readRights, type UserRights } from "./rights.ts";
 
 export type ImportClaim = ReturnType<typeof readImport>;
 export type ExportClaim = ReturnType<typeof readExport>;
@@ -115,13 +115,13 @@ function sampling(latency: ClaimReader): number {
 function readLimits(reader: ClaimReader, version: 1 | 2) {
   const tiers = version === 1 ? [] : reader.entries("tiered_limits");
   return {
-    subs: reader.integer("subs"),
+    subs: limitOf(reader.integer("subs")),
     data: reader.integer("data"),
-    payload: reader.integer("payload"),
+    payload: limitOf(reader.integer("payload")),
     imports: reader.integer("imports"),
     exports: reader.integer("exports"),
-    connections: reader.integer("conn"),
-    leafs: reader.integer("leaf"),
+    connections: limitOf(reader.integer("conn")),
+    leafs: limitOf(reader.integer("leaf")),
     wildcardExports: reader.flag("wildcards"),
     bearerForbidden: reader.flag("disallow_bearer"),
     // Tiered limits replace the global ones.

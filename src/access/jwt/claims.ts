@@ -6,7 +6,7 @@ import { type ClaimHead, readHead } from "./claim-head.ts";
 import { ClaimReader } from "./claim-reader.ts";
 import { decodeJwt, type Jwt } from "./jwt.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
-import { readRights } from "./rights.ts";
+import { readRights, setsRights } from "./rights.ts";
 
 export type OperatorClaims = ReturnType<typeof readOperator>;
 export type UserClaims = ReturnType<typeof readUser>;
@@ -81,6 +81,7 @@ function readUser(head: ClaimHead, reader: ClaimReader) {
     kind: "user",
     ...head,
     rights: isOld ? { ...rights, proxyRequired: false, connectionTypes: [] } : rights,
+    setsRights: setsRights(rights, nats),
     /** The public key of the user's account if one of the account's signing keys signed the JWT, or else
      *  "". */
     issuerAccount: (isOld ? reader : nats).text("issuer_account"),

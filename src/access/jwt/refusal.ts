@@ -43,6 +43,11 @@ export function isRefusal(answer: object): answer is JwtRefusal {
   return "code" in answer;
 }
 
+/** Reports whether the text was refused because it is not a JWT of the expected kind at all. */
+export function isUnreadable({ code }: JwtRefusal): boolean {
+  return code === "too-large" || code === "malformed" || code === "wrong-kind";
+}
+
 /** Quotes and shortens a name that a peer has chosen, so that it is safe in a log line. */
 export function quoted(text: string): string {
   return JSON.stringify(truncated(text));

@@ -67,21 +67,23 @@ function readSources(reader: ClaimReader): readonly string[] {
 
 const isEmpty = ({ allow, deny }: Permission): boolean => (allow ?? []).length + deny.length === 0;
 
-/** Reports whether the rights are all unset, which is required of users whose signing key has a template. */
-export function hasNoRights(rights: UserRights): boolean {
-  const { permissions, sources, times, timeZone, subs, data, payload, connectionTypes } = rights;
-  const { publish, subscribe, responses } = permissions;
+/** Reports whether a user's claims set any right, which the users of a scoped signing key must not. As in
+ *  nats-server, an empty list counts as set. `reader` is the source of `rights`. */
+export function setsRights(rights: UserRights, reader: ClaimReader): boolean {
+  const { permissions, timeZone, subs, data, payload, bearer, proxyRequired } = rights;
+  if (subs !== 0 || data !== 0 || payload !== 0 || bearer || proxyRequired) return true;
+  if (timeZone !== "" || permissions.responses !== null) return true;
+  const hasAny = (of: ClaimReader, ...lists: string[]): boolean => lists.some((name) => of.raw(name) != null);
   return (
-    isEmpty(publish) &&
-    isEmpty(subscribe) &&
-    responses === null &&
-    sources.length + times.length + timeZone.length + connectionTypes.length === 0 &&
-    subs === 0 &&
-    data === 0 &&
-    payload === 0 &&
-    !rights.bearer &&
-    !rights.proxyRequired
+    hasAny(reader, "src", "times", "allowed_connection_types") ||
+    hasAny(reader.object("pub"), "allow", "deny") ||
+    hasAny(reader.object("sub"), "allow", "deny")
   );
+}
+
+/** Reads a limit as nats-server applies it: only -1 means unlimited, and nothing fits a lower one. */
+export function limitOf(written: number): number {
+  return written < -1 ? 0 : written;
 }
 
 const RESPONSES_DEFAULT = 1;

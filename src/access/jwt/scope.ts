@@ -127,6 +127,8 @@ function valuesOf(call: string, user: UserClaims, account: AccountClaims): reado
   }
   const tag = TAG.exec(call);
   if (tag === null) return null;
+  // nats-server knows these two functions in any case, but finds the tag only if they are in lowercase.
+  if (!call.startsWith("tag(") && !call.startsWith("account-tag(")) return [];
   const prefix = `${tag[2]!.toLowerCase()}:`;
   const tags = tag[1] === undefined ? user.tags : account.tags;
   return tags.filter((each) => each.startsWith(prefix)).map((each) => each.slice(prefix.length));

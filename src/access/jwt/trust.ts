@@ -14,10 +14,10 @@ import {
 import { isSigned, type Jwt, undecorated, unsigned } from "./jwt.ts";
 import { isPublicKey, verifyNonce } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
-import { effectivePermissions, hasNoRights, type UserRights } from "./rights.ts";
+import { effectivePermissions, limitOf, type UserRights } from "./rights.ts";
 import { expandTemplate } from "./scope.ts";
 import { openUntil } from "./time-of-day.ts";
-import { type LoginAttempt, scopeMark, scopeOf, type UserLogin } from "./user-login.ts";
+import { defaultPermissions, type LoginAttempt, scopeMark, scopeOf, type UserLogin, withCalloutDenied } from "./user-login.ts";
 
 export interface TrustOptions {
   /** The operators in the configuration, as read by operatorOf(). */
@@ -139,14 +139,17 @@ export class Trust {
     return refuse("untrusted", isStrict ? reason : `account ${subject} is not signed by a trusted operator`);
   }
 
-  /** Returns the public key of the account to resolve before calling user(), or null if the JWT names no
-   *  valid, allowed account. Nothing is verified, and a client can name any account, so the caller must limit
-   *  the rate of lookups. */
-  issuerAccountOf(userJwt: string): string | null {
+  /** Returns the public key of the account to resolve before calling user(), or a refusal if the JWT names
+   *  no valid, allowed account. Nothing is verified, and a client can name any account, so the caller must
+   *  limit the rate of lookups. */
+  issuerAccountOf(userJwt: string): string | JwtRefusal {
     const read = readClaims(userJwt, "user");
-    if (isRefusal(read)) return null;
+    if (isRefusal(read)) return read;
     const account = accountOf(read.claims);
-    return isPublicKey(account, "account") && this.#isPinned(account) ? account : null;
+    if (!isPublicKey(account, "account")) {
+      return refuse("account-unknown", `${quoted(account)} is not an account public key`);
+    }
+    return this.#isPinned(account) ? account : notPinned(account);
   }
 
   /** Makes the checks of a login that need no account, and returns a refusal or null. Call it before fetching
@@ -157,8 +160,8 @@ export class Trust {
     if (isRefusal(read)) return read;
     const { jwt, claims } = read;
     if (!isSigned(jwt)) return unsigned(jwt);
-    const { subject, rights } = claims;
-    const mustSign = !rights.bearer && !hasNoRights(rights);
+    const { subject, rights, setsRights } = claims;
+    const mustSign = !rights.bearer && setsRights;
     return mustSign && !verifyNonce(subject, nonce, signature) ? unsignedNonce(`user ${subject}`) : null;
   }
 
@@ -246,7 +249,7 @@ export class Trust {
     if (name !== account.subject) {
       return refuse("account-unknown", `user ${quoted(claims.subject)} belongs to account ${quoted(name)}`);
     }
-    if (!this.#isPinned(name)) return refuse("not-pinned", `account ${name} is not a pinned account`);
+    if (!this.#isPinned(name)) return notPinned(name);
     if (!this.#keys.has(account.issuer)) {
       return refuse("untrusted", `account ${name} is not signed by a trusted operator`);
     }
@@ -259,6 +262,9 @@ export class Trust {
     return refuse("untrusted", `${who} is not signed by a key of account ${name}`);
   }
 }
+
+const notPinned = (account: string): JwtRefusal =>
+  refuse("not-pinned", `account ${account} is not a pinned account`);
 
 const accountOf = ({ issuer, issuerAccount }: UserClaims): string =>
   issuerAccount === "" ? issuer : issuerAccount;
@@ -277,7 +283,7 @@ function accountTime(account: AccountClaims, nowSeconds: number): JwtRefusal | n
 function rightsOf(claims: UserClaims, account: AccountClaims): UserRights | JwtRefusal {
   const scope = scopeOf(account, claims.issuer);
   if (scope === null) return claims.rights;
-  if (hasNoRights(claims.rights)) return expandTemplate(scope.template, claims, account);
+  if (!claims.setsRights) return expandTemplate(scope.template, claims, account);
   const reason = "scoped users require no permissions or limits set";
   return refuse("scoped-permissions", `user ${claims.subject}: ${reason}`);
 }
@@ -291,7 +297,7 @@ function loginRefusal(
 ): JwtRefusal | null {
   const who = `user ${claims.subject}`;
   const { users } = account.authorization;
-  if (rights.proxyRequired) return refuse("proxy-required", `${who} must connect through a proxy`);
+  if (rights.proxyRequired) return refuse("proxy-required", `${who} requires a trusted proxy, which is not supported`);
   if (users.length > 0 && !users.includes(claims.subject)) {
     return refuse("callout-required", `${who} requires auth callout, which is not supported`);
   }
@@ -340,16 +346,17 @@ function isAllowedSource(sources: readonly string[], sourceIp: string): boolean 
 /** `until` is the end of the permitted time range in seconds since 1970, or 0 if there is none. */
 function loginOf(claims: UserClaims, rights: UserRights, account: AccountClaims, until: number): UserLogin {
   const own = effectivePermissions(rights.permissions);
-  const permissions = own ?? effectivePermissions(account.defaultPermissions);
+  const { publish, subscribe, allowResponses } =
+    own === null ? defaultPermissions(account) : withCalloutDenied(own, account);
   const ends = [claims.expires, until].filter((end) => end > 0);
   return {
     userKey: claims.subject,
     name: claims.name,
-    publish: permissions?.publish ?? null,
-    subscribe: permissions?.subscribe ?? null,
-    allowResponses: permissions?.allowResponses ?? null,
+    publish,
+    subscribe,
+    allowResponses,
     expiresAt: ends.length === 0 ? 0 : Math.min(...ends),
-    limits: { subs: rights.subs, payload: rights.payload, data: rights.data },
+    limits: { subs: limitOf(rights.subs), payload: limitOf(rights.payload), data: rights.data },
     tags: claims.tags,
     issuer: claims.issuer,
     issuedAt: claims.issuedAt,

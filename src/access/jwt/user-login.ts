@@ -77,5 +77,18 @@ const smaller = (a: number, b: number): number => (a < 0 ? b : b < 0 ? a : Math.
 /** Returns the permissions of users whose JWT sets none. */
 export function defaultPermissions(account: AccountClaims): EffectivePermissions {
   const permissions = effectivePermissions(account.defaultPermissions);
-  return permissions ?? { publish: null, subscribe: null, allowResponses: null };
+  return withCalloutDenied(permissions ?? { publish: null, subscribe: null, allowResponses: null }, account);
+}
+
+const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
+
+/** The users of an auth callout service may log in, but only servers may send requests to that service.
+ *  Source: nats-server 2.15.4, denyAuthCalloutSubjects. */
+export function withCalloutDenied(
+  permissions: EffectivePermissions,
+  { authorization }: AccountClaims,
+): EffectivePermissions {
+  if (authorization.users.length === 0) return permissions;
+  const { allow, deny } = permissions.publish ?? { allow: null, deny: [] };
+  return { ...permissions, publish: { allow, deny: [...deny, CALLOUT_SUBJECT] } };
 }

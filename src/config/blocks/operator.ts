@@ -4,7 +4,6 @@
 import { type OperatorClaims, readClaims } from "../../access/jwt/claims.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { hasNoRights } from "../../access/jwt/rights.ts";
 import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../access/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -164,9 +163,9 @@ function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): 
     locations.onValue(["default_sentinel"], `not the JWT of a user: ${read.text}`);
     return null;
   }
-  const { rights, issuerAccount } = read.claims;
+  const { rights, setsRights, issuerAccount } = read.claims;
   // A user issued by a scoped signing key may inherit the bearer flag from the key's template in the account.
-  if (!rights.bearer && (issuerAccount === "" || !hasNoRights(rights))) {
+  if (!rights.bearer && (issuerAccount === "" || setsRights)) {
     locations.onValue(
       ["default_sentinel"],
       "the user must have a bearer token, because such clients have no seed",

@@ -83,8 +83,9 @@ export function trafficOf(
     mappings.push({ source, destinations });
   }
   const { subject: account, limits } = claims;
-  const { memoryStorage, diskStorage } = limits.jetStream;
-  const isEnabled = limits.tiers.size > 0 || memoryStorage !== 0 || diskStorage !== 0;
+  const isEnabled = [limits.jetStream, ...limits.tiers.values()].some(
+    ({ memoryStorage, diskStorage }) => memoryStorage !== 0 || diskStorage !== 0,
+  );
   const options = withJetStream({ account, streams, services, mappings }, { ...server, isEnabled });
   return { options, until, refused };
 }

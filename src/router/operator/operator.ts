@@ -3,7 +3,7 @@
 
 import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
-import { isRefusal, type JwtRefusal } from "../../access/jwt/refusal.ts";
+import { isRefusal, isUnreadable, type JwtRefusal } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
 import { Trust } from "../../access/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
@@ -137,11 +137,15 @@ export class Operator {
   }
 
   login(credentials: Credentials, from: AccountMember): LoginResult {
-    const jwt =
-      credentials.jwt === "" ? (this.core.options.accounts.operator?.sentinel ?? "") : credentials.jwt;
+    let { jwt } = credentials;
+    let key = this.#trust.issuerAccountOf(jwt);
+    const sentinel = this.core.options.accounts.operator?.sentinel ?? null;
+    if (sentinel !== null && typeof key !== "string" && isUnreadable(key)) {
+      jwt = sentinel;
+      key = this.#trust.issuerAccountOf(jwt);
+    }
     if (jwt === "") return null;
-    const key = this.#trust.issuerAccountOf(jwt);
-    if (key === null) return this.#refused(from, "the JWT names no permitted account");
+    if (typeof key !== "string") return this.#refused(from, `user JWT rejected: ${key.text}`);
     const claims = this.#claims(key);
     if (claims === null) return this.#awaitAccount(key, { jwt, sig: credentials.sig }, from);
     const nowSeconds = this.#nowSeconds();
@@ -157,7 +161,9 @@ export class Operator {
     if (account === 0) return this.#refused(from, "maximum number of accounts exceeded");
     const { publish, subscribe, allowResponses: responses } = user;
     const login = { account, publish, subscribe, responses };
-    const admission = { credentials, login, proof: "" };
+    // A reload recognizes the users of default_sentinel by their lack of a JWT.
+    const used = jwt === credentials.jwt ? credentials : { ...credentials, jwt: "" };
+    const admission = { credentials: used, login, proof: "" };
     const isFull = !this.core.logins.members.admit(from, key, claims.limits, admission);
     const limits = connectionLimits(user, claims);
     return { ...login, user: user.userKey, limits, isFull, identity: { user, jwt } };

@@ -159,7 +159,8 @@ describe("rejected because of damage", () => {
       expect(asUser(signed(home.keys, { ...claimsOf(), iss: bad }))).toBe("account-unknown");
       expect(asUser(signed(home.keys, claimsOf({ issuer_account: bad })))).toBe("account-unknown");
       expect(asUser(signed(home.keys, { ...claimsOf(), sub: bad }))).toBe("malformed");
-      expect(trust.issuerAccountOf(signed(home.keys, claimsOf({ issuer_account: bad })))).toBeNull();
+      const named = trust.issuerAccountOf(signed(home.keys, claimsOf({ issuer_account: bad })));
+      expect(named).toMatchObject({ code: "account-unknown" });
       expect(asAccount(await accountJwt(home.keys, { signing_keys: [bad] }))).toBe("malformed");
     }
   });
@@ -168,7 +169,7 @@ describe("rejected because of damage", () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         expect(isRefusal(readClaims(text, "user"))).toBe(true);
-        expect(trust.issuerAccountOf(text)).toBeNull();
+        expect(trust.issuerAccountOf(text)).toMatchObject({ code: "malformed" });
       }),
     );
   });

@@ -61,6 +61,14 @@ const CODES: Record<string, string> = {
   "a name that makes no subject, denied": "template",
   "too many tags": "template",
   "a network by scope": "source-address",
+  "a scoped user with an empty list of subjects": "scoped-permissions",
+  "a scoped user with an empty list of networks": "scoped-permissions",
+  "a tag function in capitals, denied": "template",
+  "a proxy by scope": "proxy-required",
+  "the main key of a strict account": "untrusted",
+  "the main key of a strict account that lists it as a signing key": "untrusted",
+  "the main key, listed as a signing key": "untrusted",
+  "a user of a strict account without signing keys": "malformed",
 };
 
 /** A user who is a bearer because of the signing key's scope needs no signature, but the recorder sent
@@ -68,8 +76,9 @@ const CODES: Record<string, string> = {
 function login(run: Run, attempt: Attempt): object {
   const trust = trustOf(run);
   const name = trust.issuerAccountOf(attempt.jwt);
-  const jwt = name === null ? undefined : run.accounts[name];
-  if (name === null || jwt === undefined) return { code: "account-unknown", text: "" };
+  if (typeof name !== "string") return name;
+  const jwt = run.accounts[name];
+  if (jwt === undefined) return { code: "account-unknown", text: "" };
   const account = trust.account(jwt, attempt.nowSeconds, name);
   return isRefusal(account)
     ? account

@@ -116,6 +116,8 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     anybody.publish("x");
     await anybody.flush();
     expect(alien.count).toBe(0);
+    const authenticator = () => ({ jwt: "a token of another system" });
+    await allReach(await world!.client("HUB", { more: { ...once, authenticator } }), anybody);
   });
 
   test("trusted_keys can replace the operator JWT", async () => {

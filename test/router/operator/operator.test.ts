@@ -168,6 +168,27 @@ describe("a login", () => {
     expect(service.received()).toEqual([violation("_INBOX.3")]);
   });
 
+  test("with an unreadable JWT uses default_sentinel, and ends when a reload removes it", async () => {
+    const [red, bob] = await accountAndUser({}, { bearer_token: true });
+    const server = serverOf([red]);
+    const { options } = server.core;
+    const operator = { ...options.accounts.operator!, sentinel: bob.jwt };
+    server.core.reconfigure({ ...options, accounts: { ...options.accounts, operator } });
+    const peer = comes(server, { ...bob, jwt: "x.y.z" });
+    expect(peer.ended).toBeNull();
+    expect(comes(server, await user(createAccount())).received()).toEqual([VIOLATION]);
+    server.core.reconfigure(options);
+    expect(peer.ended).not.toBeNull();
+  });
+
+  test("with post-quantum keys fails, and the log says why", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const jwt = signed(red.keys, {}, { typ: "JWT", alg: "ML-DSA-44" });
+    expect(comes(server, { ...bob, jwt }).received()).toEqual([VIOLATION]);
+    expect(server.logged("post-quantum keys are not supported")).toHaveLength(1);
+  });
+
   test("fails if the account is not pinned", async () => {
     const [[red, bob], [blue, eve]] = await Promise.all([accountAndUser(), accountAndUser()]);
     const server = serverOf([red, blue], { pinned: [publicKey(red.keys)] });
@@ -817,6 +838,20 @@ describe("imports, exports and mappings in account JWTs", () => {
     peer.send("PUB old.x 1", "1", "PUB good 1", "2");
     expect(peer.received()).toEqual(["MSG old.x 1 1", "1", "MSG mapped 1 1", "2"]);
     for (const why of ["out of range", "duplicate entry"]) expect(server.logged("mapping", why)).toHaveLength(1);
+  });
+
+  test.each([
+    [{ disk_storage: -1 }, true],
+    [{ streams: 1 }, false],
+  ])("include the JetStream API only if a tier has storage: %j", async (R1, isImported) => {
+    const [system, admin] = await accountAndUser();
+    const [red, bob] = await accountAndUser({ limits: { tiered_limits: { R1 } } });
+    const server = serverOf([system, red], { systemAccount: publicKey(system.keys) });
+    const peer = comes(server, admin);
+    peer.send("SUB $JS.API.> 1");
+    peer.received();
+    comes(server, bob).send("PUB $JS.API.INFO 0", "");
+    expect(peer.received().some((line) => line.includes("MSG $JS.API.INFO"))).toBe(isImported);
   });
 
   test("fetch the exporting account", async () => {

@@ -121,7 +121,22 @@ async function record(strict: boolean): Promise<object> {
   const plain = await account({ signing_keys: [signing.getPublicKey()] });
   await add("a user of the account's own key", plain, PERMISSIVE);
   await add("a user of a signing key", plain, PERMISSIVE, { sign: signing });
+  const listing = async (more: object, entry = (key: string): unknown => key): Promise<KeyPair> => {
+    const keys = createAccount();
+    const nats = { limits: LIMITS, signing_keys: [entry(keys.getPublicKey())], ...more };
+    accounts[keys.getPublicKey()] = await encodeAccount("ACC", keys, nats as object, signs);
+    return keys;
+  };
+  await add("the main key, listed as a signing key", await listing({}), PERMISSIVE);
   if (strict) return run(operatorJwt, system.getPublicKey(), accounts, cases, strict);
+
+  const strictly = { strict_signing_key_usage: true };
+  const careful = await account({ signing_keys: [signing.getPublicKey()], ...strictly });
+  await add("the main key of a strict account", careful, PERMISSIVE);
+  await add("a signing key of a strict account", careful, PERMISSIVE, { sign: signing });
+  await add("the main key of a strict account that lists it as a signing key", await listing(strictly), PERMISSIVE);
+  await add("a user of a strict account without signing keys", await account(strictly), PERMISSIVE);
+  await add("the main key, listed with a scope", await listing({}, (key) => ({ kind: "user_scope", key })), PERMISSIVE);
 
   await add("a signing key without its account", signing, PERMISSIVE);
   await add("a user of an unknown account", createAccount(), PERMISSIVE);
@@ -157,6 +172,12 @@ async function record(strict: boolean): Promise<object> {
     await account({ authorization: { auth_users: [createUser().getPublicKey()] } }),
     PERMISSIVE,
   );
+
+  const service = createUser();
+  const calling = await account({ authorization: { auth_users: [service.getPublicKey()] } });
+  const asService = { user: service, probes: ["sub $SYS.REQ.USER.AUTH", "pub $SYS.REQ.USER.AUTH", "pub a"] };
+  await add("a callout service", calling, PERMISSIVE, asService);
+  await add("a callout service with permissions", calling, { ...PERMISSIVE, pub: { allow: [">"] } }, asService);
 
   const [past, future, both] = [createUser(), createUser(), createUser()];
   const revoking = await account({
@@ -318,6 +339,11 @@ async function record(strict: boolean): Promise<object> {
     "bob",
     ["sub 3.8", "sub 3.9"],
   );
+  await scoped("a scoped user with an empty list of subjects", {}, [], "bob", [], { pub: { deny: [] } });
+  await scoped("a scoped user with an empty list of networks", {}, [], "bob", [], { src: [] });
+  await scoped("a tag function in capitals, allowed", { pub: { allow: ["{{TAG(a)}}"] } }, ["a:b"], "bob", ["pub b"]);
+  await scoped("a tag function in capitals, denied", { pub: { deny: ["{{TAG(a)}}"] } }, ["a:b"], "bob", []);
+  await scoped("a proxy by scope", { proxy_required: true }, [], "bob", []);
   await scoped("a bearer by scope", { bearer_token: true }, [], "bob", []);
   await scoped("a network by scope", { src: ["10.0.0.0/8"] }, [], "bob", []);
   return run(operatorJwt, system.getPublicKey(), accounts, cases, strict);
