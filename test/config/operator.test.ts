@@ -85,7 +85,7 @@ const WRONG: [string, object, string[]][] = [
   [
     "a JWT of another type",
     { ...right, operator: "red.jwt" },
-    ["operator: not the JWT of an operator: not operator claim"],
+    ["operator: not a usable operator JWT: not operator claim"],
   ],
   [
     "no operator",
@@ -256,6 +256,26 @@ test("trusted_keys replaces the operator JWT and cannot be combined with it", ()
   ]);
 });
 
+test("an operator JWT must fit this version, name a valid system account, and have a key for accounts", async () => {
+  const errorsOf = async (...claims: object[]) => {
+    const jwts = await Promise.all(claims.map((nats) => encodeOperator("O", keys, nats)));
+    const loaded = read({ operator: jwts, resolver: "URL(http://h/)" });
+    return Array.isArray(loaded) ? loaded.join() : "";
+  };
+  expect(await errorsOf({ assert_server_version: "2.9.100" })).toBe("");
+  expect(await errorsOf({ assert_server_version: "2.100.0" })).toContain("is 2.100.0, but Isthmus implements");
+  expect(await errorsOf({ assert_server_version: "2.10" })).toContain("is not of the form");
+  expect(await errorsOf({ system_account: "SYS" })).toContain("system_account is not an account public key");
+  expect(await errorsOf({ system_account: SYS }, { system_account: RED })).toContain("different system accounts");
+  const strict = { strict_signing_key_usage: true, signing_keys: [keys.getPublicKey()] };
+  expect(await errorsOf(strict)).toContain("no key may sign accounts");
+  expect(await errorsOf(strict, {})).toBe("");
+});
+
+test("the system account may be named by any of the operators", () => {
+  expect(accountsOf({ ...right, operator: [plainOperator, operator] }).systemAccount).toBe(SYS);
+});
+
 test("default_sentinel must be the JWT of a user with a bearer token", async () => {
   const bob = createUser();
   const jwt = (nats: object) => encodeUser("bob", bob, red, { subs: -1, data: -1, payload: -1, ...nats });
@@ -264,6 +284,9 @@ test("default_sentinel must be the JWT of a user with a bearer token", async () 
   expect(accountsOf(right).operator?.sentinel).toBeNull();
   expect(read({ ...right, default_sentinel: await jwt({}) })).toEqual([
     "default_sentinel: the user must have a bearer token, because such clients have no seed",
+  ]);
+  expect(read({ ...right, default_sentinel: `${bearer.slice(0, -8)}AAAAAAAA` })).toEqual([
+    "default_sentinel: the JWT has an invalid signature",
   ]);
   expect(read({ ...right, default_sentinel: redJwt })).toEqual([
     expect.stringContaining("default_sentinel: not the JWT of a user: ") as unknown as string,

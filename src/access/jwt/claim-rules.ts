@@ -1,11 +1,12 @@
-// Validates the claims of account and user JWTs, with nats-server's messages, which are shown to the
+// Validates the claims of operator, account and user JWTs, with nats-server's messages, which are shown to the
 // account's owner. Source: client-and-auth.md §4.
 
+import { isAtLeast, NATS_VERSION } from "../../lib/version.ts";
 import { SubjectTransform } from "../../protocol/subject/mapping.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, WeightedMapping } from "./account-claims.ts";
 import { activationFaults } from "./activation.ts";
 import { parseBlock } from "./cidr.ts";
-import type { UserClaims } from "./claims.ts";
+import type { OperatorClaims, UserClaims } from "./claims.ts";
 import { FAULTS_SHOWN_MAX } from "./limits.ts";
 import { isPublicKey } from "./nkey.ts";
 import { quoted, truncated } from "./refusal.ts";
@@ -20,6 +21,22 @@ import {
   subjectFaults,
 } from "./subject-rules.ts";
 import { isTimeZone, parseTimeOfDay } from "./time-of-day.ts";
+
+/** Returns why this server cannot trust the operator, or null. Like nats-server, it does not check the URLs.
+ *  Source: nats-server 2.15.4, validateTrustedOperatorsWithTimeCheck. */
+export function operatorFault(claims: OperatorClaims): string | null {
+  const { subject, issuer, signingKeys, systemAccount, assertServerVersion: version } = claims;
+  if (![subject, issuer, ...signingKeys].every((key) => isPublicKey(key, "operator"))) {
+    return "an operator key is not an operator public key";
+  }
+  if (systemAccount !== "" && !isPublicKey(systemAccount, "account")) {
+    return "system_account is not an account public key";
+  }
+  if (version === "") return null;
+  if (!/^\d+\.\d+\.\d+$/.test(version)) return "assert_server_version is not of the form 2.10.0";
+  if (isAtLeast(NATS_VERSION, version)) return null;
+  return `assert_server_version is ${truncated(version)}, but Isthmus implements nats-server ${NATS_VERSION}`;
+}
 
 /** Returns up to FAULTS_SHOWN_MAX errors in the claims. None of the checks depends on the current time. */
 export function accountFaults(claims: AccountClaims): string[] {

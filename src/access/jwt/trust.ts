@@ -3,7 +3,7 @@
 
 import { isRevoked } from "./activation.ts";
 import { parseBlock } from "./cidr.ts";
-import { accountFaults, userFaults } from "./claim-rules.ts";
+import { accountFaults, operatorFault, userFaults } from "./claim-rules.ts";
 import {
   type AccountClaims,
   type OperatorClaims,
@@ -37,10 +37,8 @@ export function operatorOf(text: string): OperatorClaims | JwtRefusal {
   const read = readClaims(undecorated(text), "operator");
   if (isRefusal(read)) return read;
   const { jwt, claims } = read;
-  const keys = [claims.subject, claims.issuer, ...claims.signingKeys];
-  if (!keys.every((key) => isPublicKey(key, "operator"))) {
-    return refuse("malformed", "an operator key is not an operator public key");
-  }
+  const fault = operatorFault(claims);
+  if (fault !== null) return refuse("malformed", fault);
   if (claims.issuer !== claims.subject && !claims.signingKeys.includes(claims.issuer)) {
     return refuse("untrusted", "operator JWT is not self-signed");
   }
@@ -70,6 +68,12 @@ export function operatorOfKey(key: string): OperatorClaims {
   };
 }
 
+/** Returns the operator's keys that may sign accounts. With strict signing key usage, the main key may not,
+ *  even if it is listed among the signing keys. */
+export function accountSignersOf({ subject, signingKeys, strictSigningKeyUsage }: OperatorClaims): string[] {
+  return strictSigningKeyUsage ? signingKeys.filter((key) => key !== subject) : [subject, ...signingKeys];
+}
+
 export class Trust {
   readonly operators: readonly OperatorClaims[];
   readonly systemAccount: string | null;
@@ -84,10 +88,11 @@ export class Trust {
     this.operators = operators;
     this.systemAccount = systemAccount;
     this.#pinned = pinnedAccounts === null ? null : new Set([...pinnedAccounts, systemAccount ?? ""]);
-    for (const { subject, signingKeys, strictSigningKeyUsage } of operators) {
-      if (!strictSigningKeyUsage) this.#keys.add(subject);
-      for (const key of signingKeys) this.#keys.add(key);
-      if (strictSigningKeyUsage) for (const key of signingKeys) this.#strictKeys.add(key);
+    for (const operator of operators) {
+      for (const key of accountSignersOf(operator)) {
+        this.#keys.add(key);
+        if (operator.strictSigningKeyUsage) this.#strictKeys.add(key);
+      }
     }
   }
 

@@ -2,9 +2,10 @@
 // accounts and users. Source: nats-server 2.15, validateTrustedOperators.
 
 import { type OperatorClaims, readClaims } from "../../access/jwt/claims.ts";
+import { isSigned } from "../../access/jwt/jwt.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../access/jwt/trust.ts";
+import { accountSignersOf, operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../access/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";
@@ -163,6 +164,7 @@ function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): 
     locations.onValue(["default_sentinel"], `not the JWT of a user: ${read.text}`);
     return null;
   }
+  if (!isSigned(read.jwt)) locations.onValue(["default_sentinel"], "the JWT has an invalid signature");
   const { rights, setsRights, issuerAccount } = read.claims;
   // A user issued by a scoped signing key may inherit the bearer flag from the key's template in the account.
   if (!rights.bearer && (issuerAccount === "" || setsRights)) {
@@ -239,11 +241,14 @@ function readOperators(
       continue;
     }
     const operator = operatorOf(read.text);
-    if (isRefusal(operator)) locations.onValue(path, `not the JWT of an operator: ${operator.text}`);
+    if (isRefusal(operator)) locations.onValue(path, `not a usable operator JWT: ${operator.text}`);
     else claims.push(operator);
   }
   if (claims.length === 0 && isList && written.length === 0 && locations.isMissing(["operator", 0])) {
     locations.onValue(["operator"], "the list is empty; write the file with the JWT of an operator");
+  }
+  if (claims.length > 0 && claims.flatMap(accountSignersOf).length === 0) {
+    locations.onValue(["operator"], "no key may sign accounts: strict_signing_key_usage needs a signing key");
   }
   return claims;
 }
@@ -274,9 +279,9 @@ function systemAccountOf(
   locations: Locations,
 ): string | null {
   const named = operators.map(({ systemAccount }) => systemAccount).filter((key) => key !== "");
+  if (new Set(named).size > 1) locations.onValue(["operator"], "the JWTs name different system accounts");
   const { system_account: written } = settings;
-  if (!locations.isGiven(["system_account"]) || written === SYSTEM_ACCOUNT)
-    return operators[0]!.systemAccount || null;
+  if (!locations.isGiven(["system_account"]) || written === SYSTEM_ACCOUNT) return named[0] ?? null;
   if (!isPublicKey(written, "account")) {
     locations.onValue(["system_account"], "must be the public key of an account (A...) in operator mode");
     return null;

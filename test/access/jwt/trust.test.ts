@@ -182,7 +182,7 @@ describe("trusted keys", () => {
   test("are those of all operators, and only the signing keys of a strict one", async () => {
     const [other, strict, signer] = [createOperator(), createOperator(), createOperator()];
     const jwt = await encodeOperator("strict", strict, {
-      signing_keys: [publicKey(signer)],
+      signing_keys: [publicKey(signer), publicKey(strict)],
       ...{ strict_signing_key_usage: true },
     });
     const operators = [await encodeOperator("other", other), jwt].map((text) => granted(operatorOf(text)));
