@@ -52,7 +52,8 @@ export function trafficOf(
   for (const each of claims.imports) {
     const exporter = claimsOf(each.account);
     const found =
-      exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, trust, nowSeconds);
+      renamingFault(each) ??
+      (exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, trust, nowSeconds));
     const name = `import of ${JSON.stringify(each.subject)} from ${each.account}`;
     const isRepeated = each.kind === "stream" && imported.has(name);
     if (typeof found === "string" || isRepeated) {
@@ -123,10 +124,7 @@ function grantOf(
   trust: Trust,
   nowSeconds: number,
 ): Grant | string {
-  if (usesAccountHash(claim.subject, claim.localSubject, claim.to)) return NO_ACCOUNT_HASH;
   const wanted = exportedSubject(claim);
-  const fault = renamingFault(claim);
-  if (fault !== null) return fault;
   const named = exporter.exports.filter(
     ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject) && isSubject(subject),
   );
@@ -147,9 +145,10 @@ function grantOf(
   return why;
 }
 
-/** Returns why the import's subjects do not fit together, or null. The validation of a JWT misses these
- *  errors, so nats-server accepts the JWT and leaves out the import. */
+/** Returns why the import's subjects cannot be used, or null. The validation of a JWT misses these errors,
+ *  so nats-server accepts the JWT and leaves out the import. */
 function renamingFault(claim: ImportClaim): string | null {
+  if (usesAccountHash(claim.subject, claim.localSubject, claim.to)) return NO_ACCOUNT_HASH;
   const [exported, local] = [exportedSubject(claim), localSubjectOf(claim)];
   if (!isSubject(exported) || !isSubject(local)) return "it has an invalid subject";
   if (claim.kind === "stream" && isPattern(claim.to)) return "a prefix cannot have wildcards";

@@ -2,8 +2,10 @@
 // client-and-auth.md §2, gateway.md §7.5, leaf-imports.txt.
 
 import { describe, expect, test } from "bun:test";
+import { bytesOf } from "../../../src/lib/bytes.ts";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
+import { ServiceImport } from "../../../src/router/routing/imports/imports.ts";
 import { ServiceResponses } from "../../../src/router/routing/imports/service-responses.ts";
 import { complete, MAPPED, SERVER_ID, start, TestServer } from "../../support/test-server.ts";
 import { maps, service, traffic } from "../../support/traffic.ts";
@@ -448,4 +450,11 @@ describe("a consumer's message that answers an imported pull request", () => {
       expect(client.received()).toEqual([`MSG jobs.eu.new 1 ${ACK} 2`, "hi"]);
     },
   );
+});
+
+test("a request has no subject in the exporting account if its import cannot rename it", () => {
+  const names = { account: "A", subject: "public.*", to: "secret.>" };
+  const service = new ServiceImport(1, 2, { ...names, response: "single", thresholdMillis: 1, share: false });
+  const subject = bytesOf("secret.x");
+  expect(service.subjectOf(subject, 0, subject.length)).toBeNull();
 });
