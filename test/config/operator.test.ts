@@ -263,10 +263,14 @@ test("an operator JWT must fit this version, name a valid system account, and ha
     return Array.isArray(loaded) ? loaded.join() : "";
   };
   expect(await errorsOf({ assert_server_version: "2.9.100" })).toBe("");
-  expect(await errorsOf({ assert_server_version: "2.100.0" })).toContain("is 2.100.0, but Isthmus implements");
+  expect(await errorsOf({ assert_server_version: "2.100.0" })).toContain(
+    "is 2.100.0, but Isthmus implements",
+  );
   expect(await errorsOf({ assert_server_version: "2.10" })).toContain("is not of the form");
   expect(await errorsOf({ system_account: "SYS" })).toContain("system_account is not an account public key");
-  expect(await errorsOf({ system_account: SYS }, { system_account: RED })).toContain("different system accounts");
+  expect(await errorsOf({ system_account: SYS }, { system_account: RED })).toContain(
+    "different system accounts",
+  );
   const strict = { strict_signing_key_usage: true, signing_keys: [keys.getPublicKey()] };
   expect(await errorsOf(strict)).toContain("no key may sign accounts");
   expect(await errorsOf(strict, {})).toBe("");

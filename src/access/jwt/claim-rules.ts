@@ -1,5 +1,5 @@
-// Validates the claims of operator, account and user JWTs, with nats-server's messages, which are shown to the
-// account's owner. Source: client-and-auth.md §4.
+// Validates the claims of operator, account and user JWTs, with nats-server's messages, which are shown to
+// the account's owner. Source: client-and-auth.md §4.
 
 import { isAtLeast, NATS_VERSION } from "../../lib/version.ts";
 import { SubjectTransform } from "../../protocol/subject/mapping.ts";
@@ -183,8 +183,8 @@ function mappingFaults({ mappings }: AccountClaims): string[] {
   });
 }
 
-/** Returns why an update of the account must be refused, or null. It checks more than accountFaults(), because
- *  the sender of an update can correct it. Source: nats-server 2.15.4, claimValidate. */
+/** Returns why an update of the account must be refused, or null. It checks more than accountFaults(),
+ *  because the sender can correct the JWT. Source: nats-server 2.15.4, claimValidate. */
 export function updateFault(claims: AccountClaims): string | null {
   const faults = accountFaults(claims);
   if (faults.length > 0) return `validation errors: [${faults.join(" ")}]`;
@@ -274,7 +274,8 @@ function traceFaults({ trace }: AccountClaims): string[] {
 const INFO_BYTES_MAX = 8 * 1024;
 
 /** A URL's scheme, optional user, host and optional port. */
-const URL_START = /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#\s]*@)?(?:\[[^\]/]+\]|[^/?#@:\s\\^`{|}]+)(?::\d*)?(?:[/?#]|$)/i;
+const URL_START =
+  /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#\s]*@)?(?:\[[^\]/]+\]|[^/?#@:\s\\^`{|}]+)(?::\d*)?(?:[/?#]|$)/i;
 /** A control character before the fragment, or an invalid escape outside the query. */
 const URL_DAMAGE = /^[^#]*(?![\x80-\x9f])\p{Cc}|(?:^[^?#]*|^[^#]*#.*)%(?![\da-f]{2})/isu;
 
@@ -283,8 +284,11 @@ function infoFaults({ description, infoUrl }: { description: string; infoUrl: st
   if (Buffer.byteLength(description) > INFO_BYTES_MAX) faults.push("Description is too long");
   if (infoUrl === "") return faults;
   if (Buffer.byteLength(infoUrl) > INFO_BYTES_MAX) faults.push("Info URL is too long");
-  else if (!URL_START.test(infoUrl)) faults.push("error parsing info url: no hostname or scheme");
-  else if (URL_DAMAGE.test(infoUrl)) faults.push("error parsing info url: invalid character or escape");
+  else if (!/^[a-z][a-z\d+.-]*:\/\/[^/?#:]/i.test(infoUrl)) {
+    faults.push("error parsing info url: no hostname or scheme");
+  } else if (!URL_START.test(infoUrl) || URL_DAMAGE.test(infoUrl)) {
+    faults.push("error parsing info url: invalid host, port, character or escape");
+  }
   return faults;
 }
 

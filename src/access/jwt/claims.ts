@@ -40,7 +40,7 @@ export function readClaims<K extends ClaimKind>(
   return reader.fault === null ? { jwt, claims } : refuse("malformed", `${kind} claims: ${reader.fault}`);
 }
 
-/** `public_key` replaces the subject's key by a post-quantum key. To ignore it would keep the old key valid. */
+/** `public_key` replaces the subject by a post-quantum key. Ignoring it would keep the old key valid. */
 function checkPublicKey(nats: ClaimReader, subject: string): void {
   const key = nats.text("public_key");
   if (key === "" || key === subject) return;

@@ -3,10 +3,9 @@
 
 import { jsonOf } from "../../lib/json.ts";
 import { updateFault } from "./claim-rules.ts";
-import { readClaims } from "./claims.ts";
+import { readClaims, readGeneric } from "./claims.ts";
 import { readDeletion, type TombstoneReader } from "./deletion.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
-import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse, truncated } from "./refusal.ts";
 import { type Deleted, REISSUED, type ResolverStore } from "./resolver-store.ts";
 import type { Trust } from "./trust.ts";
@@ -96,7 +95,7 @@ export function answerRequest(
   const text = Buffer.from(payload.subarray(0, JWT_CHARACTERS_MAX + 1)).toString("latin1");
   switch (request.ask) {
     case "update":
-      return update(request.account, text, host);
+      return update(request.account, text, host, nowSeconds);
     case "delete":
       return remove(text, host, nowSeconds);
     case "lookup":
@@ -140,17 +139,26 @@ const CACHE_TEXTS: typeof TEXTS = {
 };
 const SKIPPED = "jwt update cache skipped";
 
-function update(wanted: string | null, jwt: string, host: ResolverHost): ResolverResponse {
+function update(
+  wanted: string | null,
+  jwt: string,
+  host: ResolverHost,
+  nowSeconds: number,
+): ResolverResponse {
   const { trust, store, isCache = false } = host;
   const { notUpdated, notValid, updated } = isCache ? CACHE_TEXTS : TEXTS;
+  const unverified = isCache && wanted !== null ? wanted : "n/a";
+  // nats-server looks for the issuer's key before it looks at the kind of JWT.
+  const any = readGeneric(jwt);
+  if (!isRefusal(any) && !trust.signsAccounts(any.head.issuer, nowSeconds)) {
+    const named = wanted === null ? truncated(any.head.subject) || unverified : unverified;
+    return failed(host, named, notUpdated, refuse("untrusted", "account JWT issuer is not trusted"));
+  }
   const read = readClaims(jwt, "account");
-  if (isRefusal(read)) return failed(host, "n/a", notUpdated, read);
+  if (isRefusal(read)) return failed(host, unverified, notUpdated, read);
   const { claims } = read;
   const distrust = trust.signatureRefusal(read);
-  if (distrust !== null) {
-    const isKey = distrust.code === "untrusted" && isPublicKey(claims.subject, "account");
-    return failed(host, isKey ? claims.subject : "n/a", notUpdated, distrust);
-  }
+  if (distrust !== null) return failed(host, unverified, notUpdated, distrust);
   if (isCache && store.lastClaims(claims.subject) === null) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }

@@ -17,7 +17,14 @@ import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { effectivePermissions, limitOf, type UserRights } from "./rights.ts";
 import { expandTemplate } from "./scope.ts";
 import { openUntil } from "./time-of-day.ts";
-import { defaultPermissions, type LoginAttempt, scopeMark, scopeOf, type UserLogin, withCalloutDenied } from "./user-login.ts";
+import {
+  defaultPermissions,
+  type LoginAttempt,
+  scopeMark,
+  scopeOf,
+  type UserLogin,
+  withCalloutDenied,
+} from "./user-login.ts";
 
 export interface TrustOptions {
   /** The operators in the configuration, as read by operatorOf(). */
@@ -302,7 +309,8 @@ function loginRefusal(
 ): JwtRefusal | null {
   const who = `user ${claims.subject}`;
   const { users } = account.authorization;
-  if (rights.proxyRequired) return refuse("proxy-required", `${who} requires a trusted proxy, which is not supported`);
+  if (rights.proxyRequired)
+    return refuse("proxy-required", `${who} requires a trusted proxy, which is not supported`);
   if (users.length > 0 && !users.includes(claims.subject)) {
     return refuse("callout-required", `${who} requires auth callout, which is not supported`);
   }

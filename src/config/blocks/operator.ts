@@ -5,7 +5,13 @@ import { type OperatorClaims, readClaims } from "../../access/jwt/claims.ts";
 import { isSigned } from "../../access/jwt/jwt.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { accountSignersOf, operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../access/jwt/trust.ts";
+import {
+  accountSignersOf,
+  operatorOf,
+  operatorOfKey,
+  Trust,
+  type TrustOptions,
+} from "../../access/jwt/trust.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";

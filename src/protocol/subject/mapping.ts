@@ -71,8 +71,7 @@ export class SubjectTransform {
     const to = infoOf(destination);
     if (from === null) return badSubject(`"${source}" is not a valid subject`);
     if (to === null) return badDestination(`"${destination}" is not a valid subject`, "invalid transform");
-    if (to.stars.length > 0)
-      return badSubject(`"${destination}" has a *; name the token as {{wildcard(1)}}`);
+    if (to.stars.length > 0) return badSubject(`"${destination}" has a *; name the token as {{wildcard(1)}}`);
     if (from.hasTail !== to.hasTail) {
       return badSubject(`"${source}" and "${destination}" must both end in > or neither`);
     }

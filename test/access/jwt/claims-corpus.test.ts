@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { accountFaults, userFaults } from "../../../src/access/jwt/claim-rules.ts";
-import { type Claims, readClaims, timeRefusal } from "../../../src/access/jwt/claims.ts";
+import { type Claims, readClaims, readGeneric, timeRefusal } from "../../../src/access/jwt/claims.ts";
 import { decodeJwt, isSigned } from "../../../src/access/jwt/jwt.ts";
 import { isPublicKey } from "../../../src/access/jwt/nkey.ts";
 import { isRefusal } from "../../../src/access/jwt/refusal.ts";
@@ -17,7 +17,10 @@ interface Verdict {
   readonly faults?: readonly string[];
 }
 
-const VERDICTS = corpus<Verdict>("claims.json");
+const ALL = corpus<Verdict>("claims.json");
+/** The library also decodes JWTs of other kinds, such as deletions, but has no rules for them. */
+const OTHER_KIND = "a kind that nobody knows";
+const VERDICTS = ALL.filter(({ says }) => says !== OTHER_KIND);
 const verdict = (says: string): Verdict => VERDICTS.find((each) => each.says === says)!;
 
 /** Decodes like the library: format, signature and the kind of the signing key, without checking whether the
@@ -51,7 +54,9 @@ const FEWER: Record<string, number> = {
 
 /** Sorts the errors, and removes the details that come from Go's parser of URLs. */
 function comparable(faults: readonly string[]): string[] {
-  return faults.map((fault) => fault.replace(/^(error parsing info url): (?:parse|invalid) .*/s, "$1: …")).sort();
+  return faults
+    .map((fault) => fault.replace(/^(error parsing info url): (?:parse|invalid) .*/s, "$1: …"))
+    .sort();
 }
 
 describe("the Go library decodes", () => {
@@ -62,6 +67,11 @@ describe("the Go library decodes", () => {
       expect(counts).toBe(decodes);
     });
   }
+});
+
+test("a JWT of another kind has only its common fields read", () => {
+  const { jwt, decodes } = ALL.find(({ says }) => says === OTHER_KIND)!;
+  expect([isSigned(granted(readGeneric(jwt)).jwt), decoded(jwt)]).toEqual([decodes, null]);
 });
 
 describe("the Go library finds", () => {

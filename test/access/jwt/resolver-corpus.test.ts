@@ -23,7 +23,6 @@ interface Run {
     readonly subject: string;
     readonly payload: string;
     readonly replies: readonly string[];
-    readonly stricter?: string;
   }[];
 }
 
@@ -41,15 +40,10 @@ for (const run of ["resolver.json", "deletions.json", "updates.json"].flatMap(co
   describe(`a nats-server${run.strict ? " with a strict operator" : ""} answers`, () => {
     const { server } = parsed(run.steps[0]!.replies[0]!);
     const host = hostOf(run, { name: server!["name"] });
-    for (const { says, subject, payload, replies, stricter } of run.steps) {
-      test(`when ${says}, and so does Isthmus${stricter === undefined ? "" : ", but with a rejection"}`, () => {
+    for (const { says, subject, payload, replies } of run.steps) {
+      test(`when ${says}, and so does Isthmus`, () => {
         const request = resolverRequest(subject)!;
         const ours = answerRequest(request, bytesOf(payload), host, run.nowSeconds).replies;
-        if (stricter !== undefined) {
-          expect(parsed(replies[0]!).data).toMatchObject({ code: 200, message: "jwt updated" });
-          expect(JSON.stringify(parsed(ours[0]!).error)).toContain(stricter);
-          return;
-        }
         // JSON responses contain the server's name; a JWT, a pack and an empty message are compared
         // unchanged.
         const theirs = replies.map((reply) => {

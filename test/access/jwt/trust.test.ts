@@ -65,7 +65,10 @@ describe("the login of a user", () => {
   });
 
   test("has no room under a limit below -1, which does not mean unlimited", async () => {
-    const [home, full] = [await account(), await account({ limits: { subs: -2, payload: -2, conn: -2, leaf: -2 } })];
+    const [home, full] = [
+      await account(),
+      await account({ limits: { subs: -2, payload: -2, conn: -2, leaf: -2 } }),
+    ];
     const bob = granted(login(await user(home.keys, { subs: -2, payload: -2 }), home.claims));
     expect(connectionLimits(bob, home.claims)).toEqual({ subs: 0, payload: 0 });
     expect(full.claims.limits).toMatchObject({ subs: 0, payload: 0, connections: 0, leafs: 0 });
@@ -215,7 +218,11 @@ describe("trusted keys", () => {
     });
     const asked = [];
     for (const home of [pinned, system, other]) asked.push(only.issuerAccountOf((await user(home.keys)).jwt));
-    expect(asked).toEqual([publicKey(pinned.keys), publicKey(system.keys), expect.objectContaining({ code: "not-pinned" })]);
+    expect(asked).toEqual([
+      publicKey(pinned.keys),
+      publicKey(system.keys),
+      expect.objectContaining({ code: "not-pinned" }),
+    ]);
     const attempt = {
       nonce: "",
       signature: "",

@@ -178,6 +178,7 @@ describe("a login", () => {
     expect(peer.ended).toBeNull();
     expect(comes(server, await user(createAccount())).received()).toEqual([VIOLATION]);
     server.core.reconfigure(options);
+    peer.received();
     expect(peer.ended).not.toBeNull();
   });
 
@@ -290,7 +291,7 @@ describe("an updated account JWT", () => {
     const revoked = await renewed(red, { revocations: { "*": NOW + 60 } });
     expect(update(server, await renewed(red, {}, 65))).toBeNull();
     expect(update(server, revoked)).toMatch(/older than the stored/);
-    expect(update(server, await renewed(red, {}, 70, createOperator()))).toMatch(/not signed/);
+    expect(update(server, await renewed(red, {}, 70, createOperator()))).toMatch(/issuer is not trusted/);
     expect(peer.ended).toBeNull();
   });
 
@@ -837,7 +838,8 @@ describe("imports, exports and mappings in account JWTs", () => {
     peer.received();
     peer.send("PUB old.x 1", "1", "PUB good 1", "2");
     expect(peer.received()).toEqual(["MSG old.x 1 1", "1", "MSG mapped 1 1", "2"]);
-    for (const why of ["out of range", "duplicate entry"]) expect(server.logged("mapping", why)).toHaveLength(1);
+    for (const why of ["out of range", "duplicate entry"])
+      expect(server.logged("mapping", why)).toHaveLength(1);
   });
 
   test.each([

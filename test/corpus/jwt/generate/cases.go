@@ -5,6 +5,9 @@ import "strings"
 
 const unlimited = -1
 
+// Removes a field, which differs from null.
+const absent = "absent"
+
 // Account claims of version 2 with these fields in `nats`, without limits.
 func account(k keys, nats object) object {
 	if _, ok := nats["limits"]; !ok {
@@ -49,6 +52,9 @@ func accounts(k keys) []verdict {
 		nats := object{"type": "activation", "version": 2, "kind": "stream", "subject": "a.*"}
 		for name, value := range more {
 			nats[name] = value
+			if value == absent {
+				delete(nats, name)
+			}
 		}
 		return imported(object{"token": raw(k.other, object{"sub": public(k.account), "nats": nats})})
 	}
@@ -137,7 +143,7 @@ func accounts(k keys) []verdict {
 		{"an import with a token", activated(object{})},
 		{"an import with a token for another account's export", activated(object{"issuer_account": public(k.account)})},
 		{"an import with a token whose account is none", activated(object{"issuer_account": "AX"})},
-		{"an import with a token of no type", activated(object{"kind": nil})},
+		{"an import with a token of no type", activated(object{"kind": absent})},
 		{"an export that is advertised by a text", exported(object{"advertise": "yes"})},
 		{"a mapping to a wildcard that is not there", object{"mappings": object{"a.*": list{object{"subject": "b.$2"}}}}},
 		{"a mapping to one subject twice", object{"mappings": object{"a": list{object{"subject": "b", "weight": 1}, object{"subject": "b", "weight": 1}}}}},

@@ -1,10 +1,10 @@
 module isthmus/jwt-corpus
 
-go 1.26
+go 1.27.0
 
 require (
-	github.com/nats-io/jwt/v2 v2.8.2
-	github.com/nats-io/nkeys v0.4.16
+	github.com/nats-io/jwt/v2 v2.9.1
+	github.com/nats-io/nkeys v0.5.1
 )
 
 require (

@@ -134,9 +134,17 @@ async function record(strict: boolean): Promise<object> {
   const careful = await account({ signing_keys: [signing.getPublicKey()], ...strictly });
   await add("the main key of a strict account", careful, PERMISSIVE);
   await add("a signing key of a strict account", careful, PERMISSIVE, { sign: signing });
-  await add("the main key of a strict account that lists it as a signing key", await listing(strictly), PERMISSIVE);
+  await add(
+    "the main key of a strict account that lists it as a signing key",
+    await listing(strictly),
+    PERMISSIVE,
+  );
   await add("a user of a strict account without signing keys", await account(strictly), PERMISSIVE);
-  await add("the main key, listed with a scope", await listing({}, (key) => ({ kind: "user_scope", key })), PERMISSIVE);
+  await add(
+    "the main key, listed with a scope",
+    await listing({}, (key) => ({ kind: "user_scope", key })),
+    PERMISSIVE,
+  );
 
   await add("a signing key without its account", signing, PERMISSIVE);
   await add("a user of an unknown account", createAccount(), PERMISSIVE);
@@ -177,7 +185,12 @@ async function record(strict: boolean): Promise<object> {
   const calling = await account({ authorization: { auth_users: [service.getPublicKey()] } });
   const asService = { user: service, probes: ["sub $SYS.REQ.USER.AUTH", "pub $SYS.REQ.USER.AUTH", "pub a"] };
   await add("a callout service", calling, PERMISSIVE, asService);
-  await add("a callout service with permissions", calling, { ...PERMISSIVE, pub: { allow: [">"] } }, asService);
+  await add(
+    "a callout service with permissions",
+    calling,
+    { ...PERMISSIVE, pub: { allow: [">"] } },
+    asService,
+  );
 
   const [past, future, both] = [createUser(), createUser(), createUser()];
   const revoking = await account({
@@ -341,7 +354,9 @@ async function record(strict: boolean): Promise<object> {
   );
   await scoped("a scoped user with an empty list of subjects", {}, [], "bob", [], { pub: { deny: [] } });
   await scoped("a scoped user with an empty list of networks", {}, [], "bob", [], { src: [] });
-  await scoped("a tag function in capitals, allowed", { pub: { allow: ["{{TAG(a)}}"] } }, ["a:b"], "bob", ["pub b"]);
+  await scoped("a tag function in capitals, allowed", { pub: { allow: ["{{TAG(a)}}"] } }, ["a:b"], "bob", [
+    "pub b",
+  ]);
   await scoped("a tag function in capitals, denied", { pub: { deny: ["{{TAG(a)}}"] } }, ["a:b"], "bob", []);
   await scoped("a proxy by scope", { proxy_required: true }, [], "bob", []);
   await scoped("a bearer by scope", { bearer_token: true }, [], "bob", []);

@@ -32,8 +32,6 @@ interface Step {
   readonly subject: string;
   readonly payload: string;
   readonly replies: string[];
-  /** How Isthmus is deliberately stricter. */
-  readonly stricter?: string;
 }
 
 interface Run {
@@ -273,13 +271,11 @@ const main = await run(false, true, [
     says: "an account of a stranger is pushed",
     subject: UPDATE,
     payload: await account(createAccount(), {}, { signer: stranger }),
-    stricter: "not signed by a trusted operator",
   },
   {
     says: "an older account is pushed",
     subject: UPDATE,
     payload: older,
-    stricter: "jwt is older than the stored jwt",
   },
 ]);
 const strict = await run(true, false, [
@@ -321,7 +317,9 @@ const updates = await run(false, false, [
     ),
   )),
   await pushed("strict signing key usage and no signing key", { strict_signing_key_usage: true }),
-  await pushed("an import with a blank in its prefix", { imports: [{ ...stream("a"), account: A, to: "x y" }] }),
+  await pushed("an import with a blank in its prefix", {
+    imports: [{ ...stream("a"), account: A, to: "x y" }],
+  }),
 ]);
 await Bun.write(join(import.meta.dir, "../updates.json"), `${JSON.stringify([updates], null, 2)}\n`);
 await Bun.write(join(import.meta.dir, "../resolver.json"), `${JSON.stringify([main, strict], null, 2)}\n`);
