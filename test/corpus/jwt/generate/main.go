@@ -2,6 +2,7 @@
 // creates the valid claims; those that it would refuse to create are signed here.
 //
 //	go run . > ../claims.json
+//	go run . fields > ../fields.json
 package main
 
 import (
@@ -33,6 +34,10 @@ func main() {
 	out := json.NewEncoder(os.Stdout)
 	out.SetEscapeHTML(false)
 	out.SetIndent("", "  ")
+	if len(os.Args) > 1 {
+		check(out.Encode(allFields()))
+		return
+	}
 	k := newKeys()
 	cases := append(written(k), accounts(k)...)
 	cases = append(cases, users(k)...)
