@@ -36,6 +36,15 @@ export interface Login {
   readonly signedBy?: string;
 }
 
+export const SUBSCRIPTIONS_FULL = "maximum subscriptions exceeded";
+
+/** Reports whether the login allows no subscription, in which case nats-server closes the connection at once.
+ *  This keeps out the user of a signing key that has lost its scope, whose JWT has no permissions and no
+ *  limits. Source: nats-server 2.15.4, applyAccountLimits. */
+export function allowsNoSubscription({ limits }: Login): boolean {
+  return limits?.subs === 0;
+}
+
 /** The identity of a user who logged in with a JWT. */
 export interface Identity {
   readonly user: UserLogin;

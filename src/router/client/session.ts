@@ -4,11 +4,13 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   ACCOUNT_FULL,
+  allowsNoSubscription,
   type ConnectionLimits,
   endOf,
   type Identity,
   type Login,
   type LoginResult,
+  SUBSCRIPTIONS_FULL,
 } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import { allowsDestination } from "../../access/permissions/named-subjects.ts";
@@ -323,6 +325,7 @@ export class ClientSession extends ProtocolSession {
       return this.refuse("Authentication Failure", why, "Authorization Violation");
     }
     if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    if (allowsNoSubscription(login)) return this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
     this.#begin(login, now);
     this.#accept(asked);
   }
@@ -443,8 +446,6 @@ function mayPublish({ in: own, answers }: ClientSession, buf: Uint8Array, from: 
   if (own.isOpen || own.allows(buf, from, to)) return true;
   return answers?.use(textOf(buf, from, to)) ?? false;
 }
-
-const SUBSCRIPTIONS_FULL = "maximum subscriptions exceeded";
 
 /** Handles the SUB in the frame. */
 function subscribe(session: ClientSession, now: Millis): void {

@@ -1,7 +1,14 @@
 // A leaf node connection that this server has accepted. It applies the permissions and limits of the leaf
 // node's login. Source: leafnode.md §2, §7, §8.
 
-import { ACCOUNT_FULL, type ConnectionLimits, endOf, type Login } from "../../access/accounts/login.ts";
+import {
+  ACCOUNT_FULL,
+  allowsNoSubscription,
+  type ConnectionLimits,
+  endOf,
+  type Login,
+  SUBSCRIPTIONS_FULL,
+} from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
@@ -103,7 +110,7 @@ export class LeafAccepted extends LeafSession {
   changePermissions(limits: ConnectionLimits, permissions: EffectivePermissions | null): void {
     this.#limit(limits);
     if (this.rows.count > this.rights.interestMax) {
-      return this.close("Maximum Subscriptions Exceeded", "maximum subscriptions exceeded");
+      return this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
     }
     if (permissions === null || this.identity === null) return;
     const of = ({ publish, subscribe }: Pick<Login, "publish" | "subscribe">): string =>
@@ -147,6 +154,7 @@ export class LeafAccepted extends LeafSession {
   /** Applies the rest of the login, and completes the handshake. */
   begin(asked: LeafConnect, login: Login, now: Millis): void {
     if (login.isFull) return this.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+    if (allowsNoSubscription(login)) return this.close("Maximum Subscriptions Exceeded", SUBSCRIPTIONS_FULL);
     const { serverId, version, protocol: proto, headers, cluster, domain, remoteAccount } = asked;
     const names = { serverId, serverName: asked.name || serverId, cluster, domain, remoteAccount };
     const role = { isSpoke: !asked.isHub, isolated: this.options.isolate || asked.isolate };

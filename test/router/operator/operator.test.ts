@@ -209,6 +209,15 @@ describe("limits", () => {
     expect(comes(server, bob).ended).toBeNull();
   });
 
+  test("of 0 subscriptions end the login, as for a scoped user whose key has lost its scope", async () => {
+    const role = createAccount();
+    const red = await account({ signing_keys: [publicKey(role)] });
+    const bob = await user(red.keys, {}, { signer: role });
+    const server = serverOf([red]);
+    for (const peer of [comes(server, bob), leafComes(server, bob)])
+      expect(peer.received().at(-1)).toBe("-ERR 'maximum subscriptions exceeded'");
+  });
+
   test("the lower limit of user and account applies to subscriptions and payloads", async () => {
     const [red, bob] = await accountAndUser({ limits: { subs: 3, payload: 10 } }, { subs: 1, payload: 5 });
     const peer = comes(serverOf([red]), bob);
