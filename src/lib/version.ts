@@ -5,7 +5,7 @@ export const PRODUCT_VERSION = "0.9.0";
 
 /** The nats-server release whose protocols and monitoring fields this product implements. NATS tools check it
  *  to decide which features they can use. */
-export const NATS_VERSION = "2.15.2";
+export const NATS_VERSION = "2.15.4";
 
 /** The minor versions of nats-server with which the tests run. */
 export const TESTED_NATS_LINES: readonly string[] = ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9", "2.8"];
