@@ -317,3 +317,42 @@ test("resolver keys without an operator give a warning", () => {
   expect(told).toHaveLength(2);
   expect(told.join("\n")).toContain("without effect: there is no operator");
 });
+
+/** Each place in which the settings of links name an account. */
+const naming = (account: string) => {
+  const link = { weights: { [account]: 2 }, traffic_classes: [{ name: "c", accounts: [account] }] };
+  return {
+    gateway: { name: "A", link, gateways: [{ name: "*", link, accounts: { [account]: { deny: ["x"] } } }] },
+  };
+};
+
+test("rules, weights and traffic classes name an account by its public key, even before it is known", () => {
+  for (const key of [RED, SYS, other.getPublicKey()]) {
+    const { configuration } = read({ ...right, ...naming(key) }) as Loaded;
+    expect([...configuration.gateway!.rules.others!.accounts!.keys()]).toEqual([key]);
+  }
+});
+
+const mistyped = `${RED.slice(0, 20)}${RED[20] === "B" ? "C" : "B"}${RED.slice(21)}`;
+
+test.each([
+  ["the name in its JWT", "RED"],
+  ["a mistyped key", mistyped],
+  ["the default name of the system account", "$SYS"],
+])("rules, weights and traffic classes cannot name an account by %s", (_, name) => {
+  const errors = read({ ...right, ...naming(name) }) as string[];
+  expect(errors).toHaveLength(5);
+  for (const error of errors) expect(error).toContain("known only by its public key");
+});
+
+test("rules may name $SYS if the operator has no system account", () => {
+  const loaded = read({ operator: plainOperator, resolver: "MEMORY", ...naming("$SYS") });
+  expect(loaded).toHaveProperty("configuration");
+});
+
+test("a dedicated route for an account's name causes a warning", () => {
+  const cluster = { name: "C", listen: "127.0.0.1:6222", accounts: [RED, "RED"] };
+  const { warnings } = read({ ...right, cluster }) as Loaded;
+  const told = warnings.filter(({ message }) => message.includes("public key"));
+  expect(told.map(({ path }) => path)).toEqual(["cluster.accounts[1]"]);
+});

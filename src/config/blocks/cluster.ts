@@ -1,5 +1,6 @@
 // Declares the `cluster` block, which names this cluster and defines the routes to its other servers.
 
+import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isHash } from "../../access/accounts/passwords.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
@@ -32,7 +33,7 @@ import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-password.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
-import { allAccounts, isOperatorMode } from "./users.ts";
+import { allAccounts, isOperatorMode, ONLY_BY_KEY } from "./users.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
 const WRITE_TIME = { min: 1, max: 3_600_000 };
@@ -207,11 +208,13 @@ function checkDedicatedAccounts(
   { accounts }: ClusterSettings,
   locations: Locations,
 ): void {
-  if (isOperatorMode(locations)) return;
   const known = allAccounts(settings);
   for (const [at, account] of accounts.entries()) {
-    if (known.includes(account)) continue;
-    locations.onValue([...HERE, "accounts", at], `there is no account ${account} on this server`, "warning");
+    const path = [...HERE, "accounts", at];
+    if (isOperatorMode(locations)) {
+      if (!isPublicKey(account, "account")) locations.onValue(path, ONLY_BY_KEY, "warning");
+    } else if (!known.includes(account))
+      locations.onValue(path, `there is no account ${account} on this server`, "warning");
   }
 }
 

@@ -21,7 +21,6 @@ import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
 import type { Optional, OtherBlocks } from "./other-blocks.ts";
 import { buildTls, type GATEWAY_TLS, REMOTE_TLS } from "./tls.ts";
 import { checkCiphers } from "./tls-ciphers.ts";
-import { knownAccounts } from "./users.ts";
 
 export function gatewayUrl() {
   const note = { wants: "a URL", example: "nats://host:7222", secret: "in URL" } as const;
@@ -106,7 +105,6 @@ export function checkRemotes(settings: OtherBlocks, gateway: GatewayEntries, loc
     if (remote.tls !== undefined) checkCiphers(remote.tls, [...path, "tls"], locations);
     if (remote.name !== ALL_OTHERS) checkUrls(gateway, remote, path, locations);
     else if (urlsOf(remote).length > 0) locations.onValue(path, 'the entry "*" holds rules only, and no URL');
-    checkAccounts(settings, remote, path, locations);
     checkLink(settings, remote.link, [...path, "link"], locations);
   }
 }
@@ -143,20 +141,6 @@ function checkCovered(remotes: readonly RemoteSettings[], locations: Locations):
     if (!namesServer(name) || !remotes.some((other) => other.name === region)) continue;
     const message = `the entry ${region} already includes ${name}; move the URL there and remove this entry`;
     locations.onValue(["gateway", "gateways", at, "name"], message);
-  }
-}
-
-/** A rule for an account that does not exist has no effect, so it is an error. */
-function checkAccounts(
-  settings: OtherBlocks,
-  remote: RemoteSettings,
-  path: Path,
-  locations: Locations,
-): void {
-  const known = knownAccounts(settings);
-  if (known === null) return;
-  for (const name of Object.keys(remote.accounts ?? {})) {
-    if (!known.includes(name)) locations.onKey([...path, "accounts", name], `there is no account ${name}`);
   }
 }
 

@@ -38,7 +38,7 @@ export const RULES = {
   ...DIRECTIONS,
   accounts: key(
     table(OF_ACCOUNT, {
-      wants: "accounts by name, each with its rules",
+      wants: "accounts by name (with an operator, by public key), each with its rules",
       example: 'EU: {deny: ["internal.>"]}',
     }),
     "Accounts that may cross, each with its own rules. Tunnels pass stored messages anyway (default: all).",

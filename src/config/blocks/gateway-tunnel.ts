@@ -2,11 +2,9 @@
 // example, a tunnel cannot have clients, leaf nodes, routes or accounts.
 
 import { namesServer } from "../../lib/region-name.ts";
-import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { LoopbackHop } from "../../tunnel/base/loopback.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
-import { nearest } from "../schema/nearest.ts";
 import { block, key, listOrOne, type ValueOf } from "../schema/schema.ts";
 import type { AUTHORIZATION } from "./gateway-login.ts";
 import {
@@ -18,7 +16,6 @@ import {
   type RemoteSettings,
   urlsOf,
 } from "./gateway-remotes.ts";
-import type { LinkSettings } from "./link.ts";
 import type { Optional, OtherBlocks } from "./other-blocks.ts";
 import type { TlsConfiguration } from "./tls.ts";
 
@@ -68,9 +65,6 @@ type TunnelSettings = GatewayEntries &
 
 const HERE: Path = ["gateway"];
 
-const ONLY_BY_KEY =
-  "with an operator, gateways know an account only by its public key; see nsc list accounts";
-
 export function checkTunnel(settings: Settings, gateway: TunnelSettings, locations: Locations): void {
   const entries = [...(gateway.gateways ?? []).entries()];
   if (gateway.tunnel === undefined) {
@@ -89,7 +83,6 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
     locations.onValue([...HERE, "tunnel", "urls"], 'is empty; write ["nats://nats-1.east:7223"]');
   for (const [at, entry] of entries) checkEntry(gateway, entry, [...HERE, "gateways", at], locations);
   checkCaFile([...HERE, "tls"], locations);
-  checkAccountKeys(gateway, locations);
   checkOwnUrls(gateway, locations);
   checkClusterLogin(gateway, locations);
 }
@@ -101,62 +94,6 @@ function checkCaFile(path: Path, locations: Locations): void {
   const remedy =
     "to trust the system's CAs, set it to their bundle, such as /etc/ssl/certs/ca-certificates.crt";
   locations.onKey(path, `a tunnel needs ca_file; ${remedy}`);
-}
-
-/**
- * In operator mode, reports accounts that are given by name instead of by public key. Messages carry only the
- * key, so a name never matches. If a region's `accounts` had only names, no account could cross.
- */
-function checkAccountKeys(gateway: TunnelSettings, locations: Locations): void {
-  if (!isAccountKey(gateway.tunnel?.system_account ?? "")) return;
-  for (const { account, path, on } of namedAccounts(gateway))
-    if (!isAccountKey(account)) locations[on](path, ONLY_BY_KEY);
-}
-
-/** Warns about each account name that nats.conf does not define. This is not an error, because a tunnel must
- *  still start after an account has been removed from nats.conf. */
-export function checkAccountNames(
-  gateway: TunnelSettings,
-  known: readonly string[],
-  locations: Locations,
-): void {
-  for (const { account, path, on } of namedAccounts(gateway)) {
-    if (known.includes(account)) continue;
-    const near = nearest(account, known);
-    const remedy = near === null ? "correct or remove it" : `did you mean ${near}?`;
-    locations[on](path, `nats.conf has no account ${account}; ${remedy}`, "warning");
-  }
-}
-
-interface NamedAccount {
-  readonly account: string;
-  readonly path: Path;
-  /** The Locations method to report with, depending on whether the name is written as a key or as a value. */
-  readonly on: "onKey" | "onValue";
-}
-
-/** Returns every account name that appears in rules, weights and traffic classes. */
-function namedAccounts({ link, gateways = [] }: TunnelSettings): NamedAccount[] {
-  const ofTable = (table: object | undefined, path: Path): NamedAccount[] =>
-    Object.keys(table ?? {}).map((account) => ({ account, path: [...path, account], on: "onKey" }));
-  const ofList = (list: readonly string[] | undefined, path: Path): NamedAccount[] =>
-    (list ?? []).map((account, at) => ({ account, path: [...path, at], on: "onValue" }));
-  const ofLink = (
-    { weights, traffic_classes: trafficClasses = [] }: Partial<LinkSettings> = {},
-    path: Path,
-  ): NamedAccount[] => [
-    ...ofTable(weights, [...path, "weights"]),
-    ...trafficClasses.flatMap(({ accounts }, at) =>
-      ofList(accounts, [...path, "traffic_classes", at, "accounts"]),
-    ),
-  ];
-  return [
-    ...ofLink(link, [...HERE, "link"]),
-    ...gateways.flatMap((entry, at) => [
-      ...ofTable(entry.accounts, [...HERE, "gateways", at, "accounts"]),
-      ...ofLink(entry.link, [...HERE, "gateways", at, "link"]),
-    ]),
-  ];
 }
 
 /**

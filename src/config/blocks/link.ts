@@ -10,11 +10,9 @@ import {
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
-import { nearest } from "../schema/nearest.ts";
 import { block, choice, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import type { OtherBlocks } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
-import { isOperatorMode, knownAccounts } from "./users.ts";
 
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
@@ -180,16 +178,8 @@ export function checkLink(
   path: Path,
   locations: Locations,
 ): void {
-  const { traffic_classes: trafficClasses = [], weights = {} } = link ?? {};
-  const known = isOperatorMode(locations) ? null : knownAccounts(settings);
+  const { traffic_classes: trafficClasses = [] } = link ?? {};
   const systemAccount = (settings.gateway?.tunnel ?? settings).system_account;
-  const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
-  const unknown = (account: string): string => {
-    const near = nearest(account, known ?? []);
-    return `there is no account ${account}${near === null ? "" : `; did you mean ${near}?`}`;
-  };
-  for (const account of Object.keys(weights))
-    if (isUnknown(account)) locations.onKey([...path, "weights", account], unknown(account));
   if (trafficClasses.length > TRAFFIC_CLASSES_MAX)
     locations.onKey([...path, "traffic_classes"], `at most ${TRAFFIC_CLASSES_MAX} traffic classes`);
   for (const [at, one] of trafficClasses.entries()) {
@@ -197,7 +187,6 @@ export function checkLink(
     checkTrafficClass(one, trafficClasses.slice(0, at), here, locations);
     for (const [i, account] of (one.accounts ?? []).entries())
       if (account === systemAccount) locations.onValue([...here, "accounts", i], NOT_FOR_SYSTEM, "warning");
-      else if (isUnknown(account)) locations.onValue([...here, "accounts", i], unknown(account));
   }
 }
 

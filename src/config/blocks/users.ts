@@ -97,6 +97,11 @@ export function isOperatorMode(locations: Locations): boolean {
   return locations.isGiven(["operator"]) || locations.isGiven(["trusted_keys"]);
 }
 
+/** The diagnostic for an account's name in operator mode. The name in a JWT cannot identify an account: it
+ *  need not be unique, and messages carry only the key. */
+export const ONLY_BY_KEY =
+  "with an operator, an account is known only by its public key (A...); see nsc list accounts";
+
 /** Returns the names in `accounts`, in the order of the file. */
 export function writtenAccounts(settings: OtherBlocks): string[] {
   const { accounts } = settings;
@@ -128,9 +133,9 @@ export function isCredentialsFolder(credentials: string | null | undefined): boo
 }
 
 /**
- * Returns the accounts that rules may name; null if any name is allowed. Any name is allowed in a tunnel,
- * which has no list of accounts. Any name is also allowed with a credentials folder, because an account's
- * file may be added later.
+ * Returns the accounts that rules may name outside operator mode; null if any name is allowed. Any name is
+ * allowed in a tunnel, which has no list of accounts. Any name is also allowed with a credentials folder,
+ * because an account's file may be added later.
  */
 export function knownAccounts(settings: OtherBlocks): string[] | null {
   const remotes = settings.leafnodes?.remotes ?? [];

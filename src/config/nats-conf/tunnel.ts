@@ -6,8 +6,8 @@ import { isRefusal } from "../../access/jwt/refusal.ts";
 import { operatorOf } from "../../access/jwt/trust.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
 import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/base/loopback.ts";
-import { checkAccountNames } from "../blocks/gateway-tunnel.ts";
 import { isLoopback } from "../blocks/listeners.ts";
+import { checkTunnelAccounts } from "../blocks/named-accounts.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
@@ -230,23 +230,19 @@ function readWithAdditions(
   const isShown = ({ severity, file, line }: Diagnostic): boolean =>
     severity === "error" || (file === source.file && line > 0);
   try {
-    const loaded = readWritten(
-      parse,
-      source,
-      ({ gateway, http, https, http_port, https_port }, locations) => {
-        // The tunnel starts first, so it would get the port, and the nats-server would fail to start.
-        for (const [key, port] of Object.entries({
-          http: http?.port,
-          https: https?.port,
-          http_port,
-          https_port,
-        }))
-          if (port !== undefined && serverPorts.includes(port))
-            locations.onValue([key], `port ${port} is in use by the nats-server; choose another one`);
-        if (gateway !== undefined && accountNames !== null)
-          checkAccountNames(gateway, accountNames, locations);
-      },
-    );
+    const loaded = readWritten(parse, source, (settings, locations) => {
+      const { http, https, http_port, https_port } = settings;
+      // The tunnel starts first, so it would get the port, and the nats-server would fail to start.
+      for (const [key, port] of Object.entries({
+        http: http?.port,
+        https: https?.port,
+        http_port,
+        https_port,
+      }))
+        if (port !== undefined && serverPorts.includes(port))
+          locations.onValue([key], `port ${port} is in use by the nats-server; choose another one`);
+      if (accountNames !== null) checkTunnelAccounts(settings, accountNames, locations);
+    });
     return { ...loaded, warnings: loaded.warnings.filter(isShown) };
   } catch (error) {
     throw error instanceof ConfigurationError

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
+import { checkNamedAccounts } from "../blocks/named-accounts.ts";
 import { checkOperator } from "../blocks/operator.ts";
 import { checkPairs } from "../blocks/pairs.ts";
 import { lint } from "../lint/lint.ts";
@@ -86,6 +87,7 @@ export function readWritten(
   checkPairs(settings, pair, locations);
   checkMore?.(settings, locations);
   const operator = checkOperator(settings, locations, readFile);
+  checkNamedAccounts(settings, operator, locations);
   for (const { path, file } of namedFiles(settings)) {
     const problem = source.unreadable?.(file) ?? null;
     if (problem !== null) locations.onValue(path, problem);
