@@ -37,6 +37,9 @@ The following conventions apply to values:
 - **Environment variables** replace any unquoted value of the form \`$NAME\`. Inside a URL, use
   \`\${NAME}\`, as in \`nats://east:\${PASSWORD}@host:7222\`. You do not need to escape special characters
   in the variable's value. An undefined variable is an error.
+- **File names** are used as they are written, except for the \`credentials\` of a leaf node remote. As in
+  nats-server, that path may begin with \`~\` and contain \`$NAME\` or \`\${NAME}\`, where an undefined
+  variable is empty.
 - **Quotes** are required around a string that begins with \`$\` or \`*\`. For example, \`"$SYS"\` is the name
   of an account, but \`$SYS\` is a variable. Also quote the subject \`">"\`, and a string of digits.
 - **Secrets** can be kept in separate files: use \`password_file\` instead of \`password\`, \`token_file\`

@@ -51,6 +51,36 @@ test("a variable within a URL may have any characters", () => {
   expect(gateway?.remotes[0]?.urls).toMatchObject([{ host: "west", user: "gate", password: "a@b:c/d %" }]);
 });
 
+describe("the path of a remote's credentials", () => {
+  const remote = (path: string): string =>
+    `leafnodes: {remotes: [{url: "nats://h", credentials: "${path}"}]}`;
+  const environment = { HOME: "/var/lib/nats", DIR: "/run/secrets", SHORT: "~/keys" };
+
+  test.each([
+    ["~/u.creds", "/var/lib/nats/u.creds"],
+    ["~/creds/", "/var/lib/nats/creds/"],
+    ["$DIR/u.creds", "/run/secrets/u.creds"],
+    [`\${DIR}_old/u.creds`, "/run/secrets_old/u.creds"],
+    ["$SHORT/u.creds", "/var/lib/nats/keys/u.creds"],
+    [`\${UNSET}u.creds`, "u.creds"],
+    ["old/~/u$.creds", "old/~/u$.creds"],
+  ])("%s is expanded as in nats-server", (written, file) => {
+    const checked: string[] = [];
+    const unreadable = (name: string) => (checked.push(name) > 0 ? null : "");
+    const { leaf } = configuration(remote(written), { environment, unreadable });
+    expect([leaf?.remotes[0]?.credentialsFile, checked]).toEqual([file, [file]]);
+  });
+
+  test("cannot begin with ~ without a home folder", () => {
+    expect(diagnostics(remote("~/u.creds"))).toEqual([expect.stringContaining("variable HOME")]);
+  });
+
+  test("is the only path that is expanded", () => {
+    const { client } = configuration('tls: {cert_file: "~/c", key_file: "$DIR/k"}', { environment });
+    expect(client.tls).toMatchObject({ certFile: "~/c", keyFile: "$DIR/k" });
+  });
+});
+
 describe("diagnostics", () => {
   test("an unset variable within a URL", () => {
     expect(diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://g:\${NO}@h"}]}`)).toContain(

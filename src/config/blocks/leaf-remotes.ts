@@ -130,7 +130,7 @@ const HUB = {
   }),
   token: key(secret("a token in quotes"), "Token for the login at the hub, instead of user and password."),
   credentials: key(
-    text("a file name", "leaf.creds"),
+    { ...text("a file name", "leaf.creds"), isExpanded: true },
     "Credentials file (.creds) for the hub, or a folder (creds/) with a file ACCOUNT.creds for each account.",
     { aliases: ["creds"] },
   ),

@@ -2,6 +2,7 @@
 // types and applies defaults. An invalid value gets a diagnostic and is replaced by its default or omitted,
 // so that the other values can still be checked.
 
+import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { FileLocation, Locations, Path } from "./diagnostic.ts";
 import { flag, nameProblem, text } from "./kinds.ts";
@@ -29,6 +30,10 @@ import type {
 
 /** Matches `${NAME}` within a URL. */
 const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
+
+/** Matches `${NAME}` and `$NAME` within a path. As in Go's os.ExpandEnv, a digit or one of a shell's special
+ *  characters is a name by itself. */
+const IN_PATH = /\$(?:\{([^}]*)\}|([*#$@!?\d-]|\w+))/g;
 
 /**
  * Reads settings according to a schema. For an invalid value, its private methods record a diagnostic and
@@ -155,7 +160,9 @@ export class SettingsReader {
   }
 
   #scalar(kind: ScalarKind, written: OpenedScalar, path: Path): unknown {
-    const opened = kind.secret === "in URL" ? this.#withVariables(written, path) : written;
+    let opened: OpenedScalar | null = written;
+    if (kind.secret === "in URL") opened = this.#withVariables(written, path);
+    else if (kind.isExpanded) opened = this.#expanded(written, path);
     if (opened === null) return this.locations.markInvalid(path);
     if (opened.origin !== null)
       this.locations.set(path, { ...this.locations.get(path)!, origin: opened.origin });
@@ -185,6 +192,26 @@ export class SettingsReader {
     }
     const value = url.value.replace(IN_URL, (_, name: string) => encodeURIComponent(this.environment[name]!));
     return names.length === 0 ? url : { ...url, value, origin: `$${names[0]}` };
+  }
+
+  /** Replaces the variables in a path, where an unset one is empty, and then a `~` at its start. Returns null
+   *  if there is no home folder. Source: nats-server 2.15, opts.go, expandPath. */
+  #expanded(file: OpenedScalar, path: Path): OpenedScalar | null {
+    if (typeof file.value !== "string") return file;
+    const variable = (name: string): string => {
+      const value = this.environment[name];
+      return typeof value === "string" ? value : "";
+    };
+    const value = file.value.replace(IN_PATH, (_, braced?: string, bare?: string) =>
+      variable(braced ?? bare!),
+    );
+    if (!value.startsWith("~")) return { ...file, value };
+    if (variable("HOME") !== "") return { ...file, value: join(variable("HOME"), value.slice(1)) };
+    this.locations.onValue(
+      path,
+      "~ needs the environment variable HOME, which is not set; write the full path",
+    );
+    return null;
   }
 
   /** Reads a secret from the named file, without its trailing newline. Returns null after recording an

@@ -24,6 +24,8 @@ interface KindNote {
   /** If true, diagnostics never quote the value. If "in URL", they never quote a URL that may hold
    *  credentials. */
   readonly secret?: boolean | "in URL";
+  /** Whether variables within the text, and a `~` at its start, are replaced as in a shell. */
+  readonly isExpanded?: true;
   /** Returns a warning if a valid value is probably a mistake, and null otherwise. */
   readonly caution?: (value: unknown) => string | null;
 }
