@@ -186,6 +186,18 @@ describe("diagnostics", () => {
 
   test.each<[string, string[]]>([
     ["tls: {}", ["2:6 tls: a listener with TLS requires a certificate; write cert_file and key_file"]],
+    ["allow_non_tls: true\ntls: {}", []],
+    [
+      "https: 8443\nallow_non_tls: true\ntls: {}",
+      ["2:1 https: requires a certificate; write tls with cert_file and key_file"],
+    ],
+    [
+      "tls: {handshake_first: true}\nallow_non_tls: true",
+      [
+        "2:6 tls: a listener with TLS requires a certificate; write cert_file and key_file",
+        "3:1 allow_non_tls: warning: without effect: tls.handshake_first requires TLS from all clients",
+      ],
+    ],
     ["tls: {cert_file: c}", ["2:7 tls.cert_file: cert_file needs key_file beside it"]],
     [
       `tls: {${FILES}, pinned_certs: [${PIN}]}`,

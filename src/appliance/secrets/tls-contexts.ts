@@ -39,7 +39,8 @@ export class TlsContexts implements TlsSettings {
   ) {
     this.#isTunnel = Boolean(gateway?.tunnel);
     this.clients = {
-      context: this.#listener("clients", client.tls),
+      // Without a certificate, INFO only announces TLS, which a proxy in front of this server provides.
+      context: this.#listener("clients", client.tls?.certFile === null ? null : client.tls),
       handshakeFirst: client.tls?.handshakeFirst ?? false,
       allowClear: client.tls?.allowClear ?? false,
       handshakesPerSecondMax: client.tls?.handshakesPerSecondMax ?? null,

@@ -31,10 +31,14 @@ export const CLIENTS = {
     "TLS settings for client connections and https monitoring (default: no TLS).",
     CHECKS_AGAIN,
   ),
-  allow_non_tls: key(flag(), "Also accepts clients without TLS when tls is set.", {
-    default: false,
-    ...CHECKS_AGAIN,
-  }),
+  allow_non_tls: key(
+    flag(),
+    "Also accepts clients without TLS when tls is set. With tls: {}, only announces TLS, for a proxy that ends it.",
+    {
+      default: false,
+      ...CHECKS_AGAIN,
+    },
+  ),
   max_connections: key(
     count("connections", { min: -1, max: INT32_MAX }),
     "Maximum number of client connections; 0 and -1 allow none.",
@@ -112,7 +116,7 @@ const TLS: Path = ["tls"];
 
 export function checkClientTls(settings: ClientSettings, locations: Locations): void {
   const { tls, allow_non_tls } = settings;
-  if (tls !== undefined) checkListenerTls(tls, TLS, locations);
+  if (tls !== undefined) checkListenerTls(tls, TLS, locations, allowsClear(settings));
   if (allow_non_tls && locations.isMissing(TLS)) {
     locations.onKey(["allow_non_tls"], "without effect: tls is not configured", "warning");
   }
@@ -156,8 +160,11 @@ export function clientPort(settings: ClientSettings): number | undefined {
   return listen?.port ?? port ?? (isSidecar(settings) && host === undefined ? undefined : CLIENT_PORT);
 }
 
-function buildClientTls({ tls, allow_non_tls }: ClientSettings) {
-  return tls === undefined
-    ? null
-    : { ...buildTcpTls(tls), allowClear: allow_non_tls && tls.handshake_first !== true };
+function allowsClear({ tls, allow_non_tls }: ClientSettings): boolean {
+  return allow_non_tls && tls?.handshake_first !== true;
+}
+
+function buildClientTls(settings: ClientSettings) {
+  const { tls } = settings;
+  return tls === undefined ? null : { ...buildTcpTls(tls), allowClear: allowsClear(settings) };
 }

@@ -5,6 +5,7 @@ import type { Locations } from "../schema/diagnostic.ts";
 import { listen, port, text } from "../schema/kinds.ts";
 import { key, type ValuesOf } from "../schema/schema.ts";
 import { checkSame, type HostAndPort, LOOPBACK, writtenHost } from "./listener.ts";
+import { lacksCertificate } from "./tls.ts";
 
 export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
@@ -31,7 +32,7 @@ export function checkMonitoring(settings: MonitoringSettings, locations: Locatio
   checkSame(["http_port"], http_port, ["http", http?.port], locations);
   checkSame(["https_port"], https_port, ["https", https?.port], locations);
   for (const key of ["https", "https_port"] as const) {
-    if (settings[key] === undefined || !locations.isMissing(["tls"])) continue;
+    if (settings[key] === undefined || !lacksCertificate(["tls"], locations)) continue;
     locations.onKey([key], "requires a certificate; write tls with cert_file and key_file");
   }
 }

@@ -273,7 +273,7 @@ export function checkCertificate(
 ): void {
   checkCiphers(tls, path, locations);
   for (const key of ["cert_file", "key_file"]) {
-    if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
+    if (lacksCertificate(path, locations)) {
       locations.onValue([...path, key], `${who} need a certificate; write ${key}: FILE`);
     }
   }
@@ -285,10 +285,21 @@ interface CheckedListenerTls extends CipherSettings {
   readonly pinned_certs?: readonly string[] | undefined;
 }
 
-/** Checks the tls block of a listener, where client certificates are requested only with `verify`. */
-export function checkListenerTls(tls: CheckedListenerTls, path: Path, locations: Locations): void {
+/** Reports whether neither file of a certificate is written in the tls block at `path`. */
+export function lacksCertificate(path: Path, locations: Locations): boolean {
+  return locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"]);
+}
+
+/** Checks the tls block of a listener, where client certificates are requested only with `verify`. A
+ *  listener that also admits connections without TLS is of use without a certificate. */
+export function checkListenerTls(
+  tls: CheckedListenerTls,
+  path: Path,
+  locations: Locations,
+  allowsClear = false,
+): void {
   checkCiphers(tls, path, locations);
-  if (locations.isMissing([...path, "cert_file"]) && locations.isMissing([...path, "key_file"])) {
+  if (!allowsClear && lacksCertificate(path, locations)) {
     locations.onValue(path, "a listener with TLS requires a certificate; write cert_file and key_file");
   }
   if (tls.verify || tls.verify_and_map || (tls.pinned_certs ?? []).length === 0) return;

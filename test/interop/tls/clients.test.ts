@@ -144,6 +144,15 @@ describeUnless(noCertificates, "clients with TLS", () => {
         expect([first?.tls_version, second?.tls_version]).toEqual([undefined, "1.3"]);
       });
 
+      test("allow_non_tls without a certificate only announces TLS, for a proxy that ends it", async () => {
+        await start({}, { allow_non_tls: true });
+        const clear = await client({ tls: null });
+        expect(clear.info).toMatchObject({ tls_available: true });
+        expect(clear.info?.tls_required).toBeUndefined();
+        await refused(trusting());
+        await expectHeard(clear);
+      });
+
       test("allow_non_tls requires certificates of clients that use TLS", async () => {
         await start({ ...server, verify: true }, { allow_non_tls: true });
         await refused(trusting());
