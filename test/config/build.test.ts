@@ -45,6 +45,7 @@ test("an empty file opens only a client listener on loopback", () => {
     accounts: {
       names: ["$G", "$SYS"],
       users: [],
+      hasSingleUser: false,
       bounds: new Map(),
       webSocketNoAuthUser: null,
       mapsCertificates: false,

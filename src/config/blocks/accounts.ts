@@ -249,6 +249,7 @@ export function buildAccounts(settings: Settings, operator: OperatorConfiguratio
     ],
     systemAccount,
     users: buildUsers(settings),
+    hasSingleUser: settings.authorization?.user !== undefined,
     bounds: buildBounds(settings),
     token: token ?? null,
     noAuthUser: settings.no_auth_user ?? null,

@@ -67,6 +67,12 @@ export class ConfiguredUsers {
     return this.#users.size === 0 && this.#keys.size === 0 && this.options.token === null;
   }
 
+  /** The account in whose list of users this name or nkey appears, or 0 if there is none. */
+  listedAccountOf(name: string): number {
+    const user = this.#keys.get(name) ?? this.#users.get(name);
+    return user === undefined || this.options.hasSingleUser === true ? 0 : this.names.idOf(user.account);
+  }
+
   #noAuthUser(webSocket: boolean): string | null {
     const { noAuthUser, webSocketNoAuthUser } = this.options;
     return webSocket ? (webSocketNoAuthUser ?? noAuthUser) : noAuthUser;

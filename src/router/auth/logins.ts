@@ -75,7 +75,7 @@ export class Logins {
   review(before: AccountsOptions): void {
     const { operator, options } = this.core;
     if (operator === null) {
-      for (const [member, admission] of this.members.admissions) this.#checkAgain(member, admission);
+      for (const [member, admission] of this.members.admissions) this.#checkAgain(member, admission, before);
       return this.#reviewBounds(before, options.accounts);
     }
     // In operator mode, the accounts' JWTs decide who may log in. Only connections without a JWT of their own
@@ -89,25 +89,32 @@ export class Logins {
 
   /** Checks a connection's login against the new options. A password that matched before is not hashed again.
    *  If the configured password has changed, the connection stays open until the check is done. */
-  #checkAgain(member: AccountMember, admission: Admission): void {
+  #checkAgain(member: AccountMember, admission: Admission, before: AccountsOptions): void {
     const { nonce, webSocket, kind, certificate } = member;
     const from = { nonce, webSocket, kind, certificate, signedBy: admission.login.signedBy };
     this.passwords.repeat(member, admission.proof || null, (check) => {
       const { login, proof } = this.#configured(admission.credentials, from, check);
-      if (login !== "waits") this.#decided(member, admission, login, proof);
+      if (login === "waits") return;
+      if (login !== null) return this.#stillValid(member, admission, login, proof);
+      if (member.kind === Kind.Client && this.#hasLeftAccount(member.user, admission, before))
+        disconnect(member, "its user is no longer among the users of its account");
+      else closeMember(member, "its login is no longer valid");
     });
   }
 
-  #decided(
-    member: AccountMember,
-    { credentials, login }: Admission,
-    again: Login | null,
-    proof: string,
-  ): void {
-    if (again === null) return closeMember(member, "its login is no longer valid");
+  /** Whether the connection named a user, or was given one, that its account does not list now. Source:
+   *  nats-server 2.15, reload.go, clientHasMovedToDifferentAccount. */
+  #hasLeftAccount(user: string, { credentials, login }: Admission, before: AccountsOptions): boolean {
+    const name = credentials.nkey || user || credentials.user;
+    // nats-server gives guests a hidden user, which goes away when it stops admitting them.
+    if (name === "") return before.admitsGuests === true;
+    return this.core.users.listedAccountOf(name) !== login.account;
+  }
+
+  #stillValid(member: AccountMember, { credentials, login }: Admission, again: Login, proof: string): void {
     const account = this.core.accounts.text(again.account);
     if (again.account !== login.account)
-      return closeMember(member, `its user now belongs to account "${account}"`);
+      return disconnect(member, `its user now belongs to account "${account}"`);
     this.members.admissions.set(member, { credentials, login: again, proof });
     member.user = again.user;
     const rights = rightsOf(again);
@@ -129,6 +136,11 @@ export class Logins {
 
 function closeMember(member: AccountMember, why: string): void {
   member.refuse("Authentication Failure", `Closed after the reload: ${why}`, "Authorization Violation");
+}
+
+/** Closes without an -ERR, which some libraries take as final. The peer then tries to log in again. */
+function disconnect(member: AccountMember, why: string): void {
+  member.refuse("Configuration Changed", `Closed after the reload: ${why}`, null);
 }
 
 function rightsOf({ publish, subscribe, responses }: Admission["login"]): EffectivePermissions {

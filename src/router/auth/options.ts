@@ -31,6 +31,8 @@ export interface AccountsOptions {
   readonly names: readonly string[];
   readonly systemAccount: string;
   readonly users: readonly UserOptions[];
+  /** Whether the only user is `authorization.user`, which is not in a list of users. */
+  readonly hasSingleUser?: boolean;
   /** Limits of configured accounts, for those that have any. */
   readonly bounds?: ReadonlyMap<string, AccountBounds>;
   /** The token that logs in to the global account; null without one. */

@@ -20,6 +20,7 @@ function reload(server: TestServer, accounts: Partial<AccountsOptions>): void {
 }
 
 const AUTH = "Authentication Failure";
+const CHANGED = "Configuration Changed";
 
 type Come = (server: TestServer) => Peer<Session>;
 const asClient =
@@ -44,7 +45,7 @@ const CASES: [string, Partial<AccountsOptions>, Partial<AccountsOptions>, Come, 
     { ...USERS, noAuthUser: "guest" },
     { ...USERS, noAuthUser: "other" },
     asClient({}),
-    AUTH,
+    CHANGED,
   ],
   [
     "a client without credentials stays if no_auth_user has the same account",
@@ -89,6 +90,13 @@ const CASES: [string, Partial<AccountsOptions>, Partial<AccountsOptions>, Come, 
     AUTH,
   ],
   [
+    "a leaf node is closed if its user moves to another account",
+    USERS,
+    { users: [{ ...GUEST, account: "ACC2" }] },
+    asLeaf({ user: "guest", pass: "g" }),
+    CHANGED,
+  ],
+  [
     "a leaf node stays if its user is unchanged",
     USERS,
     { users: [GUEST] },
@@ -106,6 +114,7 @@ for (const isBound of [false, true]) {
       expect(peer.ended).toBeNull();
       reload(server, after);
       expect(peer.ended as string | null).toBe(ended);
+      expect(peer.received().includes("-ERR 'Authorization Violation'")).toBe(ended === AUTH);
       if (ended !== null) expect(server.logged("Closed after the reload: ")).toHaveLength(1);
     });
   });
@@ -121,6 +130,35 @@ test("new permissions apply immediately: a client stays connected, and a leaf no
   client.send("PUB y 1", "1");
   expect(client.received()).toEqual([`-ERR 'Permissions Violation for Publish to "y"'`]);
   expect([client.ended, leaf.ended]).toEqual([null, "Configuration Changed"]);
+});
+
+test("a client that has not logged in yet, or that is exactly at its limit of subscriptions, stays", () => {
+  const bounds = (subs: number) => new Map([["ACC", { connections: -1, leafs: -1, subs, payload: -1 }]]);
+  const server = new TestServer({ accounts: USERS });
+  const [early, client] = [server.rawClient(), server.client({ user: "guest", pass: "g" })];
+  client.send("SUB x 1", "SUB y 2");
+  reload(server, { bounds: bounds(2) });
+  expect([early.ended, client.ended]).toEqual([null, null]);
+  reload(server, { bounds: bounds(1) });
+  expect(client.received().at(-1)).toBe("-ERR 'maximum subscriptions exceeded'");
+  expect(client.ended).toBe("Maximum Subscriptions Exceeded");
+});
+
+test("a client may still answer a request from before the reload", () => {
+  const [publish, subscribe] = [
+    { allow: [], deny: [] },
+    { allow: null, deny: [] },
+  ];
+  const permissions = { publish, subscribe, responses: { max: 1, expiresMillis: 5_000 } };
+  const server = new TestServer({ accounts: { ...USERS, users: [{ ...GUEST, permissions }, BOSS] } });
+  const service = server.client({ user: "guest", pass: "g" });
+  const asker = server.client({ user: "boss", pass: "b" });
+  service.send("SUB svc 1");
+  asker.send("SUB in 1", "PUB svc in 1", "?");
+  const wider = { ...permissions, publish: { allow: ["x"], deny: [] } };
+  reload(server, { users: [{ ...GUEST, permissions: wider }, BOSS] });
+  service.send("PUB in 1", "!");
+  expect(asker.received()).toEqual(["MSG in 1 1", "!"]);
 });
 
 test("a verified password is not hashed again, however many connections there are", () => {
@@ -143,7 +181,7 @@ test("a connection is closed if its certificate no longer names a user", () => {
   client.send('CONNECT {"verbose":false}', "PING");
   expect(client.received().at(-1)).toBe("PONG");
   reload(server, { users: [{ ...mallory, user: "alice" }] });
-  expect(client.ended).toBe(AUTH);
+  expect(client.ended).toBe(CHANGED);
 });
 
 test("gateways are checked again too: their credentials, certificates and names", () => {
