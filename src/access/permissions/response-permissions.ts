@@ -34,9 +34,10 @@ export class ResponsePermissions {
   }
 
   /** Permits up to `max` responses to `reply`. Call it when a request with this reply subject is delivered.
-   *  Another request with the same reply resets the count. nats-server instead counts the second request as a
-   *  response, so its clients cannot answer a request that they receive on two subscriptions. */
+   *  As in nats-server, another request with the same reply counts as a response while the permission lasts,
+   *  and renews it only afterwards. Source: deliverMsg in client.go. */
   grant(reply: string): void {
+    if (this.use(reply)) return;
     const { max, expiresMillis } = this.allowed;
     const now = this.now();
     const isNew = this.#granted.get(reply) === undefined;

@@ -46,3 +46,14 @@ test("fewer reply subjects are stored if their average length is over 256 bytes"
   for (const reply of replies) answers.grant(reply);
   expect(replies.filter((reply) => answers.use(reply))).toEqual(replies.slice(-10));
 });
+
+test("another request with the same reply does not prolong the permission", () => {
+  const { answers, time } = granted(-1, 1_000);
+  answers.grant("r");
+  time.now += 999;
+  answers.grant("r");
+  time.now += 1;
+  expect(answers.use("r")).toBe(false);
+  answers.grant("r");
+  expect(answers.use("r")).toBe(true);
+});

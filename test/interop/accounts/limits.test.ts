@@ -119,6 +119,28 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     expect(got).toEqual(["MSG y 3 1", "MSG w.open 4 1"]);
   });
 
+  test("allow_responses: a further request with the same reply counts as a response", async () => {
+    const users = [
+      { user: "a", password: "a", permissions: { allow_responses: { max: 2 } } },
+      { user: "b", password: "b" },
+    ];
+    await start({ accounts: { A: { users } } });
+    const [service, asker] = [await comes("a"), await comes("b")];
+    service.send("SUB svc 1\r\n");
+    await service.barrier();
+    const counts = [1, 2, 3, 4];
+    asker.send(
+      `SUB in.* 1\r\n${counts.map((count) => `PUB svc in.${count} 0\r\n\r\n`.repeat(count)).join("")}`,
+    );
+    await asker.barrier();
+    service.send(counts.map((count) => `PUB in.${count} 0\r\n\r\n`.repeat(3)).join(""));
+    await service.barrier();
+    await asker.barrier();
+    const responses = (count: number) =>
+      asker.frames.filter(({ line }) => line.startsWith(`MSG in.${count} `));
+    expect(counts.map((count) => responses(count).length)).toEqual([2, 1, 0, 2]);
+  });
+
   test("a lower max_connections closes the connections over the new limit", async () => {
     await start(accountsOf({}));
     const links = [await comes("a"), await comes("a"), await comes("a"), await comes("b")];
