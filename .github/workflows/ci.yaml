@@ -27,7 +27,7 @@ jobs:
         if: matrix.part != 'unit' # it builds no tools, and would save an empty cache
         with:
           path: .cache
-          key: tools-${{ hashFiles('test/lab/tools/*.ts') }}
+          key: tools-${{ hashFiles('test/lab/tools/*.ts', 'test/lab/tools/services/*') }}
       - uses: mamba-org/setup-micromamba@v2 # downloads the tools that the image lacks from conda-forge
       # Root installs packages, and makes the network namespaces of the tests.
       - name: Test

@@ -14,6 +14,7 @@ import {
   RELOADER_VERSION,
 } from "./kubernetes.ts";
 import { executableOf, LAST_RELEASE } from "./last-release.ts";
+import { GO_SERVICE, GO_SOURCE, NATS_GO_VERSION, NATS_PY_DIR, NATS_PY_VERSION } from "./libraries.ts";
 import {
   CACHE_DIR,
   cachedNatsServer,
@@ -36,6 +37,8 @@ const QUICK_BUILD = ["-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
 const PROVIDERS = new Map<string, () => Promise<void>>([
   ...(Object.keys(NATS_LINES) as NatsLine[]).map((line) => [line, () => provideNatsServer(line)] as const),
   ...Object.entries(SOURCES).map(([name, source]) => [name, () => provideTool(name, source)] as const),
+  ["nats.go", provideNatsGo],
+  ["nats.py", provideNatsPy],
   ["release", provideLastRelease],
   ["kubernetes", provideKubernetes],
 ]);
@@ -73,6 +76,32 @@ async function provideTool(name: string, source: Source): Promise<void> {
         ? await fromConda([`${source.conda}=${source.version}`], scratch)
         : await fromDebian(source.debian, scratch);
     adopt(join(prefix, "bin", name), cachedTool(name));
+  });
+}
+
+async function provideNatsGo(): Promise<void> {
+  if (existsSync(GO_SERVICE)) return;
+  const module = `github.com/nats-io/nats.go v${NATS_GO_VERSION}`;
+  console.log(`go build with ${module}`);
+  await inScratch(async (scratch) => {
+    await Bun.write(join(scratch, "go.mod"), `module service\ngo 1.25.0\nrequire ${module}\n`);
+    await Bun.write(join(scratch, "service.go"), Bun.file(GO_SOURCE));
+    await run([GO, "build", "-mod=mod", "-buildvcs=false"], scratch, {
+      CGO_ENABLED: "0",
+      ...NEWEST_TOOLCHAIN,
+    });
+    adopt(join(scratch, "service"), GO_SERVICE);
+  });
+}
+
+async function provideNatsPy(): Promise<void> {
+  if (existsSync(NATS_PY_DIR)) return;
+  const name = `nats-py==${NATS_PY_VERSION}`;
+  console.log(`pip install ${name}`);
+  await inScratch(async (scratch) => {
+    const options = ["--no-deps", "--only-binary=:all:", "--target", "packages"];
+    await run(["python3", "-m", "pip", "install", ...options, name], scratch);
+    adopt(join(scratch, "packages"), NATS_PY_DIR);
   });
 }
 
