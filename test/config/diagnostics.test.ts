@@ -188,6 +188,11 @@ describe("the file as a whole", () => {
           "only; write host: 0.0.0.0 for all",
       ],
     ],
+    ["server_name: _", []],
+    [
+      'server_name: _\nleafnodes: {remotes: [{url: "nats://h"}]}',
+      ["isthmus.yaml:1:14 server_name: the name _ is reserved"],
+    ],
     ["cluster: {name: _}", ["isthmus.yaml:1:17 cluster.name: the name _ is reserved"]],
     [
       'cluster: {name: a, routes: ["nats://b:6222"]}',

@@ -1,7 +1,7 @@
 // Declares the `cluster` block, which names this cluster and defines the routes to its other servers.
 
-import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isHash } from "../../access/accounts/passwords.ts";
+import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -163,12 +163,17 @@ export const CLUSTER = block(
 
 export type ClusterSettings = ValueOf<typeof CLUSTER>;
 
-type Settings = SettingsWith<{ cluster: ClusterSettings }>;
+type Settings = SettingsWith<{ cluster: ClusterSettings; server_name: string }>;
 
 const HERE: Path = ["cluster"];
 
 export function checkCluster(settings: Settings, locations: Locations): void {
   const { cluster, gateway, leafnodes } = settings;
+  // A server that dials a hub uses its own name if its cluster has none.
+  const isNamedAfterServer =
+    (cluster?.name ?? gateway?.name) === undefined && leafnodes?.remotes?.[0] !== undefined;
+  if (isNamedAfterServer && settings.server_name === RESERVED_CLUSTER_NAME)
+    locations.onValue(["server_name"], "the name _ is reserved");
   if (cluster === undefined) return;
   if (cluster.name === RESERVED_CLUSTER_NAME) locations.onValue([...HERE, "name"], "the name _ is reserved");
   checkSameName(settings, cluster, locations);
