@@ -53,7 +53,10 @@ export function trafficOf(
     const exporter = claimsOf(each.account);
     const found =
       renamingFault(each) ??
-      (exporter === null ? "the account is unknown" : grantOf(each, claims, exporter, trust, nowSeconds));
+      (exporter === null
+        ? "the account is unknown"
+        : (builtInGrantOf(each, claims, exporter, server.systemAccount) ??
+          grantOf(each, claims, exporter, trust, nowSeconds)));
     const name = `import of ${JSON.stringify(each.subject)} from ${each.account}`;
     const isRepeated = each.kind === "stream" && imported.has(name);
     if (typeof found === "string" || isRepeated) {
@@ -110,10 +113,42 @@ function usesAccountHash(...subjects: readonly string[]): boolean {
   return subjects.some((subject) => ACCOUNT_HASH.test(subject));
 }
 
+type Exported = Pick<ExportClaim, "subject" | "responseType" | "responseThresholdNanos">;
+
 interface Grant {
-  readonly exported: ExportClaim;
+  readonly exported: Exported;
   /** When the import expires, in seconds since 1970, or 0 if it never does. */
   readonly until: number;
+}
+
+/** The services that the system account exports even if its JWT does not, with their response types. Source:
+ *  reloads-and-reserved-names.md §4. */
+const BUILT_IN_EXPORTS = [
+  { subject: "$SYS.REQ.ACCOUNT.*.CONNZ", responseType: "Stream", isPerAccount: true },
+  { subject: "$SYS.REQ.ACCOUNT.*.STATZ", responseType: "Stream", isPerAccount: true },
+  { subject: "$SYS.REQ.USER.*.INFO", responseType: "Singleton", isPerAccount: false },
+  { subject: "$SYS.DEBUG.SUBSCRIBERS", responseType: "Singleton", isPerAccount: false },
+  { subject: "$JS.API.>", responseType: "Singleton", isPerAccount: false },
+];
+
+/** Returns the built-in export that allows this import, or null if the exporter's JWT decides. It does if one
+ *  of its exports covers the built-in one or has exactly the imported subject, which may be private. */
+function builtInGrantOf(
+  claim: ImportClaim,
+  { subject: importer }: AccountClaims,
+  exporter: AccountClaims,
+  systemAccount: string,
+): Grant | null {
+  if (exporter.subject !== systemAccount || claim.kind !== "service") return null;
+  const wanted = exportedSubject(claim);
+  const found = BUILT_IN_EXPORTS.find(({ subject, isPerAccount }) =>
+    isWithin(wanted, isPerAccount ? subject.replace("*", importer) : subject),
+  );
+  if (found === undefined) return null;
+  const isReplaced = exporter.exports.some(
+    ({ kind, subject }) => kind === "service" && (subject === wanted || isWithin(found.subject, subject)),
+  );
+  return isReplaced ? null : { exported: { ...found, responseThresholdNanos: 0 }, until: 0 };
 }
 
 /** Returns the export that allows this import, or the reason why there is none. */
@@ -171,7 +206,7 @@ function streamOf(claim: ImportClaim): StreamImportOptions {
   return { account: claim.account, subject: claim.subject, to: localSubjectOf(claim) };
 }
 
-function serviceOf(claim: ImportClaim, exported: ExportClaim): ServiceImportOptions {
+function serviceOf(claim: ImportClaim, exported: Exported): ServiceImportOptions {
   const { account, share } = claim;
   const { responseType, responseThresholdNanos: threshold } = exported;
   return {

@@ -212,7 +212,11 @@ export class Resolver {
     const { system } = this.host;
     for (const handler of system.localOnly(account, buf, from, to)) importsOf(set).handlers.push(handler);
     const service = system.service(account, buf, from, to);
-    if (service !== undefined) addService(work, service);
+    if (service === undefined) return;
+    // The account's own import of this subject from the system account takes precedence.
+    const isSameImport = ({ exporter, local }: ServiceImport): boolean =>
+      exporter === service.exporter && isSame(local, service.local);
+    if (!set.imports?.services.some((each) => isSameImport(each.service))) addService(work, service);
   }
 
   /** Adds the rows of one group to the set. */
