@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { ROOT } from "./sources.ts";
 
 const text = readFileSync(join(ROOT, "docs/develop/security-guarantees.md"), "utf8");
-const LINK = /\]\(\.\.\/\.\.\/(test\/[^ )]+) "([^"]+)"\)/g;
+const LINK = /\]\((?:\.\.\/)+(test\/[^ )]+) "([^"]+)"\)/g;
 
 /** Each list item on the page is a promise. */
 const promises = text.split(/^(?=- |## |\n)/m).filter((item) => item.startsWith("- "));
@@ -22,8 +22,9 @@ test("no section makes its promises outside a list, where they would need no tes
 });
 
 test("every test that is linked to exists under the name that is given", () => {
-  const guide = readFileSync(join(ROOT, "docs/how-to/hardening.md"), "utf8");
-  const links = [...(text + guide).matchAll(LINK)];
+  const others = ["docs/how-to/hardening.md", "docs/develop/protocol/reloads-and-reserved-names.md"];
+  const pages = others.map((page) => readFileSync(join(ROOT, page), "utf8"));
+  const links = [...(text + pages.join()).matchAll(LINK)];
   const missing = links.filter(([, file, name]) => {
     const path = join(ROOT, file!);
     return !existsSync(path) || !readFileSync(path, "utf8").includes(name!);

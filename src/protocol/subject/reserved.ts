@@ -1,5 +1,5 @@
 // Subjects reserved for servers and JetStream, and the rules for their use. Sources: gateway.md §4.2,
-// client-and-auth.md §1.3.
+// reloads-and-reserved-names.md §3.
 
 import { UNDERSCORE, ZERO } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals, startsWith } from "../../lib/bytes.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
-import { SERVER_ID, SERVER_NAME, TestServer } from "../../support/test-server.ts";
+import { routeInfoOf, SERVER_ID, SERVER_NAME, TestServer } from "../../support/test-server.ts";
 
 const CONNECT = 'CONNECT {"name":"NB","cluster":"A"}';
 
@@ -503,3 +503,18 @@ function INFO(more: object = {}): string {
     ...more,
   })}`;
 }
+
+test("a reload closes an accepted route whose login fails, and no solicited route", () => {
+  const urls = [{ host: "10.0.0.3", port: 6222, user: null, password: null }];
+  const server = new TestServer({ route: { user: "r", password: "one", urls } });
+  server.core.start(server.now);
+  const [accepted, solicited] = [server.rawRoute(), server.rawRoute(server.routeDials[0]!)];
+  accepted.send('CONNECT {"name":"NB","cluster":"A","user":"r","pass":"one"}', routeInfoOf("B"));
+  solicited.send(routeInfoOf("C"));
+  expect(server.core.routes.ready).toHaveLength(2);
+  const { options } = server.core;
+  server.core.reconfigure({ ...options, route: { ...options.route!, password: "two" } });
+  server.settle();
+  expect(accepted.received().at(-1)).toBe("-ERR 'Authorization Violation'");
+  expect([accepted.ended, solicited.ended]).toEqual(["Authentication Failure", null]);
+});
