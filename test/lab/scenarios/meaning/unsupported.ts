@@ -19,6 +19,8 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "`max_connect_line` and `websocket.ping_interval`" },
   { title: "Renewing an operator's JWT needs a restart." },
   { title: "A client cannot change its login on an open connection." },
+  { title: "A reload checks the logins of leaf nodes too." },
+  { title: "A reload keeps a client that could log in again with the same result." },
   { title: "Most account limits do not apply when Isthmus connects to a hub as a leaf node." },
   { title: "`allow_responses` has no effect when a nats-server connects to Isthmus as a leaf node" },
   { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
