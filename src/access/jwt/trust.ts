@@ -211,16 +211,18 @@ export class Trust {
   }
 
   /** Checks a connected user against the account's latest claims, and returns null if the user may stay
-   *  connected. The refusal "revoked" is sent as `User Authentication Revoked`, "account-expired" as `Account
-   *  Authentication Expired`, and all others as `Authorization Violation`. */
+   *  connected. The refusal decides which error the user receives, so the checks have nats-server's order.
+   *  Source: account-updates.md §1. */
   review(login: UserLogin, account: AccountClaims, nowSeconds: number): JwtRefusal | null {
-    const expired = accountTime(account, nowSeconds);
-    if (expired !== null) return expired;
+    const untimely = accountTime(account, nowSeconds);
+    if (untimely?.code === "account-expired") return untimely;
+    const refusal = bearerRefusal(login, account) ?? revocation(login, account);
+    if (refusal !== null) return refusal;
     const { userKey, issuer } = login;
     if (!this.#mayIssue(account, issuer) || scopeMark(account, issuer) !== login.scope) {
       return refuse("untrusted", `the signing key of user ${userKey} was removed or its scope changed`);
     }
-    return revocation(login, account) ?? bearerRefusal(login, account);
+    return null;
   }
 
   /** Returns a refusal unless an operator that signs this account is valid now. Connected users are not

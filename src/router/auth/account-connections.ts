@@ -67,32 +67,29 @@ export class AccountConnections {
     this.admissions.delete(member);
   }
 
-  /** Applies new limits to an account, and closes its newest connections if it has too many. `stays` is
-   *  called for each connection first; it must close a connection that is no longer allowed, and return false
-   *  for it. `onRemaining` is called for each connection that stays open. */
+  /** Applies new limits to an account, and closes its newest connections if it has too many. `onRemaining` is
+   *  called for each of the others. Source: account-updates.md §1. */
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
     onRemaining: (member: AccountMember) => void,
-    stays = (_member: AccountMember) => true,
   ): void {
     const group = this.#groups.get(account);
     if (group === undefined) return;
-    let [clients, leafs] = [0, 0];
-    for (const member of [...group.leafs, ...group.clients]) {
-      if (!stays(member)) continue;
+    let [all, leafs] = [0, 0];
+    for (const member of [...group.leafs, ...group.clients].sort((one, other) => one.id - other.id)) {
       const isLeaf = member.kind === Kind.Leaf;
+      if ((connections >= 0 && all >= connections) || (isLeaf && leafsMax >= 0 && leafs >= leafsMax)) {
+        member.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
+        continue;
+      }
+      all++;
       if (isLeaf) leafs++;
-      else clients++;
-      const isOver = isLeaf
-        ? leafsMax >= 0 && leafs > leafsMax
-        : connections >= 0 && clients + leafs > connections;
-      if (isOver) member.close("Maximum Account Connections Exceeded", ACCOUNT_FULL);
-      else onRemaining(member);
+      onRemaining(member);
     }
   }
 
-  /** Closes all connections of a deleted account. */
+  /** Closes all connections of an account that has expired or was deleted. */
   closeAll(account: string, reason: CloseReason, answer: string): void {
     const { clients, leafs } = this.#groups.get(account) ?? NO_CONNECTIONS;
     for (const member of [...leafs, ...clients]) member.close(reason, answer);

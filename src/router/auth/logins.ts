@@ -83,7 +83,7 @@ export class Logins {
     const sentinel = options.accounts.operator?.sentinel ?? null;
     for (const [member, { credentials }] of this.members.admissions) {
       if (credentials.jwt === "" && member.identity?.jwt !== sentinel)
-        closeMember(member, "default_sentinel has changed");
+        member.refuse("Configuration Changed", "Closed after the reload: default_sentinel has changed", null);
     }
   }
 

@@ -115,8 +115,7 @@ export class LeafAccepted extends LeafSession {
     if (permissions === null || this.identity === null) return;
     const of = ({ publish, subscribe }: Pick<Login, "publish" | "subscribe">): string =>
       JSON.stringify([publish, subscribe]);
-    if (of(permissions) === of(this.identity.user)) return;
-    this.close("Authentication Failure", "Authorization Violation");
+    if (of(permissions) !== of(this.identity.user)) this.close("Configuration Changed");
   }
 
   /** Applies the smaller of the server's and the account's limits. */

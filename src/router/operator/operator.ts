@@ -3,7 +3,7 @@
 
 import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
-import { isRefusal, isUnreadable, type JwtRefusal } from "../../access/jwt/refusal.ts";
+import { isRefusal, isUnreadable, type RefusalCode } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
 import { Trust } from "../../access/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
@@ -39,6 +39,20 @@ const MISSING_MILLIS: Millis = 1_000;
 
 /** Maximum number of accounts that are remembered as not found. */
 const MISSING_MAX = 4_096;
+
+/** The reason for closing a connection, and the text of its -ERR. */
+type Ending = readonly [reason: CloseReason, answer: string];
+
+const EXPIRED: Ending = ["Authentication Expired", "Account Authentication Expired"];
+const VIOLATION: Ending = ["Authentication Failure", "Authorization Violation"];
+
+/** How a connection ends when its login is no longer valid. In any other case it gets no -ERR, because some
+ *  client libraries never reconnect after one. Source: account-updates.md §1. */
+const ENDINGS: Partial<Record<RefusalCode, Ending>> = {
+  "account-expired": EXPIRED,
+  "bearer-forbidden": VIOLATION,
+  revoked: ["Credentials Revoked", "User Authentication Revoked"],
+};
 
 export class Operator {
   readonly #trust: Trust;
@@ -92,7 +106,7 @@ export class Operator {
     const preloaded = new Set(this.#storeAll([], preload));
     if (this.resolver.isInMemory && this.core.world.fetchAccount === undefined) {
       for (const key of this.#preloaded.difference(preloaded)) {
-        if (this.resolver.store.delete(key)) this.#deleted(key);
+        if (this.resolver.store.delete(key)) this.#deleted(key, VIOLATION);
       }
     }
     this.#preloaded = preloaded;
@@ -193,7 +207,7 @@ export class Operator {
   /** Called when the store has new claims for these accounts, or has deleted them. */
   #resolved(changed: readonly string[], deleted: readonly string[]): void {
     // Deletions come first, because one pack may delete an account and create it again.
-    for (const key of deleted) this.#deleted(key);
+    for (const key of deleted) this.#deleted(key, EXPIRED);
     for (const key of changed) {
       const claims = this.resolver.store.lastClaims(key);
       if (claims !== null && this.#register(claims)) this.#changed(key, "changed");
@@ -201,14 +215,14 @@ export class Operator {
   }
 
   /** Closes all connections of a deleted account. Source: nats-server 2.15, removeCb. */
-  #deleted(key: string): void {
+  #deleted(key: string, ending: Ending): void {
     const { core } = this;
     this.#receivedAt.delete(key);
     this.#expiries.delete(key);
     this.#known.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
-    core.logins.members.closeAll(key, "Authentication Expired", "Account Authentication Expired");
+    this.#closeAll(key, ending);
     this.#imports.deleted(key);
     this.#closeResponses(key);
   }
@@ -239,6 +253,10 @@ export class Operator {
     return Math.floor(dateOf(this.core.world.clock) / MILLIS_PER_SECOND);
   }
 
+  #hasExpired({ expires }: AccountClaims): boolean {
+    return expires > 0 && expires <= this.#nowSeconds();
+  }
+
   #refused({ name }: AccountMember, why: string): null {
     this.core.world.log.warn(`${name} - ${why}`);
     return null;
@@ -248,7 +266,7 @@ export class Operator {
    *  newer JWT can be fetched. */
   #claims(key: string): AccountClaims | null {
     const claims = this.resolver.store.claims(key);
-    const isExpired = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
+    const isExpired = claims !== null && this.#hasExpired(claims);
     return isExpired && !this.#isMissing(key) && this.#canFetch(key) ? null : claims;
   }
 
@@ -367,35 +385,28 @@ export class Operator {
   #review(key: string): void {
     const claims = this.resolver.store.lastClaims(key);
     if (claims === null) return;
-    this.core.logins.members.review(
-      key,
-      claims.limits,
-      (member) => this.#updatePermissions(member, claims),
-      (member) => this.#revalidate(member, claims),
-    );
+    if (this.#hasExpired(claims)) {
+      this.core.world.log.warn(`Account ${key} has expired`);
+      return this.#closeAll(key, EXPIRED);
+    }
+    this.core.logins.members.review(key, claims.limits, (member) => this.#reviewMember(member, claims));
   }
 
-  #revalidate(member: AccountMember, claims: AccountClaims): boolean {
-    if (member.identity === null) return false;
-    const refusal = this.#trust.review(member.identity.user, claims, this.#nowSeconds());
-    if (refusal === null) return true;
-    this.core.world.log.warn(`${member.name} - ${refusal.text}`);
-    member.close(...closeReasonOf(refusal));
-    return false;
-  }
-
-  #updatePermissions(member: AccountMember, claims: AccountClaims): void {
-    const { user } = member.identity!;
+  #reviewMember(member: AccountMember, claims: AccountClaims): void {
+    if (member.identity === null) return;
+    const { user } = member.identity;
+    const refusal = this.#trust.review(user, claims, this.#nowSeconds());
+    if (refusal !== null) {
+      this.core.world.log.warn(`${member.name} - ${refusal.text}`);
+      return member.close(...(ENDINGS[refusal.code] ?? ["Authentication Failure", null]));
+    }
     const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     member.changePermissions(connectionLimits(user, claims), permissions);
   }
-}
 
-/** Returns the close reason and the -ERR text for a connection whose login is no longer valid. */
-function closeReasonOf({ code }: JwtRefusal): [CloseReason, string] {
-  if (code === "revoked") return ["Credentials Revoked", "User Authentication Revoked"];
-  if (code === "account-expired") return ["Authentication Expired", "Account Authentication Expired"];
-  return ["Authentication Failure", "Authorization Violation"];
+  #closeAll(key: string, ending: Ending): void {
+    this.core.logins.members.closeAll(key, ...ending);
+  }
 }
 
 /** Keeps the imports between accounts up to date when a JWT changes or an activation token expires. */

@@ -94,6 +94,8 @@ function leafComes(server: TestServer, who: Member, more: object = {}) {
 
 const VIOLATION = "-ERR 'Authorization Violation'";
 
+const errorsOf = (peer: Peer<Session>): string[] => peer.received().filter((line) => line.startsWith("-ERR"));
+
 async function accountAndUser(nats: object = {}, rights: object = {}): Promise<[Account, Member]> {
   const acc = await account(nats);
   return [acc, await user(acc.keys, { ...NO_LIMITS, ...rights })];
@@ -313,6 +315,72 @@ describe("an updated account JWT", () => {
     expect(peers.map(({ ended }) => ended)).toEqual([null, null, "Maximum Account Connections Exceeded"]);
   });
 
+  test("with a lower connection limit counts leaf nodes and revoked users in the order of their arrival", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const eve = await user(red.keys);
+    const peers = [comes(server, eve), comes(server, bob), leafComes(server, bob), comes(server, eve)];
+    const revocations = { [publicKey(eve.keys)]: NOW + 60 };
+    update(server, await renewed(red, { limits: { conn: 2 }, revocations }));
+    const full = "-ERR 'maximum account active connections exceeded'";
+    expect(peers.map(errorsOf)).toEqual([["-ERR 'User Authentication Revoked'"], [], [full], [full]]);
+  });
+
+  test("with a lower limit of leaf nodes closes the newest", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const leafs = [leafComes(server, bob), leafComes(server, bob, { name: "OTHER", server_id: "NOTHER" })];
+    update(server, await renewed(red, { limits: { leaf: 1 } }));
+    expect(leafs.map(errorsOf)).toEqual([[], ["-ERR 'maximum account active connections exceeded'"]]);
+  });
+
+  describe("ends the connections of a role", () => {
+    const role = createAccount();
+    const keysWith = (more: object) => {
+      const template = { ...NO_LIMITS, bearer_token: true, ...more };
+      return { signing_keys: [{ kind: "user_scope", key: publicKey(role), role: "r", template }] };
+    };
+    const revocations = { "*": NOW + 60 };
+
+    test.each([
+      ["without an error if its permissions change", keysWith({ pub: { allow: ["a"] } }), []],
+      ["without an error if its key is removed", {}, []],
+      ["as revoked, even if its key is removed too", { revocations }, ["-ERR 'User Authentication Revoked'"]],
+      [
+        "as a violation if bearer tokens are forbidden, even if they are revoked too",
+        { ...keysWith({}), revocations, limits: { disallow_bearer: true } },
+        [VIOLATION],
+      ],
+    ])("%s", async (_, nats, errors) => {
+      const red = await account(keysWith({}));
+      const bob = await user(red.keys, {}, { signer: role });
+      const server = serverOf([red]);
+      const peers = [comes(server, bob), leafComes(server, bob)];
+      expect(peers.map(({ ended }) => ended)).toEqual([null, null]);
+      update(server, await renewed(red, nats));
+      expect(peers.map(errorsOf)).toEqual([errors, errors]);
+      expect(peers.map(({ ended }) => ended)).not.toContain(null);
+    });
+  });
+
+  test("that is not valid yet refuses new logins, and closes no connection", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    update(server, await accountJwt(red.keys, {}, { nbf: NOW + 60 }));
+    expect([errorsOf(comes(server, bob)), peer.ended]).toEqual([[VIOLATION], null]);
+    server.wait(60_000);
+    expect(comes(server, bob).ended).toBeNull();
+  });
+
+  test("that has already expired closes the connections", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    update(server, await accountJwt(red.keys, { limits: { conn: 0 } }, { exp: NOW - 1 }));
+    expect(errorsOf(peer)).toEqual(["-ERR 'Account Authentication Expired'"]);
+  });
+
   test("changes the default permissions of users without their own", async () => {
     const [red, bob] = await accountAndUser();
     const own = await user(red.keys, { ...NO_LIMITS, sub: { allow: ["a", "b"] } });
@@ -463,8 +531,7 @@ describe("an updated account JWT", () => {
     update(server, await renewed(red, { limits: { conn: 5 } }));
     expect(leaf.ended).toBeNull();
     update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }, 61));
-    server.settle();
-    expect(leaf.ended).toBe("Authentication Failure");
+    expect([errorsOf(leaf), leaf.ended]).toEqual([[], "Configuration Changed"]);
   });
 
   test("stays in effect after a reload that adds accounts, and connections stay open", async () => {
@@ -502,6 +569,31 @@ describe("an updated account JWT", () => {
   });
 });
 
+describe("a reload", () => {
+  function reload({ core }: TestServer, changes: { preload?: string[]; sentinel?: string }): void {
+    const { accounts } = core.options;
+    const operator = { ...accounts.operator!, ...changes };
+    core.reconfigure({ ...core.options, accounts: { ...accounts, operator } });
+  }
+
+  test("that removes an account from a memory resolver ends its connections as a violation", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peers = [comes(server, bob), leafComes(server, bob)];
+    reload(server, { preload: [] });
+    expect(peers.map(errorsOf)).toEqual([[VIOLATION], [VIOLATION]]);
+  });
+
+  test("that changes default_sentinel closes its connections without an error", async () => {
+    const [red, bob] = await accountAndUser({}, { bearer_token: true });
+    const server = serverOf([red]);
+    reload(server, { sentinel: bob.jwt });
+    const peer = comes(server, bob, { jwt: undefined });
+    reload(server, { sentinel: (await user(red.keys, { ...NO_LIMITS, bearer_token: true })).jwt });
+    expect([errorsOf(peer), peer.ended]).toEqual([[], "Configuration Changed"]);
+  });
+});
+
 describe("a leaf node that delays its resumable link until the account's JWT has changed", () => {
   /** Logs in, pushes a JWT with these claims, and only then begins the link with these lines. */
   async function delayed(nats: object, lines = "LMSG pay 1\r\n!\r\n") {
@@ -531,7 +623,7 @@ describe("a leaf node that delays its resumable link until the account's JWT has
   });
 
   test("does not keep the old default permissions", async () => {
-    expect(await delayed({ default_permissions: { pub: { deny: ["pay"] } } })).toBe("Authentication Failure");
+    expect(await delayed({ default_permissions: { pub: { deny: ["pay"] } } })).toBe("Configuration Changed");
   });
 
   test("does not keep the old limits", async () => {
