@@ -102,8 +102,8 @@ export class ResolverStore {
     return entry.claims;
   }
 
-  /** Like claims(), but also for an account that the cache has removed. Use it for what exists already, and
-   *  not for a new login, which must look the account up again. */
+  /** Like claims(), but also for an account that the cache has removed. Use it for what exists already. A
+   *  new login must look the account up again if it can. */
   lastClaims(account: string): AccountClaims | null {
     return this.#last(account)?.claims ?? null;
   }

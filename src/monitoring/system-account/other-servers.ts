@@ -1,5 +1,6 @@
 // Counts the other servers that publish their statistics in the system account, for `active_servers` in our
-// own statistics. Source: nats-server 2.15, events.go.
+// own statistics, and for the responses that the lookup of an account awaits.
+// Source: nats-server 2.15, events.go.
 
 import { truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";

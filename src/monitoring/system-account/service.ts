@@ -47,6 +47,7 @@ export class SystemService {
     this.#subscribeServerRequests();
     this.#subscribeAccountRequests();
     this.#subscribeServerEvents();
+    core.system.otherServers = this.#others;
     core.system.events = {
       joined: (session, now) => this.#events.joined(session, now),
       ended: (session, reason, requestedUser, now) => this.#events.ended(session, reason, requestedUser, now),

@@ -222,6 +222,8 @@ export class Operator {
     this.#known.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
+    // The account's clients are about to reconnect. A cache must ask for them, because it skips a new JWT.
+    if (this.resolver.isFull) this.#rememberMissing(key, core.world.clock.now() + MISSING_MILLIS);
     this.#closeAll(key, ending);
     this.#imports.deleted(key);
     this.#closeResponses(key);
@@ -263,9 +265,10 @@ export class Operator {
   }
 
   /** Returns the known claims of an account. Returns null if there are none, or if they have expired and a
-   *  newer JWT can be fetched. */
+   *  newer JWT can be fetched. An account that a cache has removed counts only while nobody can be asked. */
   #claims(key: string): AccountClaims | null {
-    const claims = this.resolver.store.claims(key);
+    const { store } = this.resolver;
+    const claims = store.claims(key) ?? (this.#canFetch(key) ? null : store.lastClaims(key));
     const isExpired = claims !== null && this.#hasExpired(claims);
     return isExpired && !this.#isMissing(key) && this.#canFetch(key) ? null : claims;
   }
@@ -294,14 +297,19 @@ export class Operator {
   /** Returns the account's running fetch, or starts one. Returns null if the account cannot be fetched, or if
    *  too many fetches are running. */
   #startFetch(key: string, ip = ""): AccountFetch | null {
-    const { world } = this.core;
+    const { world, system } = this.core;
     const known = this.#fetching.get(key);
     if (known !== undefined) return known;
     if (!this.#canFetch(key) || !this.#fetches.take(ip)) return null;
     const fetch = { until: world.clock.now() + this.resolver.lookupMillis, ip, logins: [] };
     this.#fetching.set(key, fetch);
     if (world.fetchAccount !== undefined) world.fetchAccount(key);
-    else this.resolver.lookUp(key, (jwt) => this.fetched(key, jwt, ""));
+    else {
+      this.resolver.lookUp(key, system.otherServers.count, (jwt) => {
+        // An empty response to a lookup that has timed out must not end a later one.
+        if (jwt !== null || this.#fetching.get(key) === fetch) this.fetched(key, jwt, "no resolver has it");
+      });
+    }
     return fetch;
   }
 

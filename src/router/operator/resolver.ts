@@ -169,13 +169,15 @@ export class AccountResolver {
     return this.options?.timeoutMillis ?? FETCH_MILLIS_MAX;
   }
 
-  /** Asks the other resolvers; `found` is called with the first JWT that arrives. */
-  lookUp(key: string, found: (jwt: string) => void): void {
+  /** Asks the other resolvers. `done` is called with the first JWT that arrives, or with null once
+   *  `serverCount` of them have answered that they have none. Source: account-updates.md §3. */
+  lookUp(key: string, serverCount: number, done: (jwt: string | null) => void): void {
     let isDone = false;
+    let emptyCount = 0;
     this.peers?.request(lookupSubject(key), new Uint8Array(0), (payload) => {
-      if (isDone || payload.length === 0) return;
+      if (isDone || (payload.length === 0 && ++emptyCount < serverCount)) return;
       isDone = true;
-      found(textOf(payload));
+      done(payload.length === 0 ? null : textOf(payload));
     });
   }
 

@@ -44,6 +44,17 @@ function update(server: TestServer, jwt: string): string | null {
   return answer!.refusal?.text ?? null;
 }
 
+/** Connects the server to other resolvers. Returns a function that answers an account's latest lookup. */
+function otherResolvers({ core }: TestServer, count: number): (key: string, jwt: string) => void {
+  const requests = new Map<string, (payload: Uint8Array) => void>();
+  core.system.otherServers = { count };
+  core.operator!.resolver.peers = {
+    reaches: () => true,
+    request: (subject, _, onReply) => void requests.set(subject, onReply),
+  };
+  return (key, jwt) => requests.get(`$SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP`)!(bytesOf(jwt));
+}
+
 type OperatorKeys = TestServerOptions & {
   pinned?: string[];
   systemAccount?: string;
@@ -985,8 +996,24 @@ describe("a deleted account", () => {
     const server = serverOf([red], { directory: FULL, fetchesAccounts: true });
     remove(server, red);
     server.core.operator!.reconfigure([red.jwt]);
+    server.wait(1_000);
     const peer = comes(server, bob);
+    expect(server.fetches).toContain(publicKey(red.keys));
     server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
+    expect(peer.received()).toEqual([VIOLATION]);
+  });
+
+  test("refuses a login at once for a second, and then when all other servers have answered", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { directory: FULL });
+    const respond = otherResolvers(server, 2);
+    remove(server, red);
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
+    server.wait(1_000);
+    const peer = comes(server, bob);
+    respond(publicKey(red.keys), "");
+    expect(peer.received()).toEqual([]);
+    respond(publicKey(red.keys), "");
     expect(peer.received()).toEqual([VIOLATION]);
   });
 
@@ -1088,6 +1115,16 @@ describe.each([
     const { server, shop, isImported } = await evicted();
     server.core.operator!.reconfigure([await renewed(shop, {})]);
     expect(isImported()).toBe(false);
+  });
+
+  test("admits users while no other resolver can be asked, and is looked up otherwise", async () => {
+    const { server, buyer } = await evicted();
+    const eve = await user(buyer.keys);
+    expect(comes(server, eve).received()).toContain("PONG");
+    const respond = otherResolvers(server, 1);
+    const peer = comes(server, eve);
+    respond(publicKey(buyer.keys), "");
+    expect(peer.received()).toEqual([VIOLATION]);
   });
 
   test("is not replaced by an older JWT", async () => {

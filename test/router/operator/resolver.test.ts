@@ -384,9 +384,9 @@ describe("a cache resolver", () => {
     const key = publicKey(red.keys);
     full.push(red.jwt);
     const cache = new Side(CACHE).joins(new Side(), full);
-    const found: string[] = [];
-    cache.resolver.lookUp(key, (jwt) => found.push(jwt));
-    cache.resolver.lookUp(publicKey(createAccount()), (jwt) => found.push(jwt));
+    const found: (string | null)[] = [];
+    cache.resolver.lookUp(key, 2, (jwt) => found.push(jwt));
+    cache.resolver.lookUp(publicKey(createAccount()), 3, (jwt) => found.push(jwt));
     expect(found).toEqual([red.jwt]);
     expect(cache.push(red.jwt)).toBe("jwt update cache skipped");
     cache.resolver.store.put(red.jwt, red.claims);
