@@ -23,6 +23,7 @@ export type CloseReason =
   | "Duplicate Remote Gateway"
   | "Wrong Gateway"
   | "Account Mismatch"
+  | "Missing Account"
   | "Incorrect Port"
   | "TLS Handshake Failure"
   | "Loop Detected"

@@ -40,6 +40,8 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
     private readonly world: RemotesContext & { dialLeaf(request: LeafDialRequest): void },
     options: readonly LeafRemoteOptions[],
     areHubsNear = false,
+    /** Calls `then` when it is known whether the remote's account exists, which may need a lookup. */
+    private readonly resolveAccount = (_: LeafRemote, then: (exists: boolean) => void) => then(true),
   ) {
     super(world);
     this.logins = areHubsNear ? new LoginQueue((request) => world.dialLeaf(request)) : null;
@@ -147,7 +149,12 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   }
 
   protected dial(remote: LeafRemote): void {
-    this.#dial(requestFor(remote, remote.urls.current!));
+    this.resolveAccount(remote, (exists) => {
+      if (!this.isStarted) return;
+      if (exists) return this.#dial(requestFor(remote, remote.urls.current!));
+      const why = `this server has no valid JWT of account ${remote.options.account}`;
+      this.dialFailed(remote, { reason: "Missing Account", kind: "other", why }, this.log.clock.now());
+    });
   }
 
   protected tryNext(remote: LeafRemote, now: Millis): void {

@@ -1,5 +1,6 @@
 // The interfaces through which operator mode uses the server and the outside world.
 
+import type { CloseReason } from "../../connection/session/close.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 import type { Random } from "../../lib/random.ts";
@@ -26,6 +27,7 @@ export interface OperatorContext
   readonly logins: Pick<Logins, "members">;
   readonly forwarder: Pick<Forwarder, "importRouter">;
   readonly system: System;
+  readonly leafs: { accountEnded(account: string, reason: CloseReason, answer: string): void } | null;
   readonly gateways: { accountAdded(account: number): void } | null;
 }
 

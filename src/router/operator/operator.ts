@@ -30,6 +30,8 @@ interface AccountFetch {
    *  this one. */
   readonly ip: string;
   readonly logins: AccountMember[];
+  /** Called when the fetch has ended, for the leaf node remotes that wait for it. */
+  readonly dials: (() => void)[];
 }
 
 const MILLIS_PER_SECOND = 1_000;
@@ -189,6 +191,20 @@ export class Operator {
     if (!this.#isMissing(key) && this.#claims(key) === null) this.#startFetch(key);
   }
 
+  /** Whether this server may connect to a hub in this account. The system account needs no JWT, because
+   *  JWTs may arrive only through that connection. */
+  isUsable(key: string): boolean {
+    const claims = this.resolver.store.lastClaims(key);
+    return key === this.#trust.systemAccount || (claims !== null && !this.#hasExpired(claims));
+  }
+
+  /** Fetches the account unless it is usable, and then calls `then` with the result of isUsable(). */
+  resolve(key: string, then: (isUsable: boolean) => void): void {
+    const fetch = this.isUsable(key) ? null : this.#startFetch(key);
+    if (fetch === null) then(this.isUsable(key));
+    else fetch.dials.push(() => then(this.isUsable(key)));
+  }
+
   /** Completes a fetch. `jwt` is null if the fetch failed, and `why` then gives the reason. */
   fetched(key: string, jwt: string | null, why: string): void {
     const waiting = this.#fetching.get(key);
@@ -301,7 +317,7 @@ export class Operator {
     const known = this.#fetching.get(key);
     if (known !== undefined) return known;
     if (!this.#canFetch(key) || !this.#fetches.take(ip)) return null;
-    const fetch = { until: world.clock.now() + this.resolver.lookupMillis, ip, logins: [] };
+    const fetch = { until: world.clock.now() + this.resolver.lookupMillis, ip, logins: [], dials: [] };
     this.#fetching.set(key, fetch);
     if (world.fetchAccount !== undefined) world.fetchAccount(key);
     else {
@@ -313,12 +329,13 @@ export class Operator {
     return fetch;
   }
 
-  #finishFetch(key: string, { ip, logins }: AccountFetch, isMissing: boolean): void {
+  #finishFetch(key: string, { ip, logins, dials }: AccountFetch, isMissing: boolean): void {
     this.#fetching.delete(key);
     this.#fetches.giveBack(ip);
     for (const { remote } of logins) this.#waiting.giveBack(remote.ip);
     if (isMissing) this.#rememberMissing(key, this.core.world.clock.now() + MISSING_MILLIS);
     for (const arrival of logins) arrival.resume();
+    for (const dial of dials) dial();
   }
 
   /** Whether a fetch of the account has failed recently. */
@@ -414,6 +431,7 @@ export class Operator {
 
   #closeAll(key: string, ending: Ending): void {
     this.core.logins.members.closeAll(key, ...ending);
+    this.core.leafs?.accountEnded(key, ...ending);
   }
 }
 

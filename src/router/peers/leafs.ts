@@ -22,6 +22,7 @@ import { LeafRemotes } from "../leaf/remotes.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import { LeafSolicited } from "../leaf/solicited.ts";
 import type { SolicitedLeafHost } from "../leaf/solicited-handshake.ts";
+import type { Operator } from "../operator/operator.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { wrongAccount } from "../sidecar/cluster-account.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
@@ -47,6 +48,7 @@ interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
   readonly failover: Failover;
   readonly inspector: Inspector;
   readonly pair: Pick<Pair, "admit" | "leafLogins"> | null;
+  readonly operator: Pick<Operator, "isUsable" | "resolve"> | null;
   regionsChanged(): void;
 }
 
@@ -69,7 +71,11 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     private readonly core: LeafsContext,
     public options: LeafOptions,
   ) {
-    this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null);
+    this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null, (remote, then) => {
+      const operator = this.#operatorOf(remote.options);
+      if (operator === null) then(true);
+      else operator.resolve(remote.options.account, then);
+    });
     this.failover = core.failover;
     this.inspector = core.inspector;
     this.duplicates = new DuplicateLinks(core, this.remotes, core.options.client.serverId);
@@ -111,7 +117,24 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     if (fence !== null) return this.#open(session);
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");
+    // The account may have ended during the dial.
+    if (this.#operatorOf(to.options)?.isUsable(to.options.account) === false) session.close("Missing Account");
     return this.#open(session);
+  }
+
+  /** Returns the operator if this remote needs a valid JWT of its account. A sidecar leaves that to its
+   *  cluster, because a standby can fetch no JWT, and must be logged in nevertheless. Source:
+   *  account-updates.md §4. */
+  #operatorOf({ inspect }: LeafRemoteOptions): LeafsContext["operator"] {
+    return this.core.pair === null && inspect !== true ? this.core.operator : null;
+  }
+
+  /** Closes the connections to hubs in an account that has expired or was deleted. */
+  accountEnded(account: string, reason: CloseReason, answer: string): void {
+    for (const { options, session, next } of this.remotes.all) {
+      if (options.account !== account || this.#operatorOf(options) === null) continue;
+      for (const each of [session, next]) each?.close(reason, answer);
+    }
   }
 
   /** Returns the limits for a connection to a hub. A server without a failover peer can detect that its own

@@ -25,6 +25,7 @@ import {
   user,
 } from "../../access/jwt/identity.ts";
 import { DrivenServer } from "../../connection/net/driven-server.ts";
+import { DEFAULT_GATEWAY } from "../../support/default-options.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, readable, TestServer, type TestServerOptions } from "../../support/test-server.ts";
 import { deletion, FULL } from "./deletions.ts";
@@ -984,13 +985,62 @@ describe("imports, exports and mappings in account JWTs", () => {
   });
 });
 
-describe("a deleted account", () => {
-  const remove = (server: TestServer, { keys }: Member): void =>
-    void server.core.operator!.resolver.answerRequest(
-      "$SYS.REQ.CLAIMS.DELETE",
-      bytesOf(deletion([publicKey(keys)])),
-    );
+const remove = (server: TestServer, { keys }: Member): void =>
+  void server.core.operator!.resolver.answerRequest(
+    "$SYS.REQ.CLAIMS.DELETE",
+    bytesOf(deletion([publicKey(keys)])),
+  );
 
+describe("the account of a leaf node remote", () => {
+  function spokeOf({ keys }: Member, known: readonly Member[], more: OperatorKeys = {}): TestServer {
+    const account = publicKey(keys);
+    const leaf = { remotes: [{ account }] };
+    const server = serverOf(known, { directory: FULL, leaf, accounts: { names: [account] }, ...more });
+    server.core.start(server.now);
+    return server;
+  }
+
+  test("is fetched before the hub is dialed, so its users can log in when the hub is down", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = spokeOf(red, []);
+    expect(server.core.leafs!.remotes.all[0]!.reason).toBe("Missing Account");
+    const respond = otherResolvers(server, 1);
+    server.wait(2_500);
+    expect(server.leafDials).toEqual([]);
+    respond(publicKey(red.keys), red.jwt);
+    expect(server.leafDials).toHaveLength(1);
+    server.core.operator!.resolver.peers = null;
+    expect(comes(server, bob).received()).toContain("PONG");
+  });
+
+  test.each(["is deleted", "expires"])("closes the link when it %s, until it has a new JWT", async (how) => {
+    const red = await account({}, { exp: NOW + 5 });
+    const server = spokeOf(red, [red]);
+    const hub = server.hub("HUB");
+    if (how === "expires") server.wait(5_000);
+    else remove(server, red);
+    expect(errorsOf(hub)).toEqual(["-ERR 'Account Authentication Expired'"]);
+    server.wait(5_000);
+    expect(server.leafDials).toEqual([]);
+    update(server, await renewed(red, {}));
+    server.wait(5_000);
+    expect(server.hub("HUB").session.ready).toBe(true);
+  });
+
+  test("must still exist when the dial succeeds", async () => {
+    const red = await account();
+    const server = spokeOf(red, [red]);
+    remove(server, red);
+    expect(server.rawHub().session.closing).toBe("Missing Account");
+  });
+
+  test("needs no JWT in a sidecar", async () => {
+    const identity = { ...DEFAULT_GATEWAY.identity, gateway: "east/1" };
+    expect(spokeOf(await account(), [], { gateway: { identity } }).leafDials).toHaveLength(1);
+  });
+});
+
+describe("a deleted account", () => {
   test("is not created again by a fetched or preloaded JWT from before the deletion", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red], { directory: FULL, fetchesAccounts: true });
