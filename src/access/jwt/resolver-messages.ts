@@ -56,8 +56,8 @@ export function resolverRequest(subject: string): ResolverRequest | null {
 export interface ResolverHost {
   readonly trust: Trust;
   readonly store: ResolverStore;
-  /** Whether the resolver is a cache, which updates only the accounts that it has or has had, and does not
-   *  answer lookups. */
+  /** Whether the resolver is a cache, which updates only the system account and the accounts that it has or
+   *  has had, and does not answer lookups. */
   readonly isCache?: boolean;
   /** Whether accounts may be deleted, on request or by another resolver's tombstone. */
   readonly allowDelete: boolean;
@@ -159,7 +159,7 @@ function update(
   const { claims } = read;
   const distrust = trust.signatureRefusal(read);
   if (distrust !== null) return failed(host, unverified, notUpdated, distrust);
-  if (isCache && store.lastClaims(claims.subject) === null) {
+  if (isCache && store.lastClaims(claims.subject) === null && claims.subject !== trust.systemAccount) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
   const fault = updateFault(claims);

@@ -2,6 +2,7 @@
 // accounts, and applies new JWTs to open connections and to imports. Source: client-and-auth.md §4.
 
 import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
+import { bootstrapClaims } from "../../access/jwt/bootstrap.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
 import { isRefusal, isUnreadable, type RefusalCode } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
@@ -42,6 +43,9 @@ const MISSING_MILLIS: Millis = 1_000;
 /** Maximum number of accounts that are remembered as not found. */
 const MISSING_MAX = 4_096;
 
+/** How often the system account's JWT is looked up while it is missing. */
+const BOOTSTRAP_MILLIS: Millis = 1_000;
+
 /** The reason for closing a connection, and the text of its -ERR. */
 type Ending = readonly [reason: CloseReason, answer: string];
 
@@ -76,6 +80,10 @@ export class Operator {
   #preloaded: ReadonlySet<string>;
   /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
+  /** What stands in for the system account's JWT until the directory has it, or null. */
+  #bootstrap: AccountClaims | null;
+  /** When that JWT is looked up next; NEVER once it has arrived. */
+  #bootstrapAt: Millis;
 
   constructor(
     private readonly core: OperatorContext,
@@ -83,6 +91,8 @@ export class Operator {
   ) {
     const { clock, log, accountDisk = null } = core.world;
     this.#trust = new Trust(trust);
+    this.#bootstrap = directory === null ? null : bootstrapClaims(this.#trust);
+    this.#bootstrapAt = directory === null || trust.systemAccount === null ? NEVER : 0;
     this.#hubs = new SystemHubs(core);
     this.resolver = new AccountResolver(
       this.#trust,
@@ -210,7 +220,8 @@ export class Operator {
     const waiting = this.#fetching.get(key);
     if (waiting === undefined) return;
     const problem = jwt === null ? why : this.#verifyAndStore(jwt, key);
-    if (problem !== null) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
+    const isRoutine = jwt === null && key === this.#trust.systemAccount && this.#bootstrapAt !== NEVER;
+    if (problem !== null && !isRoutine) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
     this.#finishFetch(key, waiting, problem !== null);
   }
 
@@ -251,13 +262,17 @@ export class Operator {
     for (const at of this.#expiries.values())
       earliest = Math.min(earliest, timeOfDate(this.core.world.clock, at));
     for (const { until } of this.#fetching.values()) earliest = Math.min(earliest, until);
-    return Math.min(earliest, this.#imports.deadline, this.resolver.deadline);
+    return Math.min(earliest, this.#bootstrapAt, this.#imports.deadline, this.resolver.deadline);
   }
 
   tick(now: Millis): void {
     this.#imports.tick();
     if (this.#hubs.hasNew()) this.resolver.catchUp(now);
     this.resolver.tick(now);
+    if (now >= this.#bootstrapAt) {
+      this.#bootstrapAt = now + BOOTSTRAP_MILLIS;
+      this.#startFetch(this.#trust.systemAccount!);
+    }
     const date = dateOf(this.core.world.clock);
     for (const [key, at] of this.#expiries) {
       if (at > date) continue;
@@ -283,6 +298,7 @@ export class Operator {
   /** Returns the known claims of an account. Returns null if there are none, or if they have expired and a
    *  newer JWT can be fetched. An account that a cache has removed counts only while nobody can be asked. */
   #claims(key: string): AccountClaims | null {
+    if (key === this.#bootstrap?.subject) return this.#bootstrap;
     const { store } = this.resolver;
     const claims = store.claims(key) ?? (this.#canFetch(key) ? null : store.lastClaims(key));
     const isExpired = claims !== null && this.#hasExpired(claims);
@@ -365,9 +381,10 @@ export class Operator {
   }
 
   #changed(key: string, stored: Stored): void {
-    if (stored === "added" || stored === "changed") this.#imports.changed(key);
-    if (stored !== "changed") return;
-    this.#closeResponses(key);
+    if (stored !== "added" && stored !== "changed") return;
+    this.#imports.changed(key);
+    if (stored === "changed") this.#closeResponses(key);
+    // Users of the system account may be connected before its first JWT is added.
     this.#review(key);
   }
 
@@ -387,6 +404,10 @@ export class Operator {
   /** Registers claims that are already in the store. Returns false if there is no room for another
    *  account. */
   #register(claims: AccountClaims): boolean {
+    if (claims.subject === this.#trust.systemAccount) {
+      this.#bootstrap = null;
+      this.#bootstrapAt = NEVER;
+    }
     this.#receivedAt.set(claims.subject, dateOf(this.core.world.clock));
     if (claims.expires > 0) this.#expiries.set(claims.subject, claims.expires * MILLIS_PER_SECOND);
     else this.#expiries.delete(claims.subject);

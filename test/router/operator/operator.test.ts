@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, setSystemTime, spyOn, test } from "bun:test";
 import { createAccount, createOperator } from "@nats-io/nkeys";
 import { signNonce } from "../../../src/access/jwt/nkey.ts";
-import { operatorOf } from "../../../src/access/jwt/trust.ts";
+import { operatorOf, operatorOfKey } from "../../../src/access/jwt/trust.ts";
 import { SubscribeFilter } from "../../../src/access/permissions/subscribe-filter.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
@@ -57,6 +57,7 @@ function otherResolvers({ core }: TestServer, count: number): (key: string, jwt:
 }
 
 type OperatorKeys = TestServerOptions & {
+  operators?: (typeof OPERATOR)[];
   pinned?: string[];
   systemAccount?: string;
   directory?: ResolverOptions;
@@ -64,8 +65,8 @@ type OperatorKeys = TestServerOptions & {
 
 /** The options of a server that trusts the operator and knows these accounts. */
 function optionsOf(accounts: readonly { jwt: string }[], options: OperatorKeys): TestServerOptions {
-  const { systemAccount = SYSTEM } = options;
-  const trust = { operators: [OPERATOR], systemAccount, pinnedAccounts: options.pinned ?? null };
+  const { systemAccount = SYSTEM, operators = [OPERATOR] } = options;
+  const trust = { operators, systemAccount, pinnedAccounts: options.pinned ?? null };
   const operator = { trust, preload: accounts.map(({ jwt }) => jwt), directory: options.directory ?? null };
   const names = ["$G", ...(options.accounts?.names ?? [])];
   return { ...options, accounts: { names, systemAccount, users: [], noAuthUser: null, operator } };
@@ -1037,6 +1038,45 @@ describe("the account of a leaf node remote", () => {
   test("needs no JWT in a sidecar", async () => {
     const identity = { ...DEFAULT_GATEWAY.identity, gateway: "east/1" };
     expect(spokeOf(await account(), [], { gateway: { identity } }).leafDials).toHaveLength(1);
+  });
+});
+
+describe.each(["full", "cache"] as const)("a %s resolver without the system account's JWT", (type) => {
+  async function cold(more: OperatorKeys = {}) {
+    const signer = createAccount();
+    const [system, admin] = await accountAndUser({ signing_keys: [publicKey(signer)] });
+    const key = publicKey(system.keys);
+    const server = serverOf([], { directory: { ...FULL, type }, systemAccount: key, ...more });
+    return { server, system, admin, key, delegate: await user(system.keys, NO_LIMITS, { signer }) };
+  }
+
+  test("admits only the users of the account's own key, who can push the JWT", async () => {
+    const { server, system, admin, delegate } = await cold();
+    expect(comes(server, delegate).received()).toEqual([VIOLATION]);
+    expect(comes(server, admin, { sig: undefined }).received()).toEqual([VIOLATION]);
+    expect(comes(server, await user(createAccount())).received()).toEqual([VIOLATION]);
+    const peer = comes(server, admin);
+    expect(server.core.operator!.resolver.store.size).toBe(0);
+    peer.send(`PUB $SYS.REQ.CLAIMS.UPDATE ${system.jwt.length}`, system.jwt);
+    expect([peer.ended, comes(server, delegate).ended]).toEqual([null, null]);
+  });
+
+  test("looks the JWT up until it arrives, and applies it to the users that it has admitted", async () => {
+    const { server, system, admin, key } = await cold();
+    const peer = comes(server, admin);
+    const respond = otherResolvers(server, 1);
+    server.wait(1_000);
+    respond(key, "");
+    server.wait(1_000);
+    respond(key, await renewed(system, { revocations: { "*": NOW + 60 } }));
+    expect(errorsOf(peer)).toEqual(["-ERR 'User Authentication Revoked'"]);
+    expect(comes(server, admin).received()).toEqual([VIOLATION]);
+  });
+
+  test("admits nobody if an operator requires signing keys", async () => {
+    const strict = { ...operatorOfKey(publicKey(createOperator())), strictSigningKeyUsage: true };
+    const { server, admin } = await cold({ operators: [OPERATOR, strict] });
+    expect(comes(server, admin).received()).toEqual([VIOLATION]);
   });
 });
 
