@@ -19,9 +19,12 @@ import type { OperatorContext } from "./context.ts";
 import { type AccountFile, AccountResolver } from "./resolver.ts";
 import { SystemHubs, SystemPeers, serveResolverRequests } from "./resolver-peers.ts";
 
-export interface KnownAccount {
+interface SignedAccount {
   readonly claims: AccountClaims;
   readonly jwt: string;
+}
+
+export interface KnownAccount extends SignedAccount {
   readonly receivedAt: Millis;
 }
 
@@ -76,8 +79,8 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
-  /** The public keys of the accounts that were preloaded at startup or by the last reload. */
-  #preloaded: ReadonlySet<string>;
+  /** The JWTs that were preloaded at startup or by the last reload, each with its account's public key. */
+  #preloaded: ReadonlyMap<string, string> = new Map();
   /** The expiry of each account that has one, in milliseconds since 1970. */
   readonly #expiries = new Map<string, Millis>();
   /** What stands in for the system account's JWT until the directory has it, or null. */
@@ -105,23 +108,45 @@ export class Operator {
     this.resolver.onChange = (changed, deleted) => this.#resolved(changed, deleted);
     const claimsOf = (key: string) => this.resolver.store.lastClaims(key);
     this.#imports = new AccountImports(core, this.#trust, claimsOf, (key) => this.#startFetch(key));
-    this.#preloaded = new Set(this.#storeAll(this.resolver.restore(this.resolver.read()), preload));
+    this.#storeAll(this.resolver.restore(this.resolver.read()), this.#newlyPreloaded(preload));
     serveResolverRequests(core.system, this.resolver, log);
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
   }
 
   /** Call it after a reload. Adds the known accounts to the new set of local accounts, and stores the
-   *  preloaded JWTs. A memory resolver deletes the accounts that are no longer preloaded. Source: nats-server
-   *  2.15, reloadAuthorization. */
+   *  newly preloaded JWTs. A memory resolver deletes the accounts that are no longer preloaded. Source:
+   *  account-updates.md §4. */
   reconfigure(preload: readonly string[]): void {
     for (const key of this.#known) this.core.users.own.add(this.core.accounts.idOf(key));
-    const preloaded = new Set(this.#storeAll([], preload));
+    const before = new Set(this.#preloaded.values());
+    this.#storeAll([], this.#newlyPreloaded(preload));
     if (this.resolver.isInMemory && this.core.world.fetchAccount === undefined) {
-      for (const key of this.#preloaded.difference(preloaded)) {
+      for (const key of before.difference(new Set(this.#preloaded.values()))) {
         if (this.resolver.store.delete(key)) this.#deleted(key, VIOLATION);
       }
     }
-    this.#preloaded = preloaded;
+  }
+
+  /** Records the preloaded JWTs, and verifies and returns those that are new. Storing the others again could
+   *  restore an account that was deleted without a tombstone. */
+  #newlyPreloaded(preload: readonly string[]): SignedAccount[] {
+    const all = new Map<string, string>();
+    const added: SignedAccount[] = [];
+    for (const jwt of preload) {
+      const key = this.#preloaded.get(jwt);
+      if (key !== undefined) {
+        all.set(jwt, key);
+        continue;
+      }
+      const claims = this.#trust.signedAccount(jwt);
+      if (isRefusal(claims)) this.core.world.log.error(`Account JWT rejected: ${claims.text}`);
+      else {
+        all.set(jwt, claims.subject);
+        added.push({ jwt, claims });
+      }
+    }
+    this.#preloaded = all;
+    return added;
   }
 
   /** Stores the accounts that were read from the directory. It does not throw: unusable files are only
@@ -133,21 +158,18 @@ export class Operator {
   /** Stores all accounts before it resolves their imports, because they may import from each other.
    *  `restored` are the accounts that the resolver has just read from its directory. Returns the public keys
    *  of all accounts. */
-  #storeAll(restored: readonly string[], preload: readonly string[]): string[] {
+  #storeAll(restored: readonly string[], preload: readonly SignedAccount[]): string[] {
     const taken: { key: string; stored: Stored }[] = restored
       .filter((key) => this.#register(this.resolver.store.claims(key)!))
       .map((key) => ({ key, stored: "changed" }));
-    for (const jwt of preload) {
-      const claims = this.#trust.signedAccount(jwt);
-      if (isRefusal(claims)) this.core.world.log.error(`Account JWT rejected: ${claims.text}`);
-      else {
-        const stored = this.#store(jwt, claims);
-        if (stored === "unkept")
-          this.core.world.log.error(`Account ${claims.subject}: unable to store its JWT`);
-        if (stored === "deleted")
-          this.core.world.log.warn(`Account ${claims.subject} was deleted; remove it from resolver_preload`);
-        taken.push({ key: claims.subject, stored });
-      }
+    const { log } = this.core.world;
+    for (const { jwt, claims } of preload) {
+      const { subject: key } = claims;
+      // Of two JWTs of the same second, a directory keeps the one on which all resolvers agree.
+      const stored = this.#store(jwt, claims, this.resolver.isInMemory ? "put" : "merge");
+      if (stored === "unkept") log.error(`Account ${key}: unable to store its JWT`);
+      if (stored === "deleted") log.warn(`Account ${key} was deleted; remove it from resolver_preload`);
+      taken.push({ key, stored });
     }
     for (const { key, stored } of taken) this.#changed(key, stored);
     return taken.map(({ key }) => key);
@@ -371,7 +393,7 @@ export class Operator {
   #verifyAndStore(jwt: string, wanted: string): string | null {
     const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
     if (isRefusal(claims)) return claims.text;
-    const stored = this.#store(jwt, claims);
+    const stored = this.#store(jwt, claims, "put");
     if (stored === "full") return "maximum number of accounts exceeded";
     if (stored === "older") return "a newer JWT of this account is in use";
     if (stored === "deleted") return "it was deleted after this JWT was issued";
@@ -394,8 +416,8 @@ export class Operator {
     this.core.forwarder.importRouter.answers.closeAllOf(this.core.accounts.idOf(key));
   }
 
-  #store(jwt: string, claims: AccountClaims): Stored {
-    const stored = this.resolver.store.put(jwt, claims);
+  #store(jwt: string, claims: AccountClaims, how: "put" | "merge"): Stored {
+    const stored = this.resolver.store[how](jwt, claims);
     if (stored !== "added" && stored !== "changed") return stored;
     this.resolver.cached(claims.subject);
     return this.#register(claims) ? stored : "full";

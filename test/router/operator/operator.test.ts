@@ -597,6 +597,23 @@ describe("a reload", () => {
     expect(peers.map(errorsOf)).toEqual([[VIOLATION], [VIOLATION]]);
   });
 
+  test("does not restore a preloaded account that was deleted without a tombstone", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { directory: { ...FULL, hardDelete: true } });
+    remove(server, red);
+    reload(server, {});
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
+  });
+
+  test("replaces a JWT of the same second in a directory only with one that sorts later", async () => {
+    const red = await account();
+    const [first, last] = [red.jwt, await renewed(red, { description: "other" }, 0)].sort();
+    const server = serverOf([], { directory: FULL });
+    update(server, last!);
+    reload(server, { preload: [first!] });
+    expect(server.core.operator!.account(publicKey(red.keys))?.jwt).toBe(last!);
+  });
+
   test("that changes default_sentinel closes its connections without an error", async () => {
     const [red, bob] = await accountAndUser({}, { bearer_token: true });
     const server = serverOf([red]);
@@ -1083,7 +1100,8 @@ describe.each(["full", "cache"] as const)("a %s resolver without the system acco
 describe("a deleted account", () => {
   test("is not created again by a fetched or preloaded JWT from before the deletion", async () => {
     const [red, bob] = await accountAndUser();
-    const server = serverOf([red], { directory: FULL, fetchesAccounts: true });
+    const server = serverOf([], { directory: FULL, fetchesAccounts: true });
+    update(server, red.jwt);
     remove(server, red);
     server.core.operator!.reconfigure([red.jwt]);
     server.wait(1_000);
