@@ -1,6 +1,6 @@
 // Gives the core its account JWTs in operator mode, from a directory or from a URL. The directory has the
 // layout of nats-server's full resolver: `<public key>.jwt` holds an account's JWT, and
-// `<public key>.jwt.deleted` its tombstone. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
+// `<public key>.jwt.deleted` its tombstone. Source: account-updates.md §5.
 
 import {
   closeSync,

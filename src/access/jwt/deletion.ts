@@ -1,5 +1,5 @@
 // Verifies an operator's request to delete accounts. A full resolver keeps the request as each account's
-// tombstone, and passes it to resolvers that missed it. Source: client-and-auth.md §4.4.
+// tombstone, and passes it to resolvers that missed it. Source: account-updates.md §5.
 
 import { fieldsOf } from "./claim-reader.ts";
 import { readGeneric } from "./claims.ts";

@@ -1,5 +1,5 @@
 // Answers the requests that a NATS resolver receives over the system account, such as updates and lookups of
-// account JWTs. Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
+// account JWTs. Source: account-updates.md.
 
 import { jsonOf } from "../../lib/json.ts";
 import { updateFault } from "./claim-rules.ts";

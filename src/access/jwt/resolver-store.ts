@@ -1,5 +1,5 @@
 // Stores a resolver's verified account JWTs, and the tombstones of deleted accounts. Source:
-// client-and-auth.md §4.1 and §4.4.
+// account-updates.md.
 
 import { createHash } from "node:crypto";
 import type { AccountClaims } from "./claims.ts";

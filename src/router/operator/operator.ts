@@ -1,5 +1,5 @@
 // Implements operator mode, in which JWTs define accounts and users. It checks logins, fetches unknown
-// accounts, and applies new JWTs to open connections and to imports. Source: client-and-auth.md §4.
+// accounts, and applies new JWTs to open connections and to imports. Source: account-updates.md.
 
 import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
 import { bootstrapClaims } from "../../access/jwt/bootstrap.ts";

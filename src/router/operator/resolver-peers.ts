@@ -1,5 +1,5 @@
 // Connects the account resolver to other servers' resolvers through the system account. It sends our requests
-// and answers theirs. Source: client-and-auth.md §4.1.
+// and answers theirs. Source: account-updates.md §3.
 
 import { RESOLVER_PACK, RESOLVER_SUBJECTS } from "../../access/jwt/resolver-messages.ts";
 import type { Log } from "../../lib/log.ts";

@@ -1,5 +1,5 @@
 // Stores account JWTs in memory, and optionally in a directory that is synchronized with other servers.
-// Source: client-and-auth.md §4.1 and §4.4, nats-server 2.15.
+// Source: account-updates.md.
 
 import { readGeneric } from "../../access/jwt/claims.ts";
 import { TombstoneReader } from "../../access/jwt/deletion.ts";
