@@ -294,6 +294,15 @@ describe("expiration", () => {
     expect(peer.session.deadline).toBe(NEVER);
   });
 
+  test("of the operator refuses logins and pushes, and closes no connection", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { operators: [{ ...OPERATOR, expires: NOW + 10 }] });
+    const peer = comes(server, bob);
+    server.wait(10_000);
+    expect(update(server, await renewed(red, {}))).toBe("account JWT issuer is not trusted");
+    expect([errorsOf(comes(server, bob)), peer.ended]).toEqual([[VIOLATION], null]);
+  });
+
   test("of an account closes its connections", async () => {
     const red = await account({}, { exp: NOW + 60 });
     const bob = await user(red.keys);
