@@ -118,7 +118,8 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     if (this.remotes.all.includes(to)) this.remotes.opened(to, session);
     else session.close("Configuration Changed");
     // The account may have ended during the dial.
-    if (this.#operatorOf(to.options)?.isUsable(to.options.account) === false) session.close("Missing Account");
+    if (this.#operatorOf(to.options)?.isUsable(to.options.account) === false)
+      session.close("Missing Account");
     return this.#open(session);
   }
 

@@ -56,7 +56,11 @@ const CHANGES: readonly [string, JsonObject | null, string | null][] = [
   ["a role is edited", withRole({ pub: { allow: ["a"] } }), null],
   ["its key is removed", {}, null],
   ["its users are revoked too", REVOKED, "User Authentication Revoked"],
-  ["bearer tokens are forbidden too", { ...REVOKED, limits: { disallow_bearer: true } }, "Authorization Violation"],
+  [
+    "bearer tokens are forbidden too",
+    { ...REVOKED, limits: { disallow_bearer: true } },
+    "Authorization Violation",
+  ],
   [
     "no connection is allowed either",
     { ...REVOKED, limits: { conn: 0 } },
@@ -113,7 +117,8 @@ for (const kind of ["isthmus", "2.15"] as const) {
       await world.linked();
 
       // The hub has no allow_delete, so only the spoke deletes the account.
-      const links = async () => (await monitor<{ leafs: { id: number; account: string }[] }>(hub, "leafz")).leafs;
+      const links = async () =>
+        (await monitor<{ leafs: { id: number; account: string }[] }>(hub, "leafz")).leafs;
       const { id } = (await links()).find(({ account }) => account === red.id)!;
       const admin = await login(world, "spoke", await operator.credentials(operator.system, "admin"));
       await admin.request("$SYS.REQ.CLAIMS.DELETE", operator.deletion(red.id), { timeout: 10_000 });
@@ -132,61 +137,74 @@ describe("two boxes, of which one is offline at each step", () => {
   };
   const BOXES = ["east", "west"] as const;
 
-  testUnless(whyNo("nsc", findTool("nsc")), "agree after nsc adds, changes and removes a tenant", async () => {
-    await nsc("add operator --name OP --sys");
-    await nsc("add account ORDERS");
-    for (const name of ["bob", "eve"]) await nsc(`add user ${name}`);
-    const bob = `${await nsc("generate creds --name bob")}\n`;
-    const eve = `${await nsc("generate creds --name eve")}\n`;
-    const system = JSON.parse(await nsc("describe account SYS --field sub"));
-    const orders = JSON.parse(await nsc("describe account ORDERS --field sub"));
-    const [operator, systemJwt] = [await nsc("describe operator --raw"), await nsc("describe account SYS --raw")];
-    const boxOf = (name: string) => {
-      // A login that waited for this timeout would end with another error than those below.
-      const resolver = { type: "full", dir: join(dir, name), allow_delete: true, interval: "1s", timeout: "1m" };
-      const top = { operator, system_account: system, resolver, resolver_preload: { [system]: systemJwt } };
-      return { name, kind: "isthmus" as const, top };
-    };
-    await using world = await meshRegions(...BOXES.map(boxOf));
+  testUnless(
+    whyNo("nsc", findTool("nsc")),
+    "agree after nsc adds, changes and removes a tenant",
+    async () => {
+      await nsc("add operator --name OP --sys");
+      await nsc("add account ORDERS");
+      for (const name of ["bob", "eve"]) await nsc(`add user ${name}`);
+      const bob = `${await nsc("generate creds --name bob")}\n`;
+      const eve = `${await nsc("generate creds --name eve")}\n`;
+      const system = JSON.parse(await nsc("describe account SYS --field sub"));
+      const orders = JSON.parse(await nsc("describe account ORDERS --field sub"));
+      const [operator, systemJwt] = [
+        await nsc("describe operator --raw"),
+        await nsc("describe account SYS --raw"),
+      ];
+      const boxOf = (name: string) => {
+        // A login that waited for this timeout would end with another error than those below.
+        const resolver = {
+          type: "full",
+          dir: join(dir, name),
+          allow_delete: true,
+          interval: "1s",
+          timeout: "1m",
+        };
+        const top = { operator, system_account: system, resolver, resolver_preload: { [system]: systemJwt } };
+        return { name, kind: "isthmus" as const, top };
+      };
+      await using world = await meshRegions(...BOXES.map(boxOf));
 
-    /** Pushes to one box while the other is offline. nsc waits a second, so its next JWT is a later one. */
-    const push = async (what: string, online: string, offline: string): Promise<void> => {
-      await world.member(offline).stop();
-      await nsc(`push ${what} --account-jwt-server-url ${world.member(online).clientUrl}`);
-      await world.member(offline).start();
+      /** Pushes to one box while the other is offline. nsc waits a second, so its next JWT is a later one. */
+      const push = async (what: string, online: string, offline: string): Promise<void> => {
+        await world.member(offline).stop();
+        await nsc(`push ${what} --account-jwt-server-url ${world.member(online).clientUrl}`);
+        await world.member(offline).start();
+        await world.meshed();
+      };
+      const bothStore = async (files: Record<string, string>): Promise<void> => {
+        const names = Object.keys(files);
+        const has = (box: string, name: string) =>
+          existsSync(join(dir, box, name)) && readFileSync(join(dir, box, name), "utf8") === files[name];
+        await until("both have the files", () => BOXES.every((box) => names.every((name) => has(box, name))));
+      };
+      const bothRefuse = async (credentials: string): Promise<void> => {
+        for (const box of BOXES)
+          expect(await rejectionOf(login(world, box, credentials))).toMatch(/Authorization Violation/);
+      };
+
+      await push("--account ORDERS", "east", "west");
+      await bothStore({ [`${orders}.jwt`]: await nsc("describe account ORDERS --raw") });
+      await allReach(await login(world, "east", bob), await login(world, "west", eve));
+
+      await nsc("revocations add-user --account ORDERS --name eve");
+      await push("--account ORDERS", "west", "east");
+      await bothStore({ [`${orders}.jwt`]: await nsc("describe account ORDERS --raw") });
+      await bothRefuse(eve);
+      await allReach(await login(world, "east", bob), await login(world, "west", bob));
+
+      await push("--account-removal ORDERS", "east", "west");
+      const tombstone = `${orders}.jwt.deleted`;
+      const end = { [`${system}.jwt`]: systemJwt, [tombstone]: filesOf("east")[tombstone]! };
+      await bothStore(end);
+      await bothRefuse(bob);
+
+      for (const box of BOXES) await world.member(box).kill();
+      for (const box of BOXES) await world.member(box).start();
       await world.meshed();
-    };
-    const bothStore = async (files: Record<string, string>): Promise<void> => {
-      const names = Object.keys(files);
-      const has = (box: string, name: string) =>
-        existsSync(join(dir, box, name)) && readFileSync(join(dir, box, name), "utf8") === files[name];
-      await until("both have the files", () => BOXES.every((box) => names.every((name) => has(box, name))));
-    };
-    const bothRefuse = async (credentials: string): Promise<void> => {
-      for (const box of BOXES)
-        expect(await rejectionOf(login(world, box, credentials))).toMatch(/Authorization Violation/);
-    };
-
-    await push("--account ORDERS", "east", "west");
-    await bothStore({ [`${orders}.jwt`]: await nsc("describe account ORDERS --raw") });
-    await allReach(await login(world, "east", bob), await login(world, "west", eve));
-
-    await nsc("revocations add-user --account ORDERS --name eve");
-    await push("--account ORDERS", "west", "east");
-    await bothStore({ [`${orders}.jwt`]: await nsc("describe account ORDERS --raw") });
-    await bothRefuse(eve);
-    await allReach(await login(world, "east", bob), await login(world, "west", bob));
-
-    await push("--account-removal ORDERS", "east", "west");
-    const tombstone = `${orders}.jwt.deleted`;
-    const end = { [`${system}.jwt`]: systemJwt, [tombstone]: filesOf("east")[tombstone]! };
-    await bothStore(end);
-    await bothRefuse(bob);
-
-    for (const box of BOXES) await world.member(box).kill();
-    for (const box of BOXES) await world.member(box).start();
-    await world.meshed();
-    await bothRefuse(bob);
-    expect(BOXES.map(filesOf)).toEqual([end, end]);
-  });
+      await bothRefuse(bob);
+      expect(BOXES.map(filesOf)).toEqual([end, end]);
+    },
+  );
 });
