@@ -3,7 +3,7 @@
 
 import { jsonOf } from "../../lib/json.ts";
 import { updateFault } from "./claim-rules.ts";
-import { readClaims, readGeneric } from "./claims.ts";
+import { readClaims, readGeneric, timeRefusal } from "./claims.ts";
 import { readDeletion, type TombstoneReader } from "./deletion.ts";
 import { JWT_CHARACTERS_MAX } from "./limits.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse, truncated } from "./refusal.ts";
@@ -59,6 +59,8 @@ export interface ResolverHost {
   /** Whether the resolver is a cache, which updates only the system account and the accounts that it has or
    *  has had, and does not answer lookups. */
   readonly isCache?: boolean;
+  /** Whether the resolver has no directory. It then accepts only JWTs that are valid now. */
+  readonly isInMemory?: boolean;
   /** Whether accounts may be deleted, on request or by another resolver's tombstone. */
   readonly allowDelete: boolean;
   /** Whether a deletion leaves no tombstone. */
@@ -169,6 +171,8 @@ function update(
   if (claims.subject !== account) {
     return deny(refuse("wrong-subject", "subject does not match jwt content"));
   }
+  const untimely = host.isInMemory === true ? timeRefusal(claims, nowSeconds) : null;
+  if (untimely !== null) return deny(refuse(untimely.code, "account validation failed"));
   const stored = store.put(jwt, claims);
   if (stored === "full") return deny(refuse("too-large", "jwt store is full"));
   if (stored === "older") {

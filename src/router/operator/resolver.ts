@@ -74,7 +74,8 @@ export class AccountResolver {
     const isCache = options?.type === "cache";
     const allowDelete = isCache || (options?.allowDelete ?? false);
     const hardDelete = options?.hardDelete ?? false;
-    this.#host = { trust, store: this.store, server, isCache, allowDelete, hardDelete };
+    const { store, isInMemory } = this;
+    this.#host = { trust, store, server, isCache, isInMemory, allowDelete, hardDelete };
     this.#packAt = options?.type === "full" ? clock.now() + options.intervalMillis : NEVER;
   }
 

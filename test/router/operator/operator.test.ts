@@ -385,9 +385,18 @@ describe("an updated account JWT", () => {
     });
   });
 
-  test("that is not valid yet refuses new logins, and closes no connection", async () => {
+  test("is refused without a directory unless it is valid now", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
+    const peer = comes(server, bob);
+    for (const period of [{ nbf: NOW + 60 }, { exp: NOW - 1 }])
+      expect(update(server, await accountJwt(red.keys, {}, period))).toBe("account validation failed");
+    expect([peer.ended, comes(server, bob).ended]).toEqual([null, null]);
+  });
+
+  test("that is not valid yet refuses new logins, and closes no connection", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red], { directory: FULL });
     const peer = comes(server, bob);
     update(server, await accountJwt(red.keys, {}, { nbf: NOW + 60 }));
     expect([errorsOf(comes(server, bob)), peer.ended]).toEqual([[VIOLATION], null]);
@@ -397,7 +406,7 @@ describe("an updated account JWT", () => {
 
   test("that has already expired closes the connections", async () => {
     const [red, bob] = await accountAndUser();
-    const server = serverOf([red]);
+    const server = serverOf([red], { directory: FULL });
     const peer = comes(server, bob);
     update(server, await accountJwt(red.keys, { limits: { conn: 0 } }, { exp: NOW - 1 }));
     expect(errorsOf(peer)).toEqual(["-ERR 'Account Authentication Expired'"]);
