@@ -1,5 +1,5 @@
-// Provides claims for the system account until a resolver has its JWT, so that a user can log in and push that
-// JWT. Source: account-updates.md §4.
+// Provides claims for the system account until a resolver has its JWT, so that a user can log in and push
+// that JWT. Source: account-updates.md §4.
 
 import { assert } from "../../lib/assert.ts";
 import { type AccountClaims, readClaims } from "./claims.ts";

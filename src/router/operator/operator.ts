@@ -466,7 +466,8 @@ export class Operator {
     const refusal = this.#trust.review(user, claims, this.#nowSeconds());
     if (refusal !== null) {
       this.core.world.log.warn(`${member.name} - ${refusal.text}`);
-      return member.close(...(ENDINGS[refusal.code] ?? ["Authentication Failure", null]));
+      const [reason, answer] = ENDINGS[refusal.code] ?? ["Authentication Failure", null];
+      return member.close(reason, answer);
     }
     const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     member.changePermissions(connectionLimits(user, claims), permissions);
