@@ -161,7 +161,7 @@ function update(
   const { claims } = read;
   const distrust = trust.signatureRefusal(read);
   if (distrust !== null) return failed(host, unverified, notUpdated, distrust);
-  if (isCache && store.lastClaims(claims.subject) === null && claims.subject !== trust.systemAccount) {
+  if (isCache && !store.follows(claims) && claims.subject !== trust.systemAccount) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
   const fault = updateFault(claims);

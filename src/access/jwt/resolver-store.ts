@@ -61,6 +61,8 @@ export class ResolverStore {
   /** The accounts that a cache has removed. Their connections and imports still exist, so their updates,
    *  deletions and expiry must still apply. They count towards `bytesMax`, but not towards `accountsMax`. */
   readonly #evicted = new Map<string, Entry>();
+  /** For each account that a cache has deleted, the time of the deletion in seconds since 1970. */
+  readonly #deletedAt = new Map<string, number>();
   #bytes = 0;
   #tombstones = new Map<string, Tombstone>();
   #tombstoneBytes = 0;
@@ -106,6 +108,11 @@ export class ResolverStore {
    *  new login must look the account up again if it can. */
   lastClaims(account: string): AccountClaims | null {
     return this.#last(account)?.claims ?? null;
+  }
+
+  /** Whether a cache wants this JWT: it has the account, or the JWT creates it again after a deletion. */
+  follows({ subject, issuedAt }: AccountClaims): boolean {
+    return this.#last(subject) !== undefined || issuedAt > (this.#deletedAt.get(subject) ?? issuedAt);
   }
 
   #last(account: string): Entry | undefined {
@@ -161,6 +168,7 @@ export class ResolverStore {
     const digest = createHash("sha256").update(jwt).digest();
     this.#entries.set(subject, { jwt, claims, digest });
     this.#evicted.delete(subject);
+    this.#deletedAt.delete(subject);
     this.#bytes = bytes;
     return old === undefined || old.jwt === jwt ? "added" : "changed";
   }
@@ -198,6 +206,7 @@ export class ResolverStore {
     if (this.#isIssuedAfter(account, deletion.issuedAt)) return { isRemoved: false, problem: REISSUED };
     const problem = keepsTombstone ? this.#addTombstone(account, deletion) : null;
     const isRemoved = this.#drop(account);
+    if (isRemoved && this.bounds.evicts === true) this.#deletedAt.set(account, deletion.issuedAt);
     if (keepsTombstone && problem === null) {
       this.#leftBehind.add(account);
       return { isRemoved, problem };

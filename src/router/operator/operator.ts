@@ -271,8 +271,8 @@ export class Operator {
     this.#known.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
-    // The account's clients are about to reconnect. A cache must ask for them, because it skips a new JWT.
-    if (this.resolver.isFull) this.#rememberMissing(key, core.world.clock.now() + MISSING_MILLIS);
+    // The account's clients are about to reconnect, and need not wait for a lookup.
+    this.#rememberMissing(key, core.world.clock.now() + MISSING_MILLIS);
     this.#closeAll(key, ending);
     this.#imports.deleted(key);
     this.#closeResponses(key);

@@ -290,6 +290,13 @@ describe("a deleted account", async () => {
     expect(hard.push(jwt)).toBe("jwt updated");
   });
 
+  test("returns to a cache that had it only with a later JWT", () => {
+    const [side, other] = [withAccount(CACHE), new Side(CACHE)];
+    for (const each of [side, other]) each.delete(request);
+    expect([side.push(jwt), other.push(later)]).toEqual(Array(2).fill("jwt update cache skipped"));
+    expect(side.push(later)).toBe("jwt updated cache");
+  });
+
   test("is deleted by a tombstone whose request has expired", () => {
     const side = withAccount();
     side.receives(`-${key}|${deletion([key], { exp: NOW - 1 })}`);
