@@ -61,8 +61,9 @@ export class ResolverStore {
   /** The accounts that a cache has removed. Their connections and imports still exist, so their updates,
    *  deletions and expiry must still apply. They count towards `bytesMax`, but not towards `accountsMax`. */
   readonly #evicted = new Map<string, Entry>();
-  /** For each account that a cache has deleted, the time of the deletion in seconds since 1970. */
-  readonly #deletedAt = new Map<string, number>();
+  /** The accounts that were deleted without a tombstone since the start: when their last JWT and their
+   *  deletion were issued, in seconds since 1970. */
+  readonly #removed = new Map<string, { readonly issuedAt: number; readonly deletedAt: number }>();
   #bytes = 0;
   #tombstones = new Map<string, Tombstone>();
   #tombstoneBytes = 0;
@@ -112,7 +113,9 @@ export class ResolverStore {
 
   /** Whether a cache wants this JWT: it has the account, or the JWT creates it again after a deletion. */
   follows({ subject, issuedAt }: AccountClaims): boolean {
-    return this.#last(subject) !== undefined || issuedAt > (this.#deletedAt.get(subject) ?? issuedAt);
+    return (
+      this.#last(subject) !== undefined || issuedAt > (this.#removed.get(subject)?.deletedAt ?? issuedAt)
+    );
   }
 
   #last(account: string): Entry | undefined {
@@ -136,6 +139,7 @@ export class ResolverStore {
     const tombstone = this.#tombstones.get(subject);
     const isDeleted = tombstone !== undefined && issuedAt <= tombstone.issuedAt;
     if (isDeleted && !this.#isIssuedAfter(subject, issuedAt)) return "deleted";
+    if (issuedAt < (this.#removed.get(subject)?.issuedAt ?? issuedAt)) return "older";
     return this.#put(jwt, claims, this.storage);
   }
 
@@ -168,7 +172,7 @@ export class ResolverStore {
     const digest = createHash("sha256").update(jwt).digest();
     this.#entries.set(subject, { jwt, claims, digest });
     this.#evicted.delete(subject);
-    this.#deletedAt.delete(subject);
+    this.#removed.delete(subject);
     this.#bytes = bytes;
     return old === undefined || old.jwt === jwt ? "added" : "changed";
   }
@@ -205,8 +209,9 @@ export class ResolverStore {
   applyDeletion(account: string, deletion: Deletion, keepsTombstone: boolean): Deleted {
     if (this.#isIssuedAfter(account, deletion.issuedAt)) return { isRemoved: false, problem: REISSUED };
     const problem = keepsTombstone ? this.#addTombstone(account, deletion) : null;
+    const issuedAt = this.lastClaims(account)?.issuedAt ?? 0;
     const isRemoved = this.#drop(account);
-    if (isRemoved && this.bounds.evicts === true) this.#deletedAt.set(account, deletion.issuedAt);
+    if (isRemoved && !keepsTombstone) this.#removed.set(account, { issuedAt, deletedAt: deletion.issuedAt });
     if (keepsTombstone && problem === null) {
       this.#leftBehind.add(account);
       return { isRemoved, problem };

@@ -290,6 +290,13 @@ describe("a deleted account", async () => {
     expect(hard.push(jwt)).toBe("jwt updated");
   });
 
+  test("without a tombstone does not return with a JWT that is older than its last one", () => {
+    const side = withAccount({ ...FULL, hardDelete: true });
+    side.delete(request);
+    side.receives(`${key}|${issuedAt(NOW - 11)}`);
+    expect([side.resolver.store.size, side.push(jwt)]).toEqual([0, "jwt updated"]);
+  });
+
   test("returns to a cache that had it only with a later JWT", () => {
     const [side, other] = [withAccount(CACHE), new Side(CACHE)];
     for (const each of [side, other]) each.delete(request);
