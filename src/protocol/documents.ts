@@ -2,6 +2,7 @@
 // are ignored, and field names are case-insensitive. Sources: gateway.md §1.3, §1.4;
 // client-and-auth.md §1.2, §1.3.
 
+import { BACKSLASH, QUOTE } from "../lib/ascii.ts";
 import { textOf } from "../lib/bytes.ts";
 import { parseJson } from "../lib/json.ts";
 import { IDENTITIES_FIELD } from "./account-identity.ts";
@@ -32,9 +33,6 @@ export function membersOf(value: unknown): Fields | null {
   for (const [name, member] of Object.entries(value)) members.set(name.toLowerCase(), member);
   return members;
 }
-
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
 
 /** Reports whether the JSON is nested too deeply. Brackets inside strings do not count: a password may
  *  contain them. */

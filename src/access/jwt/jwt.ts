@@ -1,6 +1,7 @@
 // Decodes JWTs in NATS's format. Decoding performs only cheap checks; the signature is verified separately.
 // Source: client-and-auth.md §4.
 
+import { BACKSLASH, QUOTE } from "../../lib/ascii.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { parseJson } from "../../lib/json.ts";
 import { type ClaimFields, fieldsOf, isObject } from "./claim-reader.ts";
@@ -115,9 +116,6 @@ function jsonIn(text: string): unknown {
 function decoded(text: string): Buffer | null {
   return BASE64URL.test(text) && text.length % 4 !== 1 ? Buffer.from(text, "base64url") : null;
 }
-
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
 
 /** Reports whether brackets outside of strings are nested too deeply. */
 function isTooDeep(bytes: Uint8Array): boolean {
