@@ -23,7 +23,9 @@ test("no section makes its promises outside a list, where they would need no tes
 
 test("every test that is linked to exists under the name that is given", () => {
   const rules = ["account-updates", "reloads-and-reserved-names"].map((name) => `develop/protocol/${name}`);
-  const pages = ["how-to/hardening", ...rules].map((page) => readFileSync(join(ROOT, `docs/${page}.md`), "utf8"));
+  const pages = ["how-to/hardening", ...rules].map((page) =>
+    readFileSync(join(ROOT, `docs/${page}.md`), "utf8"),
+  );
   const links = [...(text + pages.join()).matchAll(LINK)];
   const missing = links.filter(([, file, name]) => {
     const path = join(ROOT, file!);
