@@ -29,7 +29,7 @@ interface TradeOff {
   readonly name: string;
   readonly deployments: readonly DeploymentName[];
   /** If set, it applies only to plans in which a sidecar itself fails. The others never apply to those. */
-  readonly isForSidecarFaults?: true;
+  readonly isForSidecarFaults?: boolean;
   /** The periods in which the trade-off can cause this difference for the messages that are sent. */
   periods(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[];
 }
