@@ -157,7 +157,7 @@ function checkLocalSubject(
     return;
   }
   if (local === subject || !isWild(subject)) return;
-  const made = SubjectTransform.compile(withWildcards(subject).pattern, withPlaceholders(local), true);
+  const made = SubjectTransform.compile(subject, withPlaceholders(local), true);
   if (!(made instanceof SubjectTransform)) locations.onValue([...path, key], made.problem);
 }
 

@@ -133,13 +133,18 @@ export class SubjectTransform {
     return subject === "" ? null : new Uint8Array(Buffer.from(subject, "latin1"));
   }
 
-  /** Returns the inverse of a strict transform, or null when there is none. */
+  /** Returns the inverse of a strict transform, or null when there is none. Its results always match
+   *  `source`, on which imports rely to stay within what is exported. */
   reverse(): SubjectTransform | null {
     const { pattern, placeholders } = withWildcards(this.destination);
-    const left = [...placeholders];
-    const back = this.source.split(".").map((token) => (token === "*" ? (left.shift() ?? "*") : token));
-    const made = SubjectTransform.compile(pattern, back.join("."), true);
-    return made instanceof SubjectTransform ? made : null;
+    const tokens = this.source.split(".");
+    const back = tokens.map((token) => (token === "*" ? (placeholders.shift() ?? "*") : token));
+    // A literal of the source may look like a function, as `$1` does, so the parser must not see it.
+    const hidden = back.map((token, at) => (tokens[at] === "*" || token === ">" ? token : "_"));
+    const made = SubjectTransform.compile(pattern, hidden.join("."), true);
+    if (!(made instanceof SubjectTransform)) return null;
+    const parts = made.#parts.map((part, at) => (tokens[at] === "*" ? part : byteCharacters(tokens[at]!)));
+    return new SubjectTransform(pattern, back.join("."), parts, made.#tail);
   }
 }
 

@@ -887,6 +887,25 @@ describe("imports, exports and mappings in account JWTs", () => {
       expect(server.logged("import of", why)).not.toEqual([]);
   });
 
+  test("cannot turn an exported token that looks like a placeholder into a wildcard", async () => {
+    const exports = ["stream", "service"].map((type) => ({ subject: `${type}.$1.*`, type }));
+    const [shop, seller] = await accountAndUser({ exports });
+    const imports = [
+      { type: "stream", subject: "stream.$1.*", local_subject: "in.*" },
+      { type: "service", subject: "wide.*.*", to: "service.$1.*" },
+    ].map((names) => importOf(shop, names));
+    const [buyer, eve] = await accountAndUser({ imports });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    one.send("SUB service.> 1");
+    two.send("SUB in.secret 1");
+    for (const peer of [one, two]) peer.received();
+    two.send("PUB wide.secret.x 1", "a");
+    one.send("PUB stream.secret.secret 1", "b", "PUB stream.$1.secret 1", "c");
+    expect(one.received()).toEqual([]);
+    expect(two.received()).toEqual(["MSG in.secret 1 1", "c"]);
+  });
+
   test("of private exports need an activation token that has not expired", async () => {
     const [shop, seller] = await accountAndUser({
       exports: [{ name: "s", subject: "orders.>", type: "stream", token_req: true }],

@@ -183,7 +183,7 @@ export function canRename(kind: "stream" | "service", subject: string, to: strin
 }
 
 function requestTransform(subject: string, to: string): SubjectTransform | null {
-  return strict(withWildcards(subject).pattern, withPlaceholders(to))?.reverse() ?? null;
+  return strict(subject, withPlaceholders(to))?.reverse() ?? null;
 }
 
 function strict(source: string, destination: string): SubjectTransform | null {
