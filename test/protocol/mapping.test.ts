@@ -121,3 +121,10 @@ test("wildcards and placeholders are converted into each other", () => {
     placeholders: ["$2", "{{wildcard(1)}}"],
   });
 });
+
+// With a search that is quadratic in the token's length, this test would run for hours.
+test("a token of unfinished functions is read in linear time", () => {
+  const token = `${"{{wildcard(".repeat(500_000)}x}}`;
+  expect(withWildcards(token).placeholders).toEqual([]);
+  expect(SubjectTransform.compile("*", token)).toHaveProperty("problem");
+});

@@ -275,7 +275,7 @@ const INFO_BYTES_MAX = 8 * 1024;
 
 /** A URL's scheme, optional user, host and optional port. */
 const URL_START =
-  /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#\s]*@)?(?:\[[^\]/]+\]|[^/?#@:\s\\^`{|}]+)(?::\d*)?(?:[/?#]|$)/i;
+  /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#\s]*@)?(?:\[[^\]/@]+\]|[^/?#@:\s\\^`{|}]+)(?::\d*)?(?:[/?#]|$)/i;
 /** A control character before the fragment, or an invalid escape outside the query. */
 const URL_DAMAGE = /^[^#]*(?![\x80-\x9f])\p{Cc}|(?:^[^?#]*|^[^#]*#.*)%(?![\da-f]{2})/isu;
 

@@ -7,6 +7,7 @@ import { below, type Random } from "../../lib/random.ts";
 import {
   applyFunction,
   byteCharacters,
+  hasWildcardFunction,
   isBroken,
   type MappingFunction,
   type MappingProblem,
@@ -194,7 +195,7 @@ export function withWildcards(destination: string): { pattern: string; placehold
   const placeholders: string[] = [];
   const tokens = destination.split(".").map((token) => {
     const isOld = /^\$[1-9]/.test(token);
-    if (!isOld && !/\{\{\s*[wW]ildcard\s*\(.+\)\s*\}\}/.test(token)) return token;
+    if (!isOld && !hasWildcardFunction(token)) return token;
     placeholders.push(token);
     return "*";
   });

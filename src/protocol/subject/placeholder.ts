@@ -26,7 +26,7 @@ export interface MappingFunction {
 
 export type MappingProblem = "function-unknown" | "arguments-few" | "arguments-many" | "argument-wrong";
 
-/** Function names with the pattern of each, in the order in which they are tried. */
+/** Function names with the pattern of its start, in the order in which they are tried. */
 const NAMES: readonly (readonly [FunctionName, RegExp])[] = (
   [
     ["wildcard", "[wW]ildcard"],
@@ -40,7 +40,10 @@ const NAMES: readonly (readonly [FunctionName, RegExp])[] = (
     ["split", "[sS]plit"],
     ["random", "[rR]andom"],
   ] as const
-).map(([name, written]) => [name, new RegExp(`\\{\\{\\s*${written}\\s*\\((.*)\\)\\s*\\}\\}`)]);
+).map(([name, written]) => [name, new RegExp(`\\{\\{\\s*${written}\\s*\\(`)]);
+
+/** The rest of a function, up to its last closing parenthesis and braces. */
+const ARGUMENTS = /^(.*)\)\s*\}\}/s;
 
 const INT32_MAX = 2 ** 31 - 1;
 const FNV_OFFSET = 0x811c9dc5;
@@ -59,11 +62,23 @@ export function readToken(token: string): MappingFunction | { readonly broken: M
     return number === null ? null : placeholder("wildcard", [number]);
   }
   if (token.length <= 4 || !token.startsWith("{{") || !token.endsWith("}}")) return null;
-  for (const [name, pattern] of NAMES) {
-    const written = pattern.exec(token)?.[1];
+  for (const [name, start] of NAMES) {
+    const written = argumentsAfter(start, token);
     if (written !== undefined) return withArguments(name, written.split(/,\s*/));
   }
   return { broken: "function-unknown" };
+}
+
+/** One regular expression for the whole function would search for its end again from each start, which takes
+ *  seconds for a token that a tenant has filled with starts. */
+function argumentsAfter(start: RegExp, token: string): string | undefined {
+  const found = start.exec(token);
+  return found === null ? undefined : ARGUMENTS.exec(token.slice(found.index + found[0].length))?.[1];
+}
+
+/** Reports whether the token contains a wildcard function with an argument, which need not be valid. */
+export function hasWildcardFunction(token: string): boolean {
+  return (argumentsAfter(NAMES[0]![1], token) ?? "") !== "";
 }
 
 function withArguments(
