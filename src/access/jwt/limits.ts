@@ -17,7 +17,7 @@ export const SUBJECT_TOKENS_MAX = 2_048;
 export const TEMPLATE_SUBJECTS_MAX = 4_096;
 
 /** The maximum total length in characters of an expanded template list. It is needed because a long tag is
- *  repeated in every subject. */
+ *  repeated in every subject. Each tag that is searched counts as one character. */
 export const TEMPLATE_CHARACTERS_MAX = 1024 * 1024;
 
 /** The maximum number of errors reported for one JWT. */

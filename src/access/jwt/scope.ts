@@ -36,8 +36,26 @@ function permission(
   return { allow: allow === null ? null : allowed, deny: isLost ? [...denied, ">"] : denied };
 }
 
-const PLACEHOLDER = /\{\{([^}]+)\}\}/g;
-const hasPlaceholder = (entry: string): boolean => entry.search(PLACEHOLDER) >= 0;
+/** The end is optional, so that a long run of opening braces is read once and not again from each brace. A
+ *  match without it is no placeholder. */
+const PLACEHOLDER = /\{\{([^}]+)(\}\})?/g;
+
+/** Splits an entry into literal texts, at even indexes, and the contents of its placeholders. */
+function piecesOf(entry: string): string[] {
+  const pieces: string[] = [];
+  let from = 0;
+  for (const { 0: text, 1: inner, 2: end, index } of entry.matchAll(PLACEHOLDER)) {
+    if (end === undefined) continue;
+    pieces.push(entry.slice(from, index), inner!);
+    from = index + text.length;
+  }
+  return [...pieces, entry.slice(from)];
+}
+
+/** The characters that the expansion of one list may still read and write. */
+interface Budget {
+  characters: number;
+}
 
 /**
  * An entry that expands to an invalid subject is dropped from an allow list, but is an error in a deny list.
@@ -48,18 +66,21 @@ function expandEntries(
   account: AccountClaims,
   isDeny: boolean,
 ): readonly string[] | JwtRefusal {
-  if (!list.some(hasPlaceholder)) return list;
+  if (list.every((entry) => piecesOf(entry).length === 1)) return list;
   const filled: string[] = [];
-  let characters = 0;
+  const budget: Budget = { characters: TEMPLATE_CHARACTERS_MAX };
   for (const entry of list) {
-    const places = placeholdersOf(entry, user, account, isDeny);
+    const pieces = piecesOf(entry);
+    const places = placeholdersOf(entry, pieces, user, account, isDeny, budget);
     if (isRefusal(places)) return places;
     const count = places.reduce((product, { values }) => product * values.length, 1);
     if (filled.length + count > TEMPLATE_SUBJECTS_MAX) return tooMany();
     for (let number = 0; number < count; number++) {
-      const subject = combination(entry, places, number);
-      characters += subject.length;
-      if (characters > TEMPLATE_CHARACTERS_MAX) return tooMany();
+      const parts = combination(pieces, places, number);
+      // Count before joining, because the result may be gigabytes long. Empty parts take time too.
+      for (const part of parts) budget.characters -= Math.max(1, part.length);
+      if (budget.characters < 0) return tooMany();
+      const subject = parts.join("");
       if (isSubject(subject)) filled.push(subject);
       else if (isDeny) return refuse("template", `${quoted(entry)} expands to an invalid subject`);
     }
@@ -70,22 +91,22 @@ function expandEntries(
 const tooMany = (): JwtRefusal => refuse("template", "a template expands to too many subjects");
 
 interface Placeholder {
-  /** The placeholder, including its braces. */
-  readonly text: string;
+  /** The text between the braces. */
+  readonly call: string;
   readonly values: readonly string[];
 }
 
-/** Returns the entry with its placeholders replaced by the combination of values that has this index. The
- *  last placeholder varies fastest. */
-function combination(entry: string, places: readonly Placeholder[], number: number): string {
+/** Returns an entry's pieces with the placeholders replaced by the combination of values that has this index.
+ *  The last placeholder varies fastest, and one that is repeated keeps its first value. A value is never
+ *  expanded again, or a name that contains its own placeholder could double with each repetition. */
+function combination(pieces: readonly string[], places: readonly Placeholder[], number: number): string[] {
   let rest = number;
-  const chosen = places.map(() => "");
-  for (let i = places.length - 1; i >= 0; i--) {
-    const { values } = places[i]!;
-    chosen[i] = values[rest % values.length]!;
+  const chosen = new Map<string, string>();
+  for (const { call, values } of places.toReversed()) {
+    chosen.set(call, values[rest % values.length]!);
     rest = Math.floor(rest / values.length);
   }
-  return places.reduce((subject, { text }, i) => subject.replaceAll(text, () => chosen[i]!), entry);
+  return pieces.map((piece, at) => (at % 2 === 0 ? piece : chosen.get(piece)!));
 }
 
 /** A value that makes every subject invalid, so that the entry is dropped. */
@@ -93,20 +114,23 @@ const NOTHING = [" "];
 
 function placeholdersOf(
   entry: string,
+  pieces: readonly string[],
   user: UserClaims,
   account: AccountClaims,
   isDeny: boolean,
+  budget: Budget,
 ): readonly Placeholder[] | JwtRefusal {
   const places: Placeholder[] = [];
   let count = 1;
-  for (const [text, inner = ""] of entry.matchAll(PLACEHOLDER)) {
-    const values = valuesOf(inner.trim(), user, account);
+  for (const call of pieces.filter((_, at) => at % 2 === 1)) {
+    const text = `{{${call}}}`;
+    const values = valuesOf(call.trim(), user, account, budget);
     if (values === null) return refuse("template", `${quoted(text)} in ${quoted(entry)} is not defined`);
     if (values.length === 0 && isDeny) return refuse("template", `no tag for ${quoted(text)}`);
     const found = values.length === 0 ? NOTHING : values;
     count *= found.length;
-    if (count > TEMPLATE_SUBJECTS_MAX) return tooMany();
-    places.push({ text, values: found });
+    if (count > TEMPLATE_SUBJECTS_MAX || budget.characters < 0) return tooMany();
+    places.push({ call, values: found });
   }
   return places;
 }
@@ -114,7 +138,7 @@ function placeholdersOf(
 const TAG = /^(account-)?tag\((.*)\)$/i;
 
 /** Returns null for an unknown function. */
-function valuesOf(call: string, user: UserClaims, account: AccountClaims): readonly string[] | null {
+function valuesOf(call: string, user: UserClaims, account: AccountClaims, budget: Budget): readonly string[] | null {
   switch (call.toLowerCase()) {
     case "name()":
       return [user.name];
@@ -131,5 +155,6 @@ function valuesOf(call: string, user: UserClaims, account: AccountClaims): reado
   if (!call.startsWith("tag(") && !call.startsWith("account-tag(")) return [];
   const prefix = `${tag[2]!.toLowerCase()}:`;
   const tags = tag[1] === undefined ? user.tags : account.tags;
+  budget.characters -= tags.length;
   return tags.filter((each) => each.startsWith(prefix)).map((each) => each.slice(prefix.length));
 }
