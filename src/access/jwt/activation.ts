@@ -6,7 +6,7 @@ import { type ActivationClaims, readClaims, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
 import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
-import { isContained, subjectFaults } from "./subject-rules.ts";
+import { isContained, keepsTail, subjectFaults } from "./subject-rules.ts";
 import type { Trust } from "./trust.ts";
 
 /** Returns the claims of a token whose signature matches its stated issuer. It does not check whether that
@@ -21,11 +21,21 @@ function activationOf(token: string): ActivationClaims | JwtRefusal {
   return isSigned(read.jwt) ? read.claims : unsigned(read.jwt);
 }
 
+/** An import is checked again whenever one of its two accounts changes, and a JWT may have a thousand tokens,
+ *  so each signature is verified only once. */
+const verified = new WeakMap<ImportClaim, ActivationClaims | JwtRefusal>();
+
+function tokenOf(claim: ImportClaim): ActivationClaims | JwtRefusal {
+  const token = verified.get(claim) ?? activationOf(claim.token);
+  verified.set(claim, token);
+  return token;
+}
+
 /** Returns the errors in an import's activation token that can be found without the exporting account's
  *  claims. */
 export function activationFaults(claim: ImportClaim, importer: string): string[] {
   const name = quoted(claim.subject);
-  const activation = activationOf(claim.token);
+  const activation = tokenOf(claim);
   if (isRefusal(activation)) return [`import ${name} contains an invalid activation token`];
   const { issuer, issuerAccount, importSubject, importType } = activation;
   const faults: string[] = [];
@@ -44,29 +54,36 @@ export function activationFaults(claim: ImportClaim, importer: string): string[]
   if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
     faults.push(`account_id ${quoted(issuerAccount)} is not an account ID`);
   }
-  const wanted = claim.kind === "service" && claim.to !== "" ? claim.to : claim.subject;
-  if (!isContained(wanted, importSubject)) {
+  if (!isContained(exportedSubject(claim), importSubject)) {
     faults.push(`activation token import subject ${quoted(importSubject)} doesn't match import ${name}`);
   }
   return faults;
 }
 
+/** The subject as the exporting account names it. */
+export function exportedSubject({ kind, subject, localSubject, to }: ImportClaim): string {
+  return kind === "service" && localSubject === "" && to !== "" ? to : subject;
+}
+
 /** Checks whether the importer may use an export that requires a token, and returns the token's claims if so.
- *  The import ends at their `expires`, which is in seconds since 1970, or 0 for never. */
+ *  The import ends at their `expires`, which is in seconds since 1970, or 0 for never. The caller must
+ *  also check activationRevocation(). */
 export function activation(
   claim: ImportClaim,
   importer: string,
   exporter: AccountClaims,
-  exported: ExportClaim,
   trust: Pick<Trust, "signsActivations">,
   nowSeconds: number,
 ): ActivationClaims | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
   const fault = activationFaults(claim, importer)[0];
   if (fault !== undefined) return refuse("activation", fault);
-  const claims = activationOf(claim.token);
+  const claims = tokenOf(claim);
   if (isRefusal(claims)) return claims;
-  const { issuer, issuerAccount, expires, issuedAt } = claims;
+  const { issuer, issuerAccount, expires, importSubject } = claims;
+  if (!keepsTail(exportedSubject(claim), importSubject)) {
+    return refuse("activation", `activation token is only for ${quoted(importSubject)}`);
+  }
   if ((issuerAccount || issuer) !== exporter.subject || !trust.signsActivations(exporter, issuer)) {
     const signer = `${issuer}, which may not sign tokens for account ${exporter.subject}`;
     return refuse("untrusted", `activation token is signed by ${signer}`);
@@ -74,10 +91,13 @@ export function activation(
   const untimely = timeRefusal(claims, nowSeconds);
   if (untimely !== null) return untimely;
   if (expires > 0 && expires <= nowSeconds) return refuse("expired", "claim is expired: activation");
-  if (isRevoked(exported.revocations, claims.subject, issuedAt)) {
-    return refuse("revoked", `activation token for ${quoted(claim.subject)} is revoked`);
-  }
   return claims;
+}
+
+/** Returns a refusal if the export has revoked the token, or null. */
+export function activationRevocation(token: ActivationClaims, exported: ExportClaim): JwtRefusal | null {
+  if (!isRevoked(exported.revocations, token.subject, token.issuedAt)) return null;
+  return refuse("revoked", `activation token for ${quoted(token.subject)} is revoked`);
 }
 
 const EVERYBODY = "*";

@@ -12,7 +12,6 @@ import { isPublicKey } from "./nkey.ts";
 import { quoted, truncated } from "./refusal.ts";
 import type { PermissionClaims, UserRights } from "./rights.ts";
 import {
-  isContained,
   isPattern,
   isSubject,
   localPattern,
@@ -290,14 +289,6 @@ function infoFaults({ description, infoUrl }: { description: string; infoUrl: st
     faults.push("error parsing info url: invalid host, port, character or escape");
   }
   return faults;
-}
-
-/** Returns the export that covers the whole import, or undefined. */
-export function exportFor(exporter: AccountClaims, claim: ImportClaim): ExportClaim | undefined {
-  const subject = claim.kind === "service" && claim.to !== "" ? claim.to : claim.subject;
-  const ofKind = exporter.exports.filter(({ kind }) => kind === claim.kind);
-  const exact = ofKind.find((each) => each.subject === subject);
-  return exact ?? ofKind.find((each) => isContained(subject, each.subject));
 }
 
 /** Returns all errors in the claims. None of the checks depends on the current time. */

@@ -81,53 +81,70 @@ export function isContained(inner: string, outer: string): boolean {
   return true;
 }
 
+/** Reports whether `outer` ends in `>` if `inner` does. Access must depend on this as well as on
+ *  isContained(), which lets `a.*` stand for all of `a.>`. */
+export function keepsTail(inner: string, outer: string): boolean {
+  return endsWide(outer) || !endsWide(inner);
+}
+
 interface Node {
   readonly next: Map<string, Node>;
-  /** The number of subjects that end at this node. */
+  /** The subject that ends at this node, and how often it is listed. */
+  subject: string;
   count: number;
 }
 
-/** Returns a pair of subjects of which `outer` covers `inner`, or null if there is no such pair. It uses a
- *  tree, because comparing thousands of exports pairwise would take seconds. */
-export function overlap(subjects: readonly string[]): { inner: string; outer: string } | null {
-  const root: Node = { next: new Map(), count: 0 };
-  for (const subject of subjects) {
-    let node = root;
-    for (const token of subject.split(".")) {
-      const next: Node = node.next.get(token) ?? { next: new Map(), count: 0 };
-      node.next.set(token, next);
-      node = next;
+/** A search visits at most this many nodes, and this many more for each token. Only subjects that were made
+ *  for it, with hundreds of combinations of `*` and the same literals, need more. */
+const VISITS_MAX = 256;
+const VISITS_PER_TOKEN = 4;
+
+/** Finds the subjects that contain another, because comparing thousands of them pairwise takes seconds. */
+export class SubjectTree {
+  readonly #root: Node = { next: new Map(), subject: "", count: 0 };
+
+  constructor(subjects: Iterable<string>) {
+    for (const subject of subjects) {
+      let node = this.#root;
+      for (const token of subject.split(".")) {
+        const next: Node = node.next.get(token) ?? { next: new Map(), subject: "", count: 0 };
+        node.next.set(token, next);
+        node = next;
+      }
+      node.subject = subject;
+      node.count++;
     }
-    node.count++;
   }
-  for (const inner of subjects) {
-    const outer = holder(root, inner.split("."), 0, true, "");
-    if (outer !== null) return { inner, outer };
+
+  /** Returns the subjects that contain `inner` as in isContained(), the widest first. It includes `inner`
+   *  only if that is listed twice. Beyond VISITS_MAX, the result is incomplete. */
+  containing(inner: string): string[] {
+    const tokens = inner.split(".");
+    const found: string[] = [];
+    let visits = VISITS_MAX + VISITS_PER_TOKEN * tokens.length;
+    const take = ({ subject, count }: Node): void => {
+      if (count > (subject === inner ? 1 : 0)) found.push(subject);
+    };
+    const visit = (node: Node | undefined, at: number): void => {
+      if (node === undefined || visits-- <= 0) return;
+      const token = tokens[at];
+      if (token === undefined) return take(node);
+      const wide = node.next.get(">");
+      if (wide !== undefined) take(wide);
+      if (token !== "*") visit(node.next.get("*"), at + 1);
+      visit(node.next.get(token), at + 1);
+    };
+    visit(this.#root, 0);
+    return found;
   }
-  return null;
 }
 
-/** Returns a subject below `node` that covers tokens[at, …), or null. A subject does not count as covering
- *  itself, unless it is listed twice. */
-function holder(
-  node: Node,
-  tokens: readonly string[],
-  at: number,
-  isSame: boolean,
-  path: string,
-): string | null {
-  const token = tokens[at];
-  if (token === undefined) return node.count > (isSame ? 1 : 0) ? path.slice(1) : null;
-  const isLast = at === tokens.length - 1;
-  const wide = node.next.get(">");
-  if (wide !== undefined && wide.count > (isSame && isLast && token === ">" ? 1 : 0)) {
-    return `${path}.>`.slice(1);
+/** Returns a pair of subjects of which `outer` contains `inner`, or null if it finds no such pair. */
+export function overlap(subjects: readonly string[]): { inner: string; outer: string } | null {
+  const tree = new SubjectTree(subjects);
+  for (const inner of subjects) {
+    const [outer] = tree.containing(inner);
+    if (outer !== undefined) return { inner, outer };
   }
-  const star = node.next.get("*");
-  if (star !== undefined && token !== "*") {
-    const found = holder(star, tokens, at + 1, false, `${path}.*`);
-    if (found !== null) return found;
-  }
-  const same = node.next.get(token);
-  return same === undefined ? null : holder(same, tokens, at + 1, isSame, `${path}.${token}`);
+  return null;
 }

@@ -2,13 +2,11 @@
 // effect only if the exporting account's JWT allows it. Source: client-and-auth.md §4.
 
 import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
-import { activation } from "../../access/jwt/activation.ts";
+import { activation, activationRevocation, exportedSubject } from "../../access/jwt/activation.ts";
 import { transformFault } from "../../access/jwt/claim-rules.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { isPattern, isSubject } from "../../access/jwt/subject-rules.ts";
+import { isContained, isPattern, isSubject, keepsTail, SubjectTree } from "../../access/jwt/subject-rules.ts";
 import type { Trust } from "../../access/jwt/trust.ts";
-import { bytesOf } from "../../lib/bytes.ts";
-import { covers } from "../../protocol/subject/match.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { canRename } from "../routing/imports/imports.ts";
 import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
@@ -49,21 +47,16 @@ export function trafficOf(
   const refused = ignoredIn(claims);
   const imported = new Set<string>();
   let until = 0;
+  const grants = grantsOf(claims, claimsOf, trust, nowSeconds, server.systemAccount);
   for (const each of claims.imports) {
-    const exporter = claimsOf(each.account);
-    const found =
-      renamingFault(each) ??
-      (exporter === null
-        ? "the account is unknown"
-        : (builtInGrantOf(each, claims, exporter, server.systemAccount) ??
-          grantOf(each, claims, exporter, trust, nowSeconds)));
-    const name = `import of ${JSON.stringify(each.subject)} from ${each.account}`;
-    const isRepeated = each.kind === "stream" && imported.has(name);
-    if (typeof found === "string" || isRepeated) {
-      refused.push(`${name}: ${isRepeated ? "the stream is already imported" : found}`);
+    const found = grants.get(each)!;
+    const key = `${each.kind} ${each.account} ${each.kind === "stream" ? each.subject : localSubjectOf(each)}`;
+    if (typeof found === "string" || imported.has(key)) {
+      const why = typeof found === "string" ? found : `the ${each.kind} is already imported`;
+      refused.push(`import of ${JSON.stringify(each.subject)} from ${each.account}: ${why}`);
       continue;
     }
-    if (each.kind === "stream") imported.add(name);
+    imported.add(key);
     if (found.until > 0) until = until === 0 ? found.until : Math.min(until, found.until);
     if (each.kind === "stream") streams.push(streamOf(each));
     else services.push(serviceOf(each, found.exported));
@@ -135,7 +128,7 @@ const BUILT_IN_EXPORTS = [
  *  of its exports covers the built-in one or has exactly the imported subject, which may be private. */
 function builtInGrantOf(
   claim: ImportClaim,
-  { subject: importer }: AccountClaims,
+  importer: string,
   exporter: AccountClaims,
   systemAccount: string,
 ): Grant | null {
@@ -151,30 +144,72 @@ function builtInGrantOf(
   return isReplaced ? null : { exported: { ...found, responseThresholdNanos: 0 }, until: 0 };
 }
 
-/** Returns the export that allows this import, or the reason why there is none. */
+function isWithin(inner: string, outer: string): boolean {
+  return isContained(inner, outer) && keepsTail(inner, outer);
+}
+
+/** Returns for each import the export that allows it, or the reason why there is none. */
+function grantsOf(
+  { subject: importer, imports }: AccountClaims,
+  claimsOf: (key: string) => AccountClaims | null,
+  trust: Trust,
+  nowSeconds: number,
+  systemAccount: string,
+): Map<ImportClaim, Grant | string> {
+  const grants = new Map<ImportClaim, Grant | string>();
+  // Grouping keeps only one exporter's index in memory at a time.
+  for (const group of Map.groupBy(imports, ({ kind, account }) => `${kind} ${account}`).values()) {
+    const { kind, account } = group[0]!;
+    const exporter = claimsOf(account);
+    const exportsFor = indexOf(exporter?.exports.filter((each) => each.kind === kind) ?? []);
+    for (const claim of group) {
+      const fault = renamingFault(claim);
+      if (fault !== null || exporter === null) grants.set(claim, fault ?? "the account is unknown");
+      else {
+        const named = exportsFor(exportedSubject(claim));
+        const builtIn = builtInGrantOf(claim, importer, exporter, systemAccount);
+        grants.set(claim, builtIn ?? grantOf(claim, importer, exporter, named, trust, nowSeconds));
+      }
+    }
+  }
+  return grants;
+}
+
+/** Returns a function that finds the export of exactly a valid subject, or else all exports that cover it. */
+function indexOf(exports: readonly ExportClaim[]): (wanted: string) => ExportClaim[] {
+  const bySubject = new Map(exports.map((each) => [each.subject, each]));
+  let patterns: SubjectTree | undefined;
+  return (wanted) => {
+    const exact = bySubject.get(wanted);
+    if (exact !== undefined) return [exact];
+    patterns ??= new SubjectTree(bySubject.keys().filter((each) => isPattern(each) && isSubject(each)));
+    return patterns.containing(wanted).flatMap((each) => (keepsTail(wanted, each) ? bySubject.get(each)! : []));
+  };
+}
+
+/** Returns the first of the `named` exports that allows this import, or the reason why there is none. */
 function grantOf(
   claim: ImportClaim,
-  { subject: importer }: AccountClaims,
+  importer: string,
   exporter: AccountClaims,
+  named: readonly ExportClaim[],
   trust: Trust,
   nowSeconds: number,
 ): Grant | string {
-  const wanted = exportedSubject(claim);
-  const named = exporter.exports.filter(
-    ({ kind, subject }) => kind === claim.kind && isWithin(wanted, subject) && isSubject(subject),
-  );
-  const exact = named.findLast(({ subject }) => subject === wanted);
+  const tokens = exportedSubject(claim).split(".");
+  let held: ReturnType<typeof activation> | undefined;
   let why = "the account does not export it";
-  for (const exported of exact === undefined ? named : [exact]) {
+  for (const exported of named) {
     const { accountTokenPosition: position, tokenRequired } = exported;
     if (position > 0) {
-      if (wanted.split(".")[position - 1] === importer) return { exported, until: 0 };
+      if (tokens[position - 1] === importer) return { exported, until: 0 };
       why = "the account token names another account";
     } else if (!tokenRequired) return { exported, until: 0 };
     else {
-      const held = activation(claim, importer, exporter, exported, trust, nowSeconds);
-      if (!isRefusal(held)) return { exported, until: held.expires };
-      why = held.text;
+      held ??= activation(claim, importer, exporter, trust, nowSeconds);
+      const valid = isRefusal(held) ? held : (activationRevocation(held, exported) ?? held);
+      if (!isRefusal(valid)) return { exported, until: valid.expires };
+      why = valid.text;
     }
   }
   return why;
@@ -189,11 +224,6 @@ function renamingFault(claim: ImportClaim): string | null {
   if (claim.kind === "stream" && isPattern(claim.to)) return "a prefix cannot have wildcards";
   if (canRename(claim.kind!, exported, local)) return null;
   return `${JSON.stringify(local)} does not match the wildcards of ${JSON.stringify(exported)}`;
-}
-
-/** The subject as the exporting account names it. */
-function exportedSubject({ kind, subject, localSubject, to }: ImportClaim): string {
-  return kind === "service" && localSubject === "" && to !== "" ? to : subject;
 }
 
 /** The subject as the importing account names it. */
@@ -218,9 +248,4 @@ function serviceOf(claim: ImportClaim, exported: Exported): ServiceImportOptions
     thresholdMillis: threshold > 0 ? Math.ceil(threshold / NANOS_PER_MILLI) : THRESHOLD_MILLIS,
     share,
   };
-}
-
-function isWithin(subject: string, pattern: string): boolean {
-  const [wide, narrow] = [bytesOf(pattern), bytesOf(subject)];
-  return covers(wide, 0, wide.length, narrow, 0, narrow.length);
 }

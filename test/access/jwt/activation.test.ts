@@ -4,8 +4,8 @@ import { expect, test } from "bun:test";
 import { encodeActivation } from "@nats-io/jwt";
 import { createAccount, type KeyPair } from "@nats-io/nkeys";
 import type { ImportClaim } from "../../../src/access/jwt/account-claims.ts";
-import { activation } from "../../../src/access/jwt/activation.ts";
-import { exportFor } from "../../../src/access/jwt/claim-rules.ts";
+import { activation, activationRevocation } from "../../../src/access/jwt/activation.ts";
+import { isRefusal } from "../../../src/access/jwt/refusal.ts";
 import { Trust } from "../../../src/access/jwt/trust.ts";
 import { codeOf } from "./corpus.ts";
 import { account, accountJwt, NOW, publicKey, signed, trust, user } from "./identity.ts";
@@ -33,7 +33,8 @@ function asked(given: string, more: Partial<ImportClaim> = {}, exports = exporte
     kind: "stream",
     ...more,
   };
-  return codeOf(activation(claim, publicKey(importer), exports, exportFor(exports, claim)!, by, NOW));
+  const held = activation(claim, publicKey(importer), exports, by, NOW);
+  return codeOf(isRefusal(held) ? held : (activationRevocation(held, exports.exports[0]!) ?? held));
 }
 
 test("an activation token signed by the exporter or one of its signing keys is valid", async () => {
@@ -100,12 +101,8 @@ test("an import with a valid token is accepted, and one with a wrong token rejec
   expect(await imported(await token({}, "other"))).toBe("malformed");
 });
 
-test("an export is found by its own subject or one that it contains", () => {
-  const claim = { kind: "stream", subject: "private.a.b", to: "" } as const;
-  const find = (more: object) =>
-    exportFor(exporter, { ...claim, ...more } as Parameters<typeof exportFor>[1])?.subject;
-  expect(find({})).toBe("private.>");
-  expect(find({ subject: "private.svc", kind: "service" })).toBe("private.svc");
-  expect(find({ subject: "other" })).toBeUndefined();
-  expect(find({ kind: "service" })).toBeUndefined();
+test("a token for one level of subjects does not allow all levels", async () => {
+  const narrow = await token({}, "private.*");
+  expect(asked(narrow, { subject: "private.*" })).toBe("granted");
+  expect(asked(narrow, { subject: "private.>" })).toBe("activation");
 });

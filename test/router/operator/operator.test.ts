@@ -906,6 +906,44 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(two.received()).toEqual(["MSG in.secret 1 1", "c"]);
   });
 
+  test("pass a request on once if two services of one account have the same local subject", async () => {
+    const [shop, seller] = await accountAndUser({ exports: [{ subject: "public.*", type: "service" }] });
+    const imports = ["public.a", "public.b"].map((to) => importOf(shop, { subject: "q", to, type: "service" }));
+    const [buyer, eve] = await accountAndUser({ imports });
+    const server = serverOf([buyer, shop]);
+    const [one, two] = [comes(server, seller), comes(server, eve)];
+    one.send("SUB > 1");
+    one.received();
+    two.send("PUB q 1", "a");
+    expect(one.received().filter((line) => line.includes("MSG public."))).toHaveLength(1);
+    expect(server.logged("import of", "the service is already imported")).not.toEqual([]);
+  });
+
+  test("are left out if they are wider than the export, of another kind, or revoked", async () => {
+    const revocations = { "*": NOW };
+    const [shop, seller] = await accountAndUser({
+      exports: [
+        { subject: "a.*", type: "stream" },
+        { subject: "b.>", type: "service" },
+        { subject: "c.>", type: "stream", token_req: true, revocations },
+        { subject: "d.*.>", type: "stream" },
+      ],
+    });
+    const buyer = createAccount();
+    const nats = { subject: "c.>", kind: "stream", type: "activation", version: 2 };
+    const token = signed(shop.keys, { sub: publicKey(buyer), iat: NOW, nats });
+    const imports = [{ subject: "a.>" }, { subject: "b.x.y" }, { subject: "c.>", token }, { subject: "d.x.>" }];
+    const jwt = await accountJwt(buyer, {
+      imports: imports.map((names) => importOf(shop, { ...names, type: "stream" })),
+    });
+    const server = serverOf([shop, { jwt }]);
+    const [one, two] = [comes(server, seller), comes(server, await user(buyer))];
+    two.send("SUB > 1");
+    two.received();
+    one.send(...["a", "b", "c", "d"].flatMap((first) => [`PUB ${first}.x.y 1`, "m"]));
+    expect(two.received()).toEqual(["MSG d.x.y 1 1", "m"]);
+  });
+
   test("of private exports need an activation token that has not expired", async () => {
     const [shop, seller] = await accountAndUser({
       exports: [{ name: "s", subject: "orders.>", type: "stream", token_req: true }],
