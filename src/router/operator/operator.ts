@@ -4,6 +4,7 @@
 import type { Credentials, LoginResult } from "../../access/accounts/login.ts";
 import { bootstrapClaims } from "../../access/jwt/bootstrap.ts";
 import type { AccountClaims } from "../../access/jwt/claims.ts";
+import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal, isUnreadable, type RefusalCode } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
 import { Trust } from "../../access/jwt/trust.ts";
@@ -345,6 +346,8 @@ export class Operator {
   }
 
   #canFetch(key: string): boolean {
+    // An import may name any text, which would become part of the resolver's URL or of a system subject.
+    if (!isPublicKey(key, "account")) return false;
     return this.core.world.fetchAccount !== undefined || this.resolver.looksUp(key);
   }
 
@@ -485,6 +488,8 @@ class AccountImports {
   readonly #expiries = new Map<string, Millis>();
   /** For each exporting account, the accounts that import from it. */
   readonly #importers = new Map<string, Set<string>>();
+  /** The reverse of #importers. */
+  readonly #exporters = new Map<string, ReadonlySet<string>>();
 
   constructor(
     private readonly core: OperatorContext,
@@ -498,6 +503,7 @@ class AccountImports {
    *  other accounts. It also removes the other accounts' imports from it. */
   deleted(key: string): void {
     this.#expiries.delete(key);
+    this.#setExporters(key, new Set());
     this.core.traffic.set({ account: key, streams: [], services: [], mappings: [] });
     this.core.stale(this.core.accounts.idOf(key));
     this.changed(key);
@@ -524,7 +530,7 @@ class AccountImports {
     const claims = this.claimsOf(key);
     if (claims === null) return;
     const { clock, log } = this.core.world;
-    for (const { account } of claims.imports) this.#addImporter(key, account);
+    this.#setExporters(key, new Set(claims.imports.map(({ account }) => account)));
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { accounts, client } = this.core.options;
     const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
@@ -534,6 +540,18 @@ class AccountImports {
     else this.#expiries.delete(key);
     this.core.traffic.set(options);
     this.core.stale(this.core.accounts.idOf(key));
+  }
+
+  /** Forgets the earlier exporters, because each new JWT of a tenant may name thousands of others. */
+  #setExporters(importer: string, exporters: ReadonlySet<string>): void {
+    for (const earlier of this.#exporters.get(importer)?.difference(exporters) ?? []) {
+      const importers = this.#importers.get(earlier)!;
+      importers.delete(importer);
+      if (importers.size === 0) this.#importers.delete(earlier);
+    }
+    if (exporters.size > 0) this.#exporters.set(importer, exporters);
+    else this.#exporters.delete(importer);
+    for (const exporter of exporters) this.#addImporter(importer, exporter);
   }
 
   #addImporter(importer: string, exporter: string): void {

@@ -944,6 +944,24 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(two.received()).toEqual(["MSG d.x.y 1 1", "m"]);
   });
 
+  test("make the server fetch only public keys of accounts", async () => {
+    const known = publicKey(createAccount());
+    const imports = ["../../admin?x=", "a.b", known].map((account) => ({ account, subject: "a", type: "stream" }));
+    const server = serverOf([], { fetchesAccounts: true });
+    expect(update(server, (await account({ imports })).jwt)).toBeNull();
+    expect(server.fetches).toEqual([known]);
+  });
+
+  test("no longer follow an exporter that the account's new JWT does not name", async () => {
+    const shop = await account();
+    const missing = { account: "missing", subject: "a", type: "stream" };
+    const buyer = await account({ imports: [importOf(shop, { subject: "a", type: "stream" })] });
+    const server = serverOf([shop, buyer]);
+    expect(update(server, await renewed(buyer, { imports: [missing] }))).toBeNull();
+    expect(update(server, await renewed(shop, { description: "new" }))).toBeNull();
+    expect(server.logged("from missing")).toHaveLength(1);
+  });
+
   test("of private exports need an activation token that has not expired", async () => {
     const [shop, seller] = await accountAndUser({
       exports: [{ name: "s", subject: "orders.>", type: "stream", token_req: true }],
