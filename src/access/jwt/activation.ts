@@ -21,21 +21,14 @@ function activationOf(token: string): ActivationClaims | JwtRefusal {
   return isSigned(read.jwt) ? read.claims : unsigned(read.jwt);
 }
 
-/** An import is checked again whenever one of its two accounts changes, and a JWT may have a thousand tokens,
- *  so each signature is verified only once. */
-const verified = new WeakMap<ImportClaim, ActivationClaims | JwtRefusal>();
-
-function tokenOf(claim: ImportClaim): ActivationClaims | JwtRefusal {
-  const token = verified.get(claim) ?? activationOf(claim.token);
-  verified.set(claim, token);
-  return token;
-}
-
 /** Returns the errors in an import's activation token that can be found without the exporting account's
  *  claims. */
 export function activationFaults(claim: ImportClaim, importer: string): string[] {
+  return faultsOf(activationOf(claim.token), claim, importer);
+}
+
+function faultsOf(activation: ActivationClaims | JwtRefusal, claim: ImportClaim, importer: string): string[] {
   const name = quoted(claim.subject);
-  const activation = tokenOf(claim);
   if (isRefusal(activation)) return [`import ${name} contains an invalid activation token`];
   const { issuer, issuerAccount, importSubject, importType } = activation;
   const faults: string[] = [];
@@ -76,9 +69,9 @@ export function activation(
   nowSeconds: number,
 ): ActivationClaims | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
-  const fault = activationFaults(claim, importer)[0];
+  const claims = activationOf(claim.token);
+  const fault = faultsOf(claims, claim, importer)[0];
   if (fault !== undefined) return refuse("activation", fault);
-  const claims = tokenOf(claim);
   if (isRefusal(claims)) return claims;
   const { issuer, issuerAccount, expires, importSubject } = claims;
   if (!keepsTail(exportedSubject(claim), importSubject)) {

@@ -138,7 +138,12 @@ function placeholdersOf(
 const TAG = /^(account-)?tag\((.*)\)$/i;
 
 /** Returns null for an unknown function. */
-function valuesOf(call: string, user: UserClaims, account: AccountClaims, budget: Budget): readonly string[] | null {
+function valuesOf(
+  call: string,
+  user: UserClaims,
+  account: AccountClaims,
+  budget: Budget,
+): readonly string[] | null {
   switch (call.toLowerCase()) {
     case "name()":
       return [user.name];

@@ -183,7 +183,9 @@ function indexOf(exports: readonly ExportClaim[]): (wanted: string) => ExportCla
     const exact = bySubject.get(wanted);
     if (exact !== undefined) return [exact];
     patterns ??= new SubjectTree(bySubject.keys().filter((each) => isPattern(each) && isSubject(each)));
-    return patterns.containing(wanted).flatMap((each) => (keepsTail(wanted, each) ? bySubject.get(each)! : []));
+    return patterns
+      .containing(wanted)
+      .flatMap((each) => (keepsTail(wanted, each) ? bySubject.get(each)! : []));
   };
 }
 

@@ -908,7 +908,9 @@ describe("imports, exports and mappings in account JWTs", () => {
 
   test("pass a request on once if two services of one account have the same local subject", async () => {
     const [shop, seller] = await accountAndUser({ exports: [{ subject: "public.*", type: "service" }] });
-    const imports = ["public.a", "public.b"].map((to) => importOf(shop, { subject: "q", to, type: "service" }));
+    const imports = ["public.a", "public.b"].map((to) =>
+      importOf(shop, { subject: "q", to, type: "service" }),
+    );
     const [buyer, eve] = await accountAndUser({ imports });
     const server = serverOf([buyer, shop]);
     const [one, two] = [comes(server, seller), comes(server, eve)];
@@ -932,7 +934,12 @@ describe("imports, exports and mappings in account JWTs", () => {
     const buyer = createAccount();
     const nats = { subject: "c.>", kind: "stream", type: "activation", version: 2 };
     const token = signed(shop.keys, { sub: publicKey(buyer), iat: NOW, nats });
-    const imports = [{ subject: "a.>" }, { subject: "b.x.y" }, { subject: "c.>", token }, { subject: "d.x.>" }];
+    const imports = [
+      { subject: "a.>" },
+      { subject: "b.x.y" },
+      { subject: "c.>", token },
+      { subject: "d.x.>" },
+    ];
     const jwt = await accountJwt(buyer, {
       imports: imports.map((names) => importOf(shop, { ...names, type: "stream" })),
     });
@@ -946,7 +953,11 @@ describe("imports, exports and mappings in account JWTs", () => {
 
   test("make the server fetch only public keys of accounts", async () => {
     const known = publicKey(createAccount());
-    const imports = ["../../admin?x=", "a.b", known].map((account) => ({ account, subject: "a", type: "stream" }));
+    const imports = ["../../admin?x=", "a.b", known].map((account) => ({
+      account,
+      subject: "a",
+      type: "stream",
+    }));
     const server = serverOf([], { fetchesAccounts: true });
     expect(update(server, (await account({ imports })).jwt)).toBeNull();
     expect(server.fetches).toEqual([known]);
