@@ -26,7 +26,9 @@ export interface Origin {
  *  must not, because it would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
-  const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).peer.isSpoke;
+  // An origin behind a service import is always a hub, and is not a session; see originBehindService().
+  const isFromHub =
+    from.kind === Kind.Leaf && (from.isBehindService === true || !(from as LeafSession).peer.isSpoke);
   const { isolated, isSpoke } = session.peer;
   if (isolated && from.isBehindService !== true && !(isFromHub && isSpoke)) return true;
   if (session.originKey !== from.originKey) return false;
