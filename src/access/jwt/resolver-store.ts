@@ -45,6 +45,9 @@ export interface StoreBounds {
   readonly bytesMax: number;
   /** Whether to evict the least recently used account instead of rejecting a new account. */
   readonly evicts?: boolean;
+  /** The account that stays in the storage when it is evicted. Without the system account's JWT, a restart
+   *  would admit its revoked users; see bootstrap.ts. */
+  readonly systemAccount?: string | null;
 }
 
 interface Entry {
@@ -191,7 +194,7 @@ export class ResolverStore {
   evict(account: string): boolean {
     const entry = this.#entries.get(account);
     if (entry === undefined) return false;
-    this.storage?.remove(account);
+    if (account !== this.bounds.systemAccount) this.storage?.remove(account);
     this.#evicted.set(account, entry);
     return this.#entries.delete(account);
   }

@@ -69,9 +69,10 @@ export class AccountResolver {
     private readonly clock: Clock,
   ) {
     const accountsMax = Math.min(options?.limit ?? STORED_ACCOUNTS_MAX, STORED_ACCOUNTS_MAX);
-    const bounds = { accountsMax, bytesMax: STORED_BYTES_MAX, evicts: options?.type === "cache" };
-    this.store = new ResolverStore(bounds, disk);
     const isCache = options?.type === "cache";
+    const { systemAccount } = trust;
+    const bounds = { accountsMax, bytesMax: STORED_BYTES_MAX, evicts: isCache, systemAccount };
+    this.store = new ResolverStore(bounds, disk);
     const allowDelete = isCache || (options?.allowDelete ?? false);
     const hardDelete = options?.hardDelete ?? false;
     const { store, isInMemory } = this;

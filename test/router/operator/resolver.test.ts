@@ -432,6 +432,15 @@ describe("a cache resolver", () => {
     cache.wait(1_000);
     expect([cache.resolver.store.size, cache.disk.files.size]).toEqual([0, 0]);
   });
+
+  test("keeps the system account's file, whose revocations must survive a restart", async () => {
+    const cache = new Side(CACHE);
+    const jwt = signed(operator, { sub: SYSTEM, iat: NOW, nats: { type: "account", version: 2 } });
+    expect(cache.push(jwt)).toBe("jwt updated cache");
+    cache.wait(10_000);
+    expect(cache.resolver.store.size).toBe(0);
+    expect(new Side(CACHE, cache.disk).resolver.store.jwt(SYSTEM)).toBe(jwt);
+  });
 });
 
 const claimsOf = (jwt: string): object => JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString());
