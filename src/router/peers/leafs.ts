@@ -126,8 +126,10 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   /** Returns the operator if this remote needs a valid JWT of its account. A sidecar leaves that to its
    *  cluster, because a standby can fetch no JWT, and must be logged in nevertheless. Source:
    *  account-updates.md §4. */
-  #operatorOf({ inspect }: LeafRemoteOptions): LeafsContext["operator"] {
-    return this.core.pair === null && inspect !== true ? this.core.operator : null;
+  #operatorOf({ hub, inspect }: LeafRemoteOptions): LeafsContext["operator"] {
+    const { pair, hasGateways, operator } = this.core;
+    const isSidecar = pair !== null || (hasGateways && !hub);
+    return isSidecar || inspect === true ? null : operator;
   }
 
   /** Closes the connections to hubs in an account that has expired or was deleted. */

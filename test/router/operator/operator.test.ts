@@ -1117,7 +1117,8 @@ describe("the account of a leaf node remote", () => {
   function spokeOf({ keys }: Member, known: readonly Member[], more: OperatorKeys = {}): TestServer {
     const account = publicKey(keys);
     const leaf = { remotes: [{ account }] };
-    const server = serverOf(known, { directory: FULL, leaf, accounts: { names: [account] }, ...more });
+    const accounts = { names: [account] };
+    const server = serverOf(known, { directory: FULL, gateway: null, leaf, accounts, ...more });
     server.core.start(server.now);
     return server;
   }
@@ -1156,8 +1157,8 @@ describe("the account of a leaf node remote", () => {
     expect(server.rawHub().session.closing).toBe("Missing Account");
   });
 
-  test("needs no JWT in a sidecar", async () => {
-    const identity = { ...DEFAULT_GATEWAY.identity, gateway: "east/1" };
+  test.each(["east/1", "east"])("needs no JWT in a sidecar named %s", async (gateway) => {
+    const identity = { ...DEFAULT_GATEWAY.identity, gateway };
     expect(spokeOf(await account(), [], { gateway: { identity } }).leafDials).toHaveLength(1);
   });
 });
