@@ -150,7 +150,8 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
 
   protected dial(remote: LeafRemote): void {
     this.resolveAccount(remote, (exists) => {
-      if (!this.isStarted) return;
+      // A reload may have removed the remote meanwhile, and given its TLS settings' index to another one.
+      if (!this.isStarted || !this.all.includes(remote)) return;
       if (exists) return this.#dial(requestFor(remote, remote.urls.current!));
       const why = `this server has no valid JWT of account ${remote.options.account}`;
       this.dialFailed(remote, { reason: "Missing Account", kind: "other", why }, this.log.clock.now());

@@ -1150,6 +1150,17 @@ describe("the account of a leaf node remote", () => {
     expect(server.hub("HUB").session.ready).toBe(true);
   });
 
+  test("is not dialed for a remote that a reload has removed during the lookup", async () => {
+    const red = await account();
+    const server = spokeOf(red, []);
+    const respond = otherResolvers(server, 1);
+    server.wait(2_500);
+    const { options } = server.core;
+    server.core.reconfigure({ ...options, leaf: { ...options.leaf!, remotes: [] } });
+    respond(publicKey(red.keys), red.jwt);
+    expect(server.leafDials.length).toBe(0);
+  });
+
   test("must still exist when the dial succeeds", async () => {
     const red = await account();
     const server = spokeOf(red, [red]);
