@@ -76,6 +76,8 @@ export class Operator {
   readonly #waiting = new FairShare(WAITING_LOGINS_MAX);
   /** Accounts that were not found recently, and until when they are not fetched again. */
   readonly #notFoundUntil = new Map<string, Millis>();
+  /** Accounts that the cache has removed, and for which another resolver then had no usable JWT. */
+  readonly #unconfirmed = new Set<string>();
   /** When the newest JWT of each account arrived. */
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
@@ -243,6 +245,7 @@ export class Operator {
     const waiting = this.#fetching.get(key);
     if (waiting === undefined) return;
     const problem = jwt === null ? why : this.#verifyAndStore(jwt, key);
+    if (jwt !== null && problem !== null) this.#notConfirmed(key);
     const isRoutine = jwt === null && key === this.#trust.systemAccount && this.#bootstrapAt !== NEVER;
     if (problem !== null && !isRoutine) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
     this.#finishFetch(key, waiting, problem !== null);
@@ -270,6 +273,7 @@ export class Operator {
     this.#receivedAt.delete(key);
     this.#expiries.delete(key);
     this.#known.delete(key);
+    this.#unconfirmed.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
     core.world.log.warn(`Account ${key} was deleted`);
     // The account's clients are about to reconnect, and need not wait for a lookup.
@@ -319,13 +323,20 @@ export class Operator {
   }
 
   /** Returns the known claims of an account. Returns null if there are none, or if they have expired and a
-   *  newer JWT can be fetched. An account that a cache has removed counts only while nobody can be asked. */
+   *  newer JWT can be fetched. An account that a cache has removed counts only while nobody answers. */
   #claims(key: string): AccountClaims | null {
     if (key === this.#bootstrap?.subject) return this.#bootstrap;
     const { store } = this.resolver;
-    const claims = store.claims(key) ?? (this.#canFetch(key) ? null : store.lastClaims(key));
-    const isExpired = claims !== null && this.#hasExpired(claims);
-    return isExpired && !this.#isMissing(key) && this.#canFetch(key) ? null : claims;
+    const cached = store.claims(key);
+    if (cached !== null && !this.#hasExpired(cached)) return cached;
+    if (!this.#isMissing(key) && this.#canFetch(key)) return null;
+    return cached ?? (this.#unconfirmed.has(key) ? null : store.lastClaims(key));
+  }
+
+  /** Call it when another resolver has no usable JWT of the account, which may have been deleted there. */
+  #notConfirmed(key: string): void {
+    const { store } = this.resolver;
+    if (store.jwt(key) === null && store.lastClaims(key) !== null) this.#unconfirmed.add(key);
   }
 
   /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
@@ -362,10 +373,11 @@ export class Operator {
     this.#fetching.set(key, fetch);
     if (world.fetchAccount !== undefined) world.fetchAccount(key);
     else {
-      this.resolver.lookUp(key, system.otherServers.count, (jwt) => {
+      const done = (jwt: string | null): void => {
         // An empty response to a lookup that has timed out must not end a later one.
         if (jwt !== null || this.#fetching.get(key) === fetch) this.fetched(key, jwt, "no resolver has it");
-      });
+      };
+      this.resolver.lookUp(key, system.otherServers.count, done, () => this.#notConfirmed(key));
     }
     return fetch;
   }
@@ -433,6 +445,7 @@ export class Operator {
       this.#bootstrap = null;
       this.#bootstrapAt = NEVER;
     }
+    this.#unconfirmed.delete(claims.subject);
     this.#receivedAt.set(claims.subject, dateOf(this.core.world.clock));
     if (claims.expires > 0) this.#expiries.set(claims.subject, claims.expires * MILLIS_PER_SECOND);
     else this.#expiries.delete(claims.subject);

@@ -172,12 +172,17 @@ export class AccountResolver {
   }
 
   /** Asks the other resolvers. `done` is called with the first JWT that arrives, or with null once
-   *  `serverCount` of them have answered that they have none. Source: account-updates.md §3. */
-  lookUp(key: string, serverCount: number, done: (jwt: string | null) => void): void {
+   *  `serverCount` of them have answered that they have none. `onEmpty` is called for each such answer.
+   *  Source: account-updates.md §3. */
+  lookUp(key: string, serverCount: number, done: (jwt: string | null) => void, onEmpty = () => {}): void {
     let isDone = false;
     let emptyCount = 0;
     this.peers?.request(lookupSubject(key), new Uint8Array(0), (payload) => {
-      if (isDone || (payload.length === 0 && ++emptyCount < serverCount)) return;
+      if (isDone) return;
+      if (payload.length === 0) {
+        onEmpty();
+        if (++emptyCount < serverCount) return;
+      }
       isDone = true;
       done(payload.length === 0 ? null : textOf(payload));
     });

@@ -1351,6 +1351,28 @@ describe.each([
     expect(peer.received()).toEqual([VIOLATION]);
   });
 
+  test("admits users after a lookup without an answer", async () => {
+    const { server, buyer } = await evicted();
+    otherResolvers(server, 1);
+    const peer = comes(server, await user(buyer.keys));
+    server.wait(1_900);
+    expect(peer.received()).toContain("PONG");
+  });
+
+  test("stays unknown in an outage once a resolver has answered that it has no JWT", async () => {
+    const { server, resolver, buyer } = await evicted();
+    const eve = await user(buyer.keys);
+    const respond = otherResolvers(server, 2);
+    const peer = comes(server, eve);
+    respond(publicKey(buyer.keys), "");
+    server.wait(1_900);
+    expect(peer.received()).toEqual([VIOLATION]);
+    resolver.peers = null;
+    expect(comes(server, eve).received()).toEqual([VIOLATION]);
+    update(server, await renewed(buyer, {}));
+    expect(comes(server, eve).received()).toContain("PONG");
+  });
+
   test("is not replaced by an older JWT", async () => {
     const { server, buyer } = await evicted();
     expect(update(server, await renewed(buyer, {}, -60))).toContain("older");
