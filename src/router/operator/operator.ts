@@ -422,7 +422,7 @@ export class Operator {
     this.#imports.changed(key);
     if (stored === "changed") this.#closeResponses(key);
     // Users of the system account may be connected before its first JWT is added.
-    this.#review(key);
+    if (stored === "changed" || key === this.#trust.systemAccount) this.#review(key);
   }
 
   /** Drops the requests that await responses from an account whose JWT may have withdrawn an export or an

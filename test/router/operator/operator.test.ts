@@ -348,6 +348,18 @@ describe("an updated account JWT", () => {
     expect(peers.map(errorsOf)).toEqual([["-ERR 'User Authentication Revoked'"], [], [full], [full]]);
   });
 
+  test("closes nothing if a cache has removed it and it is looked up again unchanged", async () => {
+    const [red, bob] = await accountAndUser({ limits: { conn: 1 } });
+    const server = serverOf([], { directory: { ...FULL, type: "cache", ttlMillis: 1_000 } });
+    server.core.operator!.reconfigure([red.jwt]);
+    const peers = [comes(server, bob), leafComes(server, bob)];
+    server.wait(1_000);
+    const respond = otherResolvers(server, 1);
+    comes(server, bob);
+    respond(publicKey(red.keys), red.jwt);
+    expect(peers.map(errorsOf)).toEqual([[], []]);
+  });
+
   test("with a lower limit of leaf nodes closes the newest", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
