@@ -128,6 +128,11 @@ for (const east of ["isthmus", "2.15"] as const) {
         await world!.member(online).start();
         await until("the user is disconnected", () => user.isClosed());
         expect(String(await user.closed())).toMatch(/account authentication expired/i);
+        // The file is removed only when the pack has ended and the tombstone is on the disk.
+        await until(
+          "neither has the JWT",
+          all((each) => each[`${red.id}.jwt`] === undefined),
+        );
         const files = { [`${system.id}.jwt`]: system.jwt, [`${red.id}.jwt.deleted`]: request };
         expect(Object.values(dirs).map(filesIn)).toEqual([files, files]);
         for (const cluster of [offline, online]) {
