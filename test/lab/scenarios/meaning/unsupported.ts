@@ -31,6 +31,8 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "A message for a queue group is not sent back." },
   { title: "A leaf node remote always logs in with a cluster name." },
   { title: "A leaf node's deny list does not apply to another account's subjects." },
+  { title: "A spoke catches up with its hub's resolver when it connects." },
+  { title: "A resolver keeps the file of an expired JWT" },
 ];
 
 /** Changes a member of a queue group if nats-server could send the publisher's message back because of it. */
