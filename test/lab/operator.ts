@@ -1,6 +1,7 @@
 // An operator with signed accounts and users, for nats-servers in operator mode. All keys are created for
 // each run.
 
+import { createPrivateKey, sign } from "node:crypto";
 import { join } from "node:path";
 import { encodeAccount, encodeOperator, encodeUser, fmtCreds } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
@@ -29,7 +30,7 @@ interface Rules {
   readonly deny?: string[];
 }
 
-const NO_LIMITS = {
+export const NO_LIMITS = {
   subs: -1,
   data: -1,
   payload: -1,
@@ -39,6 +40,29 @@ const NO_LIMITS = {
   conn: -1,
   leaf: -1,
 };
+
+/** A key that signs with the runtime's Ed25519, which is a hundred times as fast as the nkeys library. */
+export interface SigningKey {
+  readonly id: string;
+  readonly keys: KeyPair;
+  sign(bytes: Uint8Array): Uint8Array;
+}
+
+/** In PKCS #8, these bytes precede the seed of an Ed25519 key. */
+const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
+
+export function signingKeyOf(keys: KeyPair): SigningKey {
+  const seed = (keys as KeyPair & { getRawSeed(): Uint8Array }).getRawSeed();
+  const key = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: "der", type: "pkcs8" });
+  return { id: keys.getPublicKey(), keys, sign: (bytes) => sign(null, bytes, key) };
+}
+
+/** A JWT with exactly these claims, which need not be valid. */
+export function signedJwt(signer: SigningKey, claims: JsonObject): string {
+  const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
+  const text = `${part({ typ: "JWT", alg: "ed25519-nkey" })}.${part({ iss: signer.id, ...claims })}`;
+  return `${text}.${Buffer.from(signer.sign(Buffer.from(text))).toString("base64url")}`;
+}
 
 export class Operator {
   readonly #dir: string;
@@ -120,13 +144,9 @@ export class Operator {
 
   /** A request to delete accounts, signed by the operator. */
   deletion(...accounts: readonly string[]): string {
-    const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
-    const key = this.#keys.getPublicKey();
     const nats = { accounts, type: "generic", version: 2 };
-    const claims = { iss: key, sub: key, iat: Math.floor(Date.now() / 1_000), jti: "deletion", nats };
-    const text = `${part({ typ: "JWT", alg: "ed25519-nkey" })}.${part(claims)}`;
-    const signature = Buffer.from(this.#keys.sign(new TextEncoder().encode(text))).toString("base64url");
-    return `${text}.${signature}`;
+    const claims = { sub: this.id, iat: Math.floor(Date.now() / 1_000), jti: "deletion", nats };
+    return signedJwt(signingKeyOf(this.#keys), claims);
   }
 
   /** The configuration for a resolver that keeps accounts in a directory, preloaded with the system

@@ -12,7 +12,7 @@ export interface Attempt {
   readonly way: Way;
   readonly connect: JsonObject;
   /** Signs the nonce; if absent, CONNECT has no signature. */
-  readonly signer?: KeyPair;
+  readonly signer?: Pick<KeyPair, "sign">;
 }
 
 export interface Drawn {
@@ -205,7 +205,7 @@ class Draw {
 }
 
 /** With the minimum cost, because they are compared several hundred times. */
-const HASHES: Readonly<Record<string, string>> = Object.fromEntries(
+export const HASHES: Readonly<Record<string, string>> = Object.fromEntries(
   ["secret-0", "secret-1", "secret-2"].map((password) => [
     password,
     Bun.password.hashSync(password, { algorithm: "bcrypt", cost: 4 }).replace("$2b$", "$2a$"),

@@ -1,10 +1,17 @@
-// Logs in as a client or leaf node, over TCP or WebSocket, and returns the server's response.
+// Logs in as a client or leaf node, over TCP or WebSocket, and returns the server's responses.
 
+import type { JsonObject } from "../../lab/member.ts";
+import { DEADLINE_MILLIS } from "../../lab/wait.ts";
 import type { Attempt } from "./login-configurations.ts";
 
 export interface Answer {
   /** `in`, or the error that the server sent before it closed the connection. */
   readonly says: string;
+  /** The last INFO before the answer. */
+  readonly info: JsonObject;
+  /** Sends these lines, and waits until the server has handled them. Returns all errors since the last call,
+   *  and then `closed` if the connection has ended. */
+  exchange(lines?: string): Promise<string[]>;
   close(): void;
 }
 
@@ -14,34 +21,51 @@ interface Ports {
   readonly webSocket: number;
 }
 
-const ANSWER_MILLIS = 5_000;
-
 /** `name` is the connection's name in the monitoring. */
 export async function login(ports: Ports, { way, connect, signer }: Attempt, name: string): Promise<Answer> {
   const isLeaf = way.startsWith("leaf");
-  const answer = Promise.withResolvers<string>();
-  const timer = setTimeout(() => answer.resolve("silence"), ANSWER_MILLIS);
-  let text = "";
   let send: (line: string) => void = () => {};
-  let greeted = false;
-  const hear = (chunk: string): void => {
-    text += chunk;
-    const info = /^INFO (\{.*\})\s*\r\n/.exec(text);
-    if (info !== null && !greeted) {
-      greeted = true;
-      const { nonce = "" } = JSON.parse(info[1]!) as { nonce?: string };
-      const sig = signer === undefined ? {} : { sig: base64Url(signer.sign(Buffer.from(nonce))) };
-      const who = isLeaf ? { server_id: name.padEnd(56, "N"), cluster: name, version: "2.15.2" } : {};
-      const more = { verbose: false, pedantic: false, headers: true, no_responders: true, protocol: 1 };
-      send(
-        `CONNECT ${JSON.stringify({ ...(isLeaf ? who : more), name, headers: true, ...connect, ...sig })}\r\nPING\r\n`,
-      );
-    }
-    const error = /-ERR '([^']*)'/.exec(text);
-    if (error !== null) answer.resolve(error[1]!);
-    else if (/^PONG\r\n/m.test(text)) answer.resolve("in");
+  let [unread, isGreeted, isClosed] = ["", false, false];
+  let info: JsonObject = {};
+  const heard: string[] = [];
+  let answered = Promise.withResolvers<void>();
+  const greet = (): void => {
+    isGreeted = true;
+    const { nonce = "" } = info as { nonce?: string };
+    const sig = signer === undefined ? {} : { sig: base64Url(signer.sign(Buffer.from(nonce))) };
+    const who = isLeaf ? { server_id: name.padEnd(56, "N"), cluster: name, version: "2.15.2" } : {};
+    const more = { verbose: false, pedantic: false, headers: true, no_responders: true, protocol: 1 };
+    send(
+      `CONNECT ${JSON.stringify({ ...(isLeaf ? who : more), name, headers: true, ...connect, ...sig })}\r\nPING\r\n`,
+    );
   };
-  const gone = (): void => answer.resolve(greeted ? "closed" : "closed before INFO");
+  const hear = (chunk: string): void => {
+    const lines = (unread + chunk).split("\r\n");
+    unread = lines.pop()!;
+    for (const line of lines) {
+      if (line.startsWith("INFO ")) {
+        info = JSON.parse(line.slice("INFO ".length)) as JsonObject;
+        if (!isGreeted) greet();
+      } else if (line.startsWith("-ERR")) heard.push(/^-ERR '(.*)'$/.exec(line)?.[1] ?? line);
+      else if (line === "PING") send("PONG\r\n");
+      else if (line === "PONG") answered.resolve();
+    }
+  };
+  const gone = (): void => {
+    if (!isClosed) heard.push(isGreeted ? "closed" : "closed before INFO");
+    isClosed = true;
+    answered.resolve();
+  };
+  const untilAnswered = async (): Promise<string[]> => {
+    const timer = setTimeout(() => {
+      heard.push("silence");
+      answered.resolve();
+    }, DEADLINE_MILLIS);
+    if (!isClosed) await answered.promise;
+    clearTimeout(timer);
+    answered = Promise.withResolvers();
+    return heard.splice(0);
+  };
   const close = await (way.includes("websocket")
     ? overWebSocket(
         `ws://127.0.0.1:${ports.webSocket}${isLeaf ? "/leafnode" : ""}`,
@@ -50,9 +74,12 @@ export async function login(ports: Ports, { way, connect, signer }: Attempt, nam
         (to) => (send = to),
       )
     : overTcp(isLeaf ? ports.leaf : ports.client, hear, gone, (to) => (send = to)));
-  const says = await answer.promise;
-  clearTimeout(timer);
-  return { says, close };
+  const [says = "in"] = await untilAnswered();
+  const exchange = (lines = ""): Promise<string[]> => {
+    if (!isClosed) send(`${lines}PING\r\n`);
+    return untilAnswered();
+  };
+  return { says, info, exchange, close };
 }
 
 type Open = (send: (line: string) => void) => void;

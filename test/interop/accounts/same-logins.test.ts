@@ -1,31 +1,57 @@
-// Random configurations of users and accounts, in Isthmus and in nats-server. Both must accept the same
-// connections into the same accounts, and refuse the others with the same errors. LOGIN_SEEDS=500 tries more
-// configurations, LOGIN_SEED=17 only that one.
+// Random configurations of users and accounts, and random histories of changes to them, in Isthmus and in
+// nats-server. Both must accept the same connections into the same accounts, and refuse or close the others
+// with the same errors. LOGIN_SEEDS=500 tries more seeds, LOGIN_SEED=17 only that one, and both together 500
+// seeds from 17 on. LOGIN_STEPS=1,4 leaves out the other steps of a history.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { IsthmusServer } from "../../../src/appliance/appliance.ts";
-import { loadConfiguration } from "../../../src/config/load.ts";
 import { ConfigurationError } from "../../../src/config/schema/diagnostic.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import { commandFor, startWithFile } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { UNSUPPORTED } from "../../lab/scenarios/meaning/unsupported.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
+import { compareHistory } from "./history/comparison.ts";
+import { DELIBERATE } from "./history/deliberate.ts";
+import { drawHistory } from "./history/plan.ts";
+import { startInProcess } from "./in-process.ts";
 import { type Drawn, draw } from "./login-configurations.ts";
 import { type Answer, login, whoIsIn } from "./logins.ts";
 
-const SEEDS = Number(process.env["LOGIN_SEEDS"] ?? 14);
+const { LOGIN_SEED, LOGIN_SEEDS, LOGIN_STEPS } = process.env;
 
 /** The first seeds include some that found differences. */
 const FIRST_SEED = 31;
 
-const ONLY = process.env["LOGIN_SEED"];
+const CONFIGURATION_SEEDS = seedsOr(seedsFrom(FIRST_SEED, 14));
 
-setDefaultTimeout(60_000 + SEEDS * 2_000);
+/** Boxes and spokes with each kind of resolver, and without an operator. In 2 and 47, Isthmus is stopped
+ *  while an account is deleted. */
+const HISTORY_SEEDS = seedsOr([2, 3, 11, 12, 14, 20, 47]);
+
+/** A history mostly waits for servers to connect and to synchronize. */
+const HISTORIES_AT_ONCE = 6;
+
+/** The fixed histories together must make nats-server do all of this. */
+const EXPECTED_OF_HISTORIES = [
+  /^login of leaf .* at tested: in$/,
+  /^login of client .* at tested: Authorization Violation$/,
+  /^end of client [AB]\/.* at tested: closed$/,
+  /^end of .* at tested: -ERR 'User Authentication Revoked', closed$/,
+  /^end of .* at tested: -ERR 'Account Authentication Expired', closed$/,
+  /^end of client u.* at tested: -ERR 'Authorization Violation', closed$/,
+  /^rights of .* at tested: .*Permissions Violation/,
+  /^answer of tested to the push .*: 200/,
+  /^answer of tested to the push .*: 500/,
+  /^file .*deleted at tested/,
+  /^accounts of the spoke: <A>, <SYS>$/,
+];
+
+setDefaultTimeout(300_000 + HISTORY_SEEDS.length * 20_000);
 guardProcesses();
 
 const why = whyMissing("2.15");
@@ -49,12 +75,10 @@ describeUnless(why, "the same configuration", () => {
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
   test("accepts the same connections, in the same accounts", async () => {
-    const seeds =
-      ONLY === undefined ? Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at) : [Number(ONLY)];
     const [here, there] = [portsOf(), portsOf()];
     const different: string[] = [];
     let compared = 0;
-    for (const seed of seeds) {
+    for (const seed of CONFIGURATION_SEEDS) {
       const drawn = draw(new SeededRandom(seed));
       const texts = [here, there].map((ports) => JSON.stringify(withListeners(drawn, ports), null, 2));
       const started = await Promise.all([startIsthmus(texts[0]!, dir), startNats(texts[1]!, dir)]);
@@ -70,9 +94,43 @@ describeUnless(why, "the same configuration", () => {
       await Promise.all(started.map((server) => server?.stop()));
     }
     expect(different.join("\n\n")).toBe("");
-    if (ONLY === undefined) expect(compared).toBeGreaterThan(SEEDS / 3);
+    if (LOGIN_SEED === undefined) expect(compared).toBeGreaterThan(CONFIGURATION_SEEDS.length / 3);
   });
 });
+
+test("the differences that a history may show are on the page of differences", () => {
+  expect(UNSUPPORTED.map(({ title }) => title)).toContainValues(DELIBERATE.map(({ title }) => title));
+});
+
+describeUnless(why, "the same history", () => {
+  test("admits and closes the same connections, and stores the same accounts", async () => {
+    const waiting = [...HISTORY_SEEDS];
+    const [failed, seen]: [number[], string[]] = [[], []];
+    const work = async (): Promise<void> => {
+      for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
+        const result = await compareHistory(drawHistory(seed), LOGIN_STEPS?.split(",").map(Number));
+        seen.push(...result.seen);
+        if (!result.isSame) failed.push(seed);
+        if (!result.isSame || LOGIN_SEED !== undefined)
+          console.error(`LOGIN_SEED=${seed}\n${result.report}\n`);
+      }
+    };
+    await Promise.all(Array.from({ length: HISTORIES_AT_ONCE }, work));
+    expect(failed).toEqual([]);
+    if (LOGIN_SEED !== undefined || LOGIN_SEEDS !== undefined) return;
+    expect(EXPECTED_OF_HISTORIES.filter((pattern) => !seen.some((line) => pattern.test(line)))).toEqual([]);
+  });
+});
+
+/** The seeds that the environment asks for, or else the fixed ones. */
+function seedsOr(fixed: readonly number[]): readonly number[] {
+  if (LOGIN_SEED === undefined && LOGIN_SEEDS === undefined) return fixed;
+  return seedsFrom(Number(LOGIN_SEED ?? FIRST_SEED), Number(LOGIN_SEEDS ?? 1));
+}
+
+function seedsFrom(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
 
 /** nats-server doesn't send the "account full" error to leaf nodes with an authorization block of their
  *  own. */
@@ -102,16 +160,12 @@ function withListeners({ configuration, leafAuthorization, webSocketNoAuthUser }
   };
 }
 
-/** In this process, which takes a tenth of the time; null if the configuration is refused. */
+/** Returns null if the configuration is refused. */
 async function startIsthmus(text: string, dir: string): Promise<Server | null> {
   const file = join(dir, "isthmus.conf");
   writeFileSync(file, text);
-  const load = () =>
-    loadConfiguration(file, { environment: {}, overrides: { logFile: join(dir, "isthmus.log") } });
   try {
-    const appliance = new IsthmusServer(load(), async () => load());
-    await appliance.start();
-    return appliance;
+    return await startInProcess(file, join(dir, "isthmus.log"));
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return null;

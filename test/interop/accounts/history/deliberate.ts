@@ -1,0 +1,184 @@
+// The differences that a history may show. Each has the title of an entry in sidecar-differences.md, which a
+// test checks. A bug does not belong here.
+
+import type { History, Place, Step, Version } from "./plan.ts";
+import { type Facts, OUTDATED } from "./system.ts";
+
+export interface Difference {
+  readonly key: string;
+  /** What was observed with Isthmus, and with nats-server. */
+  readonly ours: string;
+  readonly theirs: string;
+  readonly history: History;
+  readonly step: Step;
+  /** The latest state of the system without Isthmus. */
+  readonly state: Facts;
+  /** Everything that was observed in that system so far. */
+  readonly seen: readonly string[];
+}
+
+interface Deliberate {
+  readonly title: string;
+  explains(difference: Difference): boolean;
+  /** Whether the systems are in different states afterwards, so that the history cannot go on. */
+  ends(difference: Difference): boolean;
+}
+
+export const NOTHING = "nothing";
+
+const MORE_PUSHES = "A resolver acts on more pushes.";
+
+const CATCHES_UP = "A spoke catches up with its hub's resolver when it connects.";
+
+export const DELIBERATE: readonly Deliberate[] = [
+  {
+    title: "A reload checks the logins of leaf nodes too.",
+    explains: (difference) => closesOutdatedLeaf(difference) && difference.step.does === "reload",
+    ends: () => false,
+  },
+  {
+    title: "A new account JWT applies to connected leaf nodes at once.",
+    explains: (difference) => closesOutdatedLeaf(difference) && difference.history.operator !== null,
+    ends: () => false,
+  },
+  {
+    // nats-server's memory resolver does not listen, or its resolver has not used the account yet.
+    title: MORE_PUSHES,
+    explains: ({ key, ours, theirs, history }) =>
+      key.startsWith("answer of tested") &&
+      ours !== NOTHING &&
+      (theirs.endsWith(" skipped") ||
+        (theirs === NOTHING && history.operator?.resolvers.tested === "memory")) &&
+      !ours.endsWith(" skipped"),
+    ends: (difference) => difference.ours.startsWith("200") && !isPreloaded(difference),
+  },
+  {
+    // A memory resolver answers the lookups of the other server, which then knows more accounts.
+    title: MORE_PUSHES,
+    explains: ({ key, ours, theirs, history, state }) => {
+      const [, user, file] = /^(?:login of \w+ (\w+)\/\w+|file <(\w+)>\.jwt) at remote$/.exec(key) ?? [];
+      const isUnknown =
+        user === undefined
+          ? file !== undefined && theirs === NOTHING
+          : ours === "in" && !state.has(`file <${user}>.jwt at remote`);
+      const { remote, tested } = history.operator?.resolvers ?? {};
+      return isUnknown && tested === "memory" && remote !== "memory";
+    },
+    ends: () => true,
+  },
+  {
+    // A cache skips a JWT that a deletion covers.
+    title: MORE_PUSHES,
+    explains: (difference) =>
+      difference.ours.endsWith("cache skipped") && difference.theirs !== NOTHING && isCovered(difference),
+    ends: ({ theirs }) => theirs.startsWith("200"),
+  },
+  {
+    // A directory has stored a JWT that is not valid now, and nats-server still uses the previous one.
+    title: MORE_PUSHES,
+    explains: (difference) =>
+      !difference.key.startsWith("file") &&
+      /has ended|has not begun/.test(storedAt("tested", difference) ?? ""),
+    ends: () => true,
+  },
+  {
+    // A spoke's cache asks for the pushes that it has missed.
+    title: CATCHES_UP,
+    explains: (difference) => {
+      const { history, key, ours } = difference;
+      const [cached, ofHub] = [storedAt("tested", difference), storedAt("remote", difference)];
+      const isCache = history.role === "spoke" && history.operator?.resolvers.tested === "cache";
+      return isCache && issuedOf(ofHub) > issuedOf(cached) && (!key.startsWith("file") || ours === ofHub);
+    },
+    ends: () => true,
+  },
+  {
+    // The spoke's own login in A causes a lookup, and nats-server uses the JWT although it has a tombstone.
+    title: CATCHES_UP,
+    explains: ({ key, theirs, history, state }) => {
+      const login = /^login of \w+ A\/\w+ at (\w+)$/.exec(key);
+      const isInUse =
+        login === null ? key === "accounts of the spoke" && theirs.includes("<A>") : theirs === "in";
+      const file = "file <A>.jwt";
+      const at = login?.[1] ?? "remote";
+      return (
+        history.role === "spoke" &&
+        isInUse &&
+        state.has(`${file}.deleted at ${at}`) &&
+        !state.has(`${file} at ${at}`)
+      );
+    },
+    ends: () => true,
+  },
+  {
+    // A memory resolver refuses an invalid mapping.
+    title: MORE_PUSHES,
+    explains: (difference) =>
+      difference.history.operator?.resolvers.tested === "memory" &&
+      /^answer of tested.* 500 /.test(`${difference.key} ${difference.ours}`) &&
+      pushed(difference)?.nats["mappings"] !== undefined,
+    ends: () => true,
+  },
+  {
+    // After a deletion without a tombstone, nats-server stores an older JWT, but does not use it.
+    title: MORE_PUSHES,
+    explains: (difference) => {
+      const { key, ours, theirs, seen, state } = difference;
+      const version = key.startsWith("answer of tested") ? pushed(difference) : undefined;
+      const file = version === undefined ? key : `file <${version.account}>.jwt at tested`;
+      const isLeftOut =
+        version === undefined ? ours === NOTHING : !state.has(file) && theirs.startsWith("200");
+      const earlier = seen.filter((fact) => fact.startsWith(`${file}: `)).map((fact) => fact.split(": ")[1]);
+      const isOlder = earlier.some((label) => issuedOf(label) > (version?.issued ?? issuedOf(theirs)));
+      return file.endsWith(".jwt at tested") && isLeftOut && isOlder;
+    },
+    ends: () => true,
+  },
+  {
+    title: "A resolver keeps the file of an expired JWT",
+    explains: ({ key, ours, theirs }) =>
+      key.endsWith(".jwt at tested") && theirs === NOTHING && /ends soon|has ended/.test(ours),
+    ends: () => true,
+  },
+];
+
+/** For a difference at the tested server, which JWT of that account the system without Isthmus has stored. */
+function storedAt(place: Place, { key, state }: Difference): string | undefined {
+  const account = key === "accounts of the spoke" ? "A" : /(\w+)(?:\/\w+|>\.jwt) at tested$/.exec(key)?.[1];
+  return state.get(`file <${account}>.jwt at ${place}`);
+}
+
+/** The time of issue in a label such as "A 7"; NaN if there is none. */
+function issuedOf(label = ""): number {
+  return Number(/^\w+ (\d+)/.exec(label)?.[1]);
+}
+
+function closesOutdatedLeaf({ ours, theirs }: Difference): boolean {
+  return ours === "closed" && theirs === OUTDATED;
+}
+
+function pushed({ key, step }: Difference): Version | undefined {
+  if (step.does !== "push") return undefined;
+  return step.jwts.find(({ account, issued }) => key.endsWith(`push of ${account} ${issued}`));
+}
+
+/** The first step pushes JWTs that the server may already have. */
+function isPreloaded(difference: Difference): boolean {
+  const { history, step } = difference;
+  const { tested } = history.contents;
+  return step === history.steps[0] && "preload" in tested && tested.preload.includes(pushed(difference)!);
+}
+
+function isCovered(difference: Difference): boolean {
+  const { steps } = difference.history;
+  const version = pushed(difference);
+  return steps
+    .slice(0, steps.indexOf(difference.step))
+    .some(
+      (step) =>
+        step.does === "delete" &&
+        version &&
+        step.accounts.includes(version.account) &&
+        step.issued >= version.issued,
+    );
+}
