@@ -200,8 +200,8 @@ function consumersAfterOutage(): Case {
   };
 }
 
-/** As above, but with single sidecars, and with an `ack_wait` that the outage exceeds. The figures are the size
- *  of the trade-off "Waiting out an outage", so they have no target. */
+/** As above, but with single sidecars, and with an `ack_wait` that the outage exceeds. The figures are the
+ *  size of the trade-off "Waiting out an outage", so they have no target. */
 function impatientConsumers(outageSeconds: number, maxDeliver: number, perSecond: number): Case {
   const acks = { waitSeconds: 5, maxDeliver, maxPending: 1_000 };
   const consumer = { account: "PAY", perSecond, payloadBytes: 55_000 / perSecond, acks };
