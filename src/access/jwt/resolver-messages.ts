@@ -147,9 +147,9 @@ function update(
   host: ResolverHost,
   nowSeconds: number,
 ): ResolverResponse {
-  const { trust, store, isCache = false } = host;
+  const { trust, store, isCache = false, isInMemory = false } = host;
   const { notUpdated, notValid, updated } = isCache ? CACHE_TEXTS : TEXTS;
-  const unverified = isCache && wanted !== null ? wanted : "n/a";
+  const unverified = (isCache || isInMemory) && wanted !== null ? wanted : "n/a";
   // nats-server looks for the issuer's key before it looks at the kind of JWT.
   const any = readGeneric(jwt);
   if (!isRefusal(any) && !trust.signsAccounts(any.head.issuer, nowSeconds)) {
@@ -171,7 +171,7 @@ function update(
   if (claims.subject !== account) {
     return deny(refuse("wrong-subject", "subject does not match jwt content"));
   }
-  const untimely = host.isInMemory === true ? timeRefusal(claims, nowSeconds) : null;
+  const untimely = isInMemory ? timeRefusal(claims, nowSeconds) : null;
   if (untimely !== null) return deny(refuse(untimely.code, "account validation failed"));
   const stored = store.put(jwt, claims);
   if (stored === "full") return deny(refuse("too-large", "jwt store is full"));

@@ -31,7 +31,7 @@ const CONFIGURATION_SEEDS = seedsOr(seedsFrom(FIRST_SEED, 14));
 
 /** Boxes and spokes with each kind of resolver, and without an operator. In 2 and 47, Isthmus is stopped
  *  while an account is deleted. */
-const HISTORY_SEEDS = seedsOr([2, 3, 11, 12, 14, 20, 47]);
+const HISTORY_SEEDS = seedsOr([2, 3, 11, 12, 14, 20, 47, 69]);
 
 /** A history mostly waits for servers to connect and to synchronize. */
 const HISTORIES_AT_ONCE = 6;
