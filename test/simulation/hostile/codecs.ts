@@ -43,6 +43,8 @@ export class S2Codec implements Codec {
   readonly name = "S2";
   readonly #encoder = new S2Encoder("s2_fast");
   readonly #decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
+  /** A server that refuses the connection before it begins to compress sends a plain -ERR. */
+  #isRefused: boolean | undefined;
 
   constructor(private readonly host: CodecHost) {}
 
@@ -52,9 +54,10 @@ export class S2Codec implements Codec {
   }
 
   receive(chunk: Uint8Array): void {
+    this.#isRefused ??= chunk[0] === "-".charCodeAt(0);
+    if (this.#isRefused) return;
     const fault = this.#decoder.feed(chunk, (plain) => this.host.read(plain));
-    if (fault !== null && chunk[0] !== "-".charCodeAt(0))
-      throw new Error(`a server sent invalid S2: ${fault}`);
+    if (fault !== null) throw new Error(`a server sent invalid S2: ${fault}`);
   }
 
   extremeFrame(extremes: Extremes): Uint8Array {
