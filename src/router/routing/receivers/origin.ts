@@ -4,21 +4,25 @@
 // because the hub is the cluster that this server belongs to. Source: leafnode.md §12, §18.
 
 import { Kind } from "../../../connection/session/kind.ts";
-import type { LeafSession } from "../../leaf/session.ts";
 import type { Sender } from "./sender.ts";
 import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
-/** The sender of a message. Every session that receives messages implements this interface. */
-export interface Origin {
-  readonly kind: Kind;
+/** The sender of a message. */
+export type Origin = OriginFields & ((Sender & { readonly isBehindService?: never }) | HubBehindService);
+
+interface OriginFields {
   /** The cluster of the leaf node that sent the message, directly or through a route. It is "" for other
    *  senders. */
   readonly originKey: string;
   /** True if the sender is a client that wants to receive its own messages. */
   readonly echo?: boolean;
-  /** True for a message that a service import brought into this account. Leaf node isolation does not apply
-   *  to it. */
-  readonly isBehindService?: boolean;
+}
+
+/** Stands for a hub whose message a service import brought into this account. Leaf node isolation does not
+ *  apply to it. */
+interface HubBehindService {
+  readonly kind: typeof Kind.Leaf;
+  readonly isBehindService: true;
 }
 
 /** @hot Whether the leaf node must not get a message from this sender. Through a stream import, a spoke's
@@ -26,9 +30,7 @@ export interface Origin {
  *  must not, because it would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
-  // An origin behind a service import is always a hub, and is not a session; see originBehindService().
-  const isFromHub =
-    from.kind === Kind.Leaf && (from.isBehindService === true || !(from as LeafSession).peer.isSpoke);
+  const isFromHub = from.kind === Kind.Leaf && (from.isBehindService === true || !from.peer.isSpoke);
   const { isolated, isSpoke } = session.peer;
   if (isolated && from.isBehindService !== true && !(isFromHub && isSpoke)) return true;
   if (session.originKey !== from.originKey) return false;
