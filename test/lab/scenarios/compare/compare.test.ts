@@ -415,15 +415,17 @@ describe("the trade-offs", () => {
     expect([recovery(40), recovery(50)]).toEqual(["recovery: Own redeliveries", "recovery"]);
   });
 
-  test("let a consumer get a message twice only if gateways with short pings deliver it out of order", () => {
+  test("let a consumer repeat messages after an outage with short pings only at a small limit", () => {
     const acks = { waitSeconds: 2, maxDeliver: 5, maxPending: 200 };
-    const duplicated = (to: number, hasShortPings: boolean) =>
-      worse(between(10, 15, { arrivedAt: 17_000 }), between(10, to, { copies: 2 }), {
-        application: { kind: "push consumer", acks },
-        hasShortPings,
-      });
-    expect(duplicated(14, true)).toEqual(["duplicated: Own redeliveries"]);
-    expect([duplicated(20, true), duplicated(14, false)]).toEqual([["duplicated"], ["duplicated"]]);
+    const reset = {
+      application: { kind: "push consumer", acks },
+      fault: "reset",
+      hasShortPings: true,
+    } as const;
+    const repeated = (to: number, maxBacklog: string) =>
+      worse(usual, between(10, to, { copies: 2 }), { ...reset, maxBacklog });
+    expect(repeated(30, "2MB")).toEqual(["duplicated: Pausing at a small limit"]);
+    expect([repeated(50, "2MB"), repeated(30, "8MB")]).toEqual([["duplicated"], ["duplicated"]]);
   });
 
   test("let a pull consumer skip only what a server without a tunnel serves in the first 2 s of a reset", () => {

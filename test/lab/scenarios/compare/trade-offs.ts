@@ -73,6 +73,10 @@ export const TRADE_OFFS: readonly TradeOff[] = [
       const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
       const isSmall =
         plan.maxBacklog !== null && Number.parseInt(plan.maxBacklog, 10) * 2 ** 20 < deadlineBytes;
+      // A consumer that catches up fills the queue too, and the pause then outlasts the server's short pings.
+      const isRepeated = isRedelivery(difference) || difference.measure === "reordered";
+      if (isSmall && plan.hasShortPings && isRepeated && difference.application.acks !== undefined)
+        return duringFaults(difference, plan, observed, ({ kind }) => isNetworkFault(kind));
       if (index < 0 || !isSmall || !isWaiting(difference)) return [];
       const [control, isthmus] = [observed.control[index]!, observed.isthmus[index]!];
       const hasKeptMore = isthmus.some(({ copies }, at) => copies > 0 && control[at]!.copies === 0);
@@ -186,9 +190,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
       // The control must have the same redeliveries, so that Isthmus cannot be their cause.
       const messages = observed.control[plan.applications.indexOf(application)]!;
       const ofControl = deliveryOf(messages);
-      // If a gateway closes and loses the first copy, the second one arrives out of order instead of twice.
-      if (isRedelivery(difference))
-        return plan.hasShortPings && isthmus <= control + ofControl.reordered ? [WHOLE_RUN] : [];
       // The queue drops the copies once they have waited for the write deadline.
       const isBounded = isTime(difference) && isthmus <= control + WRITE_DEADLINE_SECONDS * 1_000;
       // The control's first new message can also overtake older ones, which arrive no sooner than ours.
