@@ -11,7 +11,7 @@ import { linkOf, resumableOf } from "../../src/config/blocks/link.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { withPorts } from "../../src/config/running.ts";
 
-const IDENTITY = { serverId: "NID", serverName: "isthmus", version: "2.15.2" };
+const IDENTITY = { serverId: "NID", serverName: "isthmus", version: "2.15.4" };
 const PORTS = { client: 0, gateway: 0, route: 0, leaf: 17422, webSocket: 18443 };
 
 let folder = "";

@@ -101,7 +101,7 @@ test("connections are closed if their user is changed or removed, or their accou
   }));
   expect([a!.ended, b!.ended, g!.ended, unauthenticated.ended]).toEqual([
     "Authentication Failure",
-    "Authentication Failure",
+    "Configuration Changed",
     null,
     null,
   ]);
