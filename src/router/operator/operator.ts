@@ -163,7 +163,7 @@ export class Operator {
    *  of all accounts. */
   #storeAll(restored: readonly string[], preload: readonly SignedAccount[]): string[] {
     const taken: { key: string; stored: Stored }[] = restored
-      .filter((key) => this.#register(this.resolver.store.claims(key)!))
+      .filter((key) => this.#register(this.resolver.store.lastClaims(key)!))
       .map((key) => ({ key, stored: "changed" }));
     const { log } = this.core.world;
     for (const { jwt, claims } of preload) {

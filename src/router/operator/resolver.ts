@@ -100,7 +100,8 @@ export class AccountResolver {
       if (problem !== null) this.log.error(`Account file ${entry.file} ignored: ${problem}`);
     }
     this.#report({ changed: [], deleted: this.store.restoreTombstones(tombstones) });
-    return changed.filter((key) => this.store.jwt(key) !== null);
+    // A later file may have evicted an account, which applies nevertheless.
+    return changed.filter((key) => this.store.lastClaims(key) !== null);
   }
 
   /** A tombstone in our own directory counts even if it cannot be verified, for example because its signing
@@ -129,10 +130,11 @@ export class AccountResolver {
     const claims = this.trust.signedAccount(jwt);
     if (isRefusal(claims)) return claims.text;
     if (claims.subject !== key) return `it contains the JWT of account ${claims.subject}`;
+    const isKnown = this.store.lastClaims(key) !== null;
     const stored = this.store.restore(jwt, claims);
     if (stored === "full") return "maximum number of accounts exceeded";
     if (stored === "older") return "a newer JWT of this account is in use";
-    if (stored !== "same") changed.push(key);
+    if (stored === "changed" || !isKnown) changed.push(key);
     this.cached(key);
     return null;
   }

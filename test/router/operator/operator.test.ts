@@ -1291,6 +1291,31 @@ describe("a deleted account", () => {
   });
 });
 
+describe("a full cache whose directory also has the system account's file", () => {
+  async function restarted() {
+    const [[system, admin], red] = await Promise.all([accountAndUser(), account()]);
+    const [systemAccount, other] = [publicKey(system.keys), publicKey(red.keys)];
+    const server = serverOf([], { directory: { ...FULL, type: "cache", limit: 1 }, systemAccount });
+    const jwt = await renewed(system, { revocations: { "*": NOW + 60 } });
+    const files = [
+      { file: `${systemAccount}.jwt`, key: systemAccount, jwt },
+      { file: `${other}.jwt`, key: other, jwt: red.jwt },
+    ];
+    server.core.operator!.restore(files);
+    return { server, admin, files };
+  }
+
+  test("applies that account's revocations although the next file evicts it", async () => {
+    const { server, admin } = await restarted();
+    expect(comes(server, admin).received()).toEqual([VIOLATION]);
+  });
+
+  test("finds no change when a reload reads the same files", async () => {
+    const { server, files } = await restarted();
+    expect(server.core.operator!.restore(files)).toEqual([]);
+  });
+});
+
 describe.each([
   ["after its TTL", { ttlMillis: 1_000 }],
   ["to make room", { limit: 2 }],
