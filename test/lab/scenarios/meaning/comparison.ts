@@ -75,7 +75,7 @@ export interface Round {
  *  the same there each time. Throws if a round proves nothing. */
 export async function judge(plan: Plan, settings: Settings, runRound = compare): Promise<Verdict> {
   const first = await runRound(plan, settings, TIMEOUT_MILLIS.first);
-  if (first.differences[0]?.stage === "start" && settings.replays > 0) {
+  if (first.differences[0]?.stage === "start" && first.violations.length === 0 && settings.replays > 0) {
     // Nothing has been compared yet, so the replay takes the place of the first round.
     const again = await judge(plan, { ...settings, replays: settings.replays - 1 }, runRound);
     const late =
@@ -102,6 +102,9 @@ export async function judge(plan: Plan, settings: Settings, runRound = compare):
     );
     isUnstable ||= stable.length < confirmed.length;
     confirmed = stable.filter(({ stage }) => differences.some((other) => other.stage === stage));
+    // For the stages that the first round has not reached, the first replay takes its place.
+    if (replays === 0)
+      confirmed = [...confirmed, ...differences.filter(({ stage }) => !first.outcomes.has(stage))];
   }
   const { violations } = latest;
   const common = { violations, replays, successes };
@@ -158,6 +161,7 @@ async function compare(
   await using testedRun = new Run(configuration, timeoutMillis);
   const pairs: OutcomePair[] = [];
   const differences: Difference[] = [];
+  const crashes: Violation[] = [];
   for (const stage of ["start", ...plan.steps, "final state"] as const) {
     const startedAt = performance.now();
     const [control, tested] = await Promise.all([
@@ -170,6 +174,8 @@ async function compare(
     if (!Bun.deepEquals(control.observations, tested.observations))
       differences.push({ stage, control: control.observations, tested: tested.observations });
     if (stage === "start" && !tested.hasSucceeded) break;
+    if (crashes.length === 0)
+      crashes.push(...testedRun.ended.map((name) => ({ stage, what: `${name} has ended by itself` })));
     if (lastStage === undefined ? differences.length === DIFFERENCES_MAX : stage === lastStage) break;
   }
   const failed = new Set(
@@ -177,7 +183,11 @@ async function compare(
   );
   return {
     differences,
-    violations: [...testedRun.ledger.violations(controlRun.ledger, failed), ...foreignChanges(pairs)],
+    violations: [
+      ...crashes,
+      ...testedRun.ledger.violations(controlRun.ledger, failed),
+      ...foreignChanges(pairs),
+    ],
     outcomes: new Map(pairs.map(({ stage, control }) => [stage, control])),
   };
 }

@@ -131,6 +131,15 @@ describe("the verdict", () => {
   test("never replays a violation, and does not overlook one in a replay", async () => {
     expect(await verdictOf(wrong, same, same)).toBe("WRONG after 0");
     expect(await verdictOf(missing, wrong, same)).toBe("WRONG after 1");
+    const differences = [{ stage: "start", control: [], tested: ["an error"] }] as const;
+    expect(await verdictOf({ ...wrong, differences }, same)).toBe("WRONG after 0");
+  });
+
+  test("does not overlook a difference in a stage that the first round has not reached", async () => {
+    const cutShort: Round = { ...missing, outcomes: new Map().set(stage, outcome("a")) };
+    const later: Round = { ...same, differences: [{ stage: "final state", control: [], tested: ["b"] }] };
+    expect(await verdictOf(cutShort, later, later)).toBe("DIFFERENT after 2");
+    expect(await verdictOf(cutShort, later, same)).toBe("not repeatable after 2");
   });
 
   test("is an error if a replay has not run, or if nothing has arrived in the control", async () => {

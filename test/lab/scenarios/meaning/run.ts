@@ -59,6 +59,12 @@ export class Run {
     await this.awaitMessages(ALL_ACCOUNTS);
   }
 
+  /** The names of the Isthmus servers that are not running. */
+  get ended(): string[] {
+    const members = this.plan.sites.flatMap(({ name }) => this.#world.members(name));
+    return members.filter(({ kind, running }) => kind === "isthmus" && !running).map(({ name }) => name);
+  }
+
   /** Kills the servers, because their orderly shutdown takes time and is not compared. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#world.closeClients();
