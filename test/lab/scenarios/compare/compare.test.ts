@@ -406,46 +406,55 @@ describe("the trade-offs", () => {
 
   test("let such a consumer recover later only until the control's overtaken messages have arrived", () => {
     const acks = { waitSeconds: 1, maxDeliver: -1, maxPending: 200 };
-    const recovery = (second: number) =>
+    const recovery = (second: number, deployment: DeploymentName = "tunnels") =>
       worse(between(5, 11, { copies: 8, arrivedAt: 40_000 }), held(10, second), {
         application: { kind: "push consumer", acks },
+        deployment,
         fault: "kill",
         seconds: 2,
       }).at(-1);
+    expect(recovery(40, "sidecars")).toBe("recovery");
     expect([recovery(40), recovery(50)]).toEqual(["recovery: Own redeliveries", "recovery"]);
   });
 
   test("let a consumer repeat messages after an outage with short pings only at a small limit", () => {
     const acks = { waitSeconds: 2, maxDeliver: 5, maxPending: 200 };
     const reset = {
-      application: { kind: "push consumer", acks },
+      application: { kind: "push consumer", acks, payloadBytes: 5_500 },
       fault: "reset",
       hasShortPings: true,
     } as const;
     const repeated = (to: number, maxBacklog: string) =>
       worse(usual, between(10, to, { copies: 2 }), { ...reset, maxBacklog });
-    expect(repeated(30, "2MB")).toEqual(["duplicated: Pausing at a small limit"]);
-    expect([repeated(50, "2MB"), repeated(30, "8MB")]).toEqual([["duplicated"], ["duplicated"]]);
+    expect(repeated(30, "1MB")).toEqual(["duplicated: Pausing at a small limit"]);
+    expect([repeated(50, "1MB"), repeated(30, "8MB")]).toEqual([["duplicated"], ["duplicated"]]);
+    // This limit is small too, but the outage does not fill it.
+    expect(repeated(30, "2MB")).toEqual(["duplicated"]);
   });
 
   test("let a pull consumer skip only what a server without a tunnel serves in the first 2 s of a reset", () => {
-    const lost = (to: number, maxDeliver: number, withoutTunnel: readonly string[]) =>
+    const lost = (to: number, maxDeliver: number, withoutTunnel: readonly string[], region = "west") =>
       worse(usual, between(10, to, LOST), {
-        application: { kind: "pull consumer", acks: { waitSeconds: 5, maxDeliver, maxPending: 200 } },
+        application: {
+          kind: "pull consumer",
+          to: [region],
+          acks: { waitSeconds: 5, maxDeliver, maxPending: 200 },
+        },
         fault: "reset",
         floodIn: "PAY",
         withoutTunnel,
       });
     expect(lost(12, 1, ["east-1"])).toEqual(["lost: Live traffic first"]);
+    expect(lost(12, 1, ["east-1"], "north")).toEqual(["lost"]);
     expect([lost(14, 1, ["east-1"]), lost(12, 3, ["east-1"]), lost(12, 1, [])]).toEqual(
       Array(3).fill(["lost"]),
     );
   });
 
   test("let an ordered consumer miss a short pause between two faults of a single sidecar", () => {
-    const p99 = (againAfterSeconds: number, deployment: DeploymentName) =>
+    const p99 = (againAfterSeconds: number, deployment: DeploymentName, region = "west") =>
       worse(usual, held(10, 45), {
-        application: { kind: "ordered consumer" },
+        application: { kind: "ordered consumer", to: [region] },
         deployment,
         fault: "restart",
         target: "sidecar",
@@ -453,6 +462,7 @@ describe("the trade-offs", () => {
         againAfterSeconds,
       }).find((text) => text.startsWith("p99"));
     expect(p99(3, "sidecars")).toBe("p99 delay: Failing repeatedly");
+    expect(p99(3, "sidecars", "north")).toBe("p99 delay");
     expect([p99(12, "sidecars"), p99(3, "pairs")]).toEqual(["p99 delay", "p99 delay"]);
   });
 

@@ -71,12 +71,14 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     periods(difference, plan, observed) {
       const index = floodIndexOf(plan);
       const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
-      const isSmall =
-        plan.maxBacklog !== null && Number.parseInt(plan.maxBacklog, 10) * 2 ** 20 < deadlineBytes;
+      const limitBytes = Number.parseInt(plan.maxBacklog ?? "0", 10) * 2 ** 20;
+      const isSmall = plan.maxBacklog !== null && limitBytes < deadlineBytes;
       // A consumer that catches up fills the queue too, and the pause then outlasts the server's short pings.
       const isRepeated = isRedelivery(difference) || difference.measure === "reordered";
+      const fillsQueue = ({ kind, seconds }: PlannedFault): boolean =>
+        isNetworkFault(kind) && seconds * steadyBytesPerSecond(plan) + bulkBytesOf(plan) >= limitBytes;
       if (isSmall && plan.hasShortPings && isRepeated && difference.application.acks !== undefined)
-        return duringFaults(difference, plan, observed, ({ kind }) => isNetworkFault(kind));
+        return duringFaults(difference, plan, observed, fillsQueue);
       if (index < 0 || !isSmall || !isWaiting(difference)) return [];
       const [control, isthmus] = [observed.control[index]!, observed.isthmus[index]!];
       const hasKeptMore = isthmus.some(({ copies }, at) => copies > 0 && control[at]!.copies === 0);
@@ -150,14 +152,15 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     name: "Failing repeatedly",
     deployments: ["sidecars"],
     isForSidecarFaults: true,
-    periods(difference, _, { faults }) {
+    periods(difference, plan, observed) {
       const { kind } = difference.application;
       if (!isTime(difference) || (kind !== "ordered consumer" && kind !== "mirror")) return [];
       // A reader can miss a pause between two faults that is shorter than the interval of its attempts.
-      const runs = [{ ...faults[0]!, count: 0 }];
-      for (const { from, to } of faults) {
-        const last = runs.at(-1)!;
-        if (from - last.to < NEW_CONSUMER_MILLIS) Object.assign(last, { to, count: last.count + 1 });
+      const runs: (Period & { count: number })[] = [];
+      for (const { from, to } of observed.faults.filter((_, at) => isOnPath(plan.faults[at]!, difference))) {
+        const last = runs.at(-1);
+        if (last !== undefined && from - last.to < NEW_CONSUMER_MILLIS)
+          Object.assign(last, { to, count: last.count + 1 });
         else runs.push({ from, to, count: 1 });
       }
       return runs.filter(({ count }) => count > 1);
@@ -194,6 +197,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
       const isBounded = isTime(difference) && isthmus <= control + WRITE_DEADLINE_SECONDS * 1_000;
       // The control's first new message can also overtake older ones, which arrive no sooner than ours.
       const hasOvertaken =
+        plan.deployment === "tunnels" &&
         difference.measure === "recovery" &&
         ofControl.reordered > 0 &&
         isthmus <= (ageMillis(messages, 99) ?? 0);
@@ -217,16 +221,19 @@ export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, obser
 
 /** The periods in which a stream's server that has no tunnel serves pull requests into a closed connection,
  *  for a consumer that has no second attempt. With gateways, congestion may have stalled that consumer. */
-function ofOpenPulls(
-  { application: { kind, acks, from: region, backlog } }: Comparison,
-  plan: ComparisonPlan,
-  faults: readonly Period[],
-): Period[] {
+function ofOpenPulls(difference: Comparison, plan: ComparisonPlan, faults: readonly Period[]): Period[] {
+  const { kind, acks, from: region, backlog } = difference.application;
   const isLiveAndOnce = kind === "pull consumer" && backlog === undefined && acks?.maxDeliver === 1;
   if (!isLiveAndOnce || !plan.withoutTunnel.includes(`${region}-1`)) return [];
-  return faults.flatMap(({ from }, at) =>
-    plan.faults[at]!.kind === "reset" ? { from, to: from + OPEN_PULL_MILLIS } : [],
-  );
+  return faults.flatMap(({ from }, at) => {
+    const fault = plan.faults[at]!;
+    return fault.kind === "reset" && isOnPath(fault, difference) ? { from, to: from + OPEN_PULL_MILLIS } : [];
+  });
+}
+
+/** Whether the fault is in one of the application's regions. */
+function isOnPath({ region }: PlannedFault, { application: { from, to } }: Comparison): boolean {
+  return [from, ...to].includes(region);
 }
 
 /** The position of the flood among the plan's applications; -1 if it has none. */
@@ -251,15 +258,13 @@ function behindFlood(difference: Comparison, plan: ComparisonPlan, observed: Obs
 
 /** The periods of the chosen faults in the application's regions, each until its queue has drained. */
 function duringFaults(
-  { application: { from, to } }: Comparison,
+  difference: Comparison,
   plan: ComparisonPlan,
   observed: Observations,
   isChosen: (fault: PlannedFault, period: Period) => boolean,
 ): Period[] {
   return observed.faults
-    .filter(
-      (period, at) => [from, ...to].includes(plan.faults[at]!.region) && isChosen(plan.faults[at]!, period),
-    )
+    .filter((period, at) => isOnPath(plan.faults[at]!, difference) && isChosen(plan.faults[at]!, period))
     .map((period) => {
       const drained = withDraining({ from: period.from, to: period.to + RESUME_MILLIS }, plan);
       const floodMillis = (1_000 * floodBytesIn(period, plan, observed)) / spareBytesPerSecond(plan);
