@@ -15,6 +15,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { UNSUPPORTED } from "../../lab/scenarios/meaning/unsupported.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
+import { reportReplays } from "../../runner/replays.ts";
 import { compareHistory } from "./history/comparison.ts";
 import { DELIBERATE } from "./history/deliberate.ts";
 import { drawHistory } from "./history/plan.ts";
@@ -110,6 +111,7 @@ describeUnless(why, "the same history", () => {
       for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
         const result = await compareHistory(drawHistory(seed), LOGIN_STEPS?.split(",").map(Number));
         seen.push(...result.seen);
+        reportReplays(result.repeated.length, [`LOGIN_SEED=${seed}`, ...result.repeated].join("\n  "));
         if (!result.isSame) failed.push(seed);
         if (!result.isSame || LOGIN_SEED !== undefined)
           console.error(`LOGIN_SEED=${seed}\n${result.report}\n`);

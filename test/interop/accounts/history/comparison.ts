@@ -14,6 +14,8 @@ export interface HistoryResult {
   readonly report: string;
   /** Everything that was observed in the system without Isthmus. */
   readonly seen: readonly string[];
+  /** The logins that were tried a second time with Isthmus, each with its first answer. */
+  readonly repeated: readonly string[];
 }
 
 /** How long Isthmus may lag behind after both systems have settled. */
@@ -27,7 +29,7 @@ const SECOND_MILLIS = 1_050;
 export async function compareHistory(history: History, only?: readonly number[]): Promise<HistoryResult> {
   const comparison = new Comparison(history);
   const { steps, ...setting } = history;
-  const { lines, seen } = comparison;
+  const { lines, seen, repeated } = comparison;
   const began = performance.now();
   lines.push(textOf(setting));
   try {
@@ -50,13 +52,14 @@ export async function compareHistory(history: History, only?: readonly number[])
   } finally {
     await comparison.both((system) => system.close());
   }
-  return { isSame: comparison.isSame, report: lines.join("\n"), seen };
+  return { isSame: comparison.isSame, report: lines.join("\n"), seen, repeated };
 }
 
 class Comparison {
   isSame = true;
   readonly lines: string[] = [];
   readonly seen: string[] = [];
+  readonly repeated: string[] = [];
   #step: Step | undefined;
   /** The latest state of the system without Isthmus. */
   #state: Facts = new Map();
@@ -127,7 +130,9 @@ class Comparison {
   async #tryLogins(groups: readonly (readonly Attempt[])[]): Promise<boolean> {
     const [ours, theirs] = await this.both((system) => system.tryLogins(groups));
     const isLate = (key: string): boolean => theirs.get(key) === "in" && ours.get(key) !== "in";
-    if (this.history.operator !== null && [...theirs.keys()].some(isLate)) {
+    const late = this.history.operator === null ? [] : [...theirs.keys()].filter(isLate);
+    if (late.length > 0) {
+      this.repeated.push(...late.map((key) => `${key}: ${ours.get(key)}`));
       await Bun.sleep(SECOND_MILLIS);
       for (const [key, says] of await this.#systems[0].tryLogins(groups, isLate)) ours.set(key, says);
     }
