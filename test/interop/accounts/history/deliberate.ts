@@ -78,6 +78,7 @@ export const DELIBERATE: readonly Deliberate[] = [
     title: MORE_PUSHES,
     explains: (difference) =>
       !difference.key.startsWith("file") &&
+      difference.ours !== "in" &&
       /has ended|has not begun/.test(storedAt("tested", difference) ?? ""),
     ends: () => true,
   },
