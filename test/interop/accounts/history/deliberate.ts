@@ -61,8 +61,11 @@ export const DELIBERATE: readonly Deliberate[] = [
         user === undefined
           ? file !== undefined && theirs === NOTHING
           : ours === "in" && !state.has(`file <${user}>.jwt at remote`);
+      // The spoke's own login in A causes such a lookup too.
+      const isLinked =
+        key === "accounts of the spoke" && ours === `<A>, ${theirs}` && !state.has("file <A>.jwt at remote");
       const { remote, tested } = history.operator?.resolvers ?? {};
-      return isUnknown && tested === "memory" && remote !== "memory";
+      return (isUnknown || isLinked) && tested === "memory" && remote !== "memory";
     },
     ends: () => true,
   },
