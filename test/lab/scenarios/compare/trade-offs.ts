@@ -48,8 +48,9 @@ const SHORT_PINGS_SECONDS = 3;
 /** Sidecars wait at least this long for a nats-server whose connection is open but silent. */
 const SILENT_SERVER_SECONDS = { pair: 10, single: 30 };
 
-/** A nats-server serves open pull requests for this long after their gateway connection has closed. */
-const OPEN_PULL_MILLIS = 2_000;
+/** A nats-server serves open pull requests for 2 s after their gateway connection has closed, and it needs a
+ *  moment to notice a reset. */
+const OPEN_PULL_MILLIS = 2_500;
 
 const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
