@@ -10,8 +10,8 @@ const HEADER = { typ: "JWT", alg: "ed25519-nkey" };
 const NO_LIMITS = { subs: -1, data: -1, payload: -1, conn: -1, leaf: -1 };
 const NO_SIGNATURE = Buffer.alloc(64).toString("base64url");
 
-/** Returns claims that admit the users whom the system account's own key has signed. Returns null if there is
- *  no system account, or if an operator forbids that use of the key. The claims must not be stored. */
+/** Returns claims that admit each user that is signed by the system account's own key. Returns null if there
+ *  is no system account, or if an operator forbids that use of the key. The claims must not be stored. */
 export function bootstrapClaims({ operators, systemAccount }: Trust): AccountClaims | null {
   if (systemAccount === null || operators.some((each) => each.strictSigningKeyUsage)) return null;
   const { subject: iss } = operators.find((each) => each.systemAccount === systemAccount) ?? operators[0]!;

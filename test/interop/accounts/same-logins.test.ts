@@ -1,7 +1,7 @@
 // Random configurations of users and accounts, and random histories of changes to them, in Isthmus and in
 // nats-server. Both must accept the same connections into the same accounts, and refuse or close the others
-// with the same errors. LOGIN_SEEDS=500 tries more seeds, LOGIN_SEED=17 only that one, and both together 500
-// seeds from 17 on. LOGIN_STEPS=1,4 leaves out the other steps of a history.
+// with the same errors. LOGIN_SEEDS sets the number of seeds, and LOGIN_SEED sets the first one. By itself,
+// LOGIN_SEED runs only that seed. LOGIN_STEPS=1,4 runs only those steps of a history.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -100,7 +100,7 @@ export class Credentials {
     });
   }
 
-  /** A user of the system account, whom no step locks out. */
+  /** A user of the system account. No step of a history locks it out. */
   admin(): Pick<Attempt, "connect" | "signer"> {
     if (this.operator === null) return { connect: { user: "admin", pass: "admin" } };
     return { connect: { jwt: this.#adminJwt("admin") }, signer: keyOf("admin") };

@@ -330,14 +330,14 @@ export class System {
     const remotes = isSpoke ? this.credentials.remotes(loopback(other.ports.leaf), this.#world.dir) : [];
     const keys = this.credentials.configuration(at, contents, dir);
     // A login may wait for a lookup, and for a busy machine.
-    const patience = { timeout: 30 };
+    const longTimeout = { timeout: 30 };
     return this.servers[at].configure({
       ...keys,
-      authorization: { ...(keys["authorization"] as JsonObject), ...patience },
+      authorization: { ...(keys["authorization"] as JsonObject), ...longTimeout },
       ...(this.history.role === "box" && {
         gateway: { name: at, listen: loopback(ports.gateway), gateways },
       }),
-      leafnodes: { listen: loopback(ports.leaf), authorization: patience, reconnect: "100ms", remotes },
+      leafnodes: { listen: loopback(ports.leaf), authorization: longTimeout, reconnect: "100ms", remotes },
       websocket: { listen: loopback(ports.websocket), no_tls: true },
     });
   }

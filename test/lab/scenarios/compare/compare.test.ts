@@ -404,7 +404,7 @@ describe("the trade-offs", () => {
     expect(p99(between(10, 15, { copies: 3 }), held(10, 18))).toBe("p99 delay");
   });
 
-  test("let such a consumer recover later only until the control's overtaken messages have arrived", () => {
+  test("let a redelivering consumer recover as late as the control catches up, but no later", () => {
     const acks = { waitSeconds: 1, maxDeliver: -1, maxPending: 200 };
     const recovery = (second: number, deployment: DeploymentName = "tunnels") =>
       worse(between(5, 11, { copies: 8, arrivedAt: 40_000 }), held(10, second), {
