@@ -1,13 +1,13 @@
 // Parses and validates a nats-server's response to `$SYS.REQ.SERVER.<id>.ACCOUNTZ`, which describes one
 // account. Source: AccountInfo in server/monitor.go, unchanged from 2.10 to 2.15.
 
+import { isSubject } from "../../../access/jwt/subject-rules.ts";
 import { SubjectList } from "../../../access/permissions/subject-list.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
 import { printable } from "../../../lib/printable.ts";
 import { type Fields, flag, membersOf, number, readObject, text } from "../../../protocol/documents.ts";
 import { mappedPatterns, patternOf } from "../../../protocol/subject/destination.ts";
 import { intersection } from "../../../protocol/subject/match.ts";
-import { isValidSubject } from "../../../protocol/subject/subject.ts";
 import type { ClusterImport } from "../../leaf/import-rule.ts";
 
 /** A larger response is not parsed, because that would delay messages. A typical response has a few
@@ -131,9 +131,4 @@ function firstOf(subjects: readonly string[]): string | null {
 
 function objectsIn(value: unknown): Fields[] {
   return Array.isArray(value) ? value.map(membersOf).filter((each) => each !== null) : [];
-}
-
-function isSubject(subject: string): boolean {
-  const bytes = bytesOf(subject);
-  return isValidSubject(bytes, 0, bytes.length);
 }
