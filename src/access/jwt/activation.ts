@@ -6,7 +6,7 @@ import { type ActivationClaims, readClaims, timeRefusal } from "./claims.ts";
 import { isSigned, unsigned } from "./jwt.ts";
 import { isPublicKey } from "./nkey.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
-import { isContained, keepsTail, subjectFaults } from "./subject-rules.ts";
+import { covers, subjectFaults } from "./subject-rules.ts";
 import type { Trust } from "./trust.ts";
 
 /** Returns the claims of a token whose signature matches its stated issuer. It does not check whether that
@@ -47,7 +47,8 @@ function faultsOf(activation: ActivationClaims | JwtRefusal, claim: ImportClaim,
   if (issuerAccount !== "" && !isPublicKey(issuerAccount, "account")) {
     faults.push(`account_id ${quoted(issuerAccount)} is not an account ID`);
   }
-  if (!isContained(exportedSubject(claim), importSubject)) {
+  // NATS's tools let a `*` cover a final `>`, so such a JWT is valid. activation() refuses its import.
+  if (!covers(importSubject, exportedSubject(claim).replace(/(?<=^|\.)>$/, "*"))) {
     faults.push(`activation token import subject ${quoted(importSubject)} doesn't match import ${name}`);
   }
   return faults;
@@ -58,23 +59,23 @@ export function exportedSubject({ kind, subject, localSubject, to }: ImportClaim
   return kind === "service" && localSubject === "" && to !== "" ? to : subject;
 }
 
-/** Checks whether the importer may use an export that requires a token, and returns the token's claims if so.
- *  The import ends at their `expires`, which is in seconds since 1970, or 0 for never. The caller must
- *  also check activationRevocation(). */
+/** Returns the first of the private exports `offered` that the import's token lets the importer use, and when
+ *  the token expires, in seconds since 1970 or 0 for never. */
 export function activation(
   claim: ImportClaim,
   importer: string,
   exporter: AccountClaims,
+  offered: readonly ExportClaim[],
   trust: Pick<Trust, "signsActivations">,
   nowSeconds: number,
-): ActivationClaims | JwtRefusal {
+): { readonly exported: ExportClaim; readonly until: number } | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
   const claims = activationOf(claim.token);
   const fault = faultsOf(claims, claim, importer)[0];
   if (fault !== undefined) return refuse("activation", fault);
   if (isRefusal(claims)) return claims;
-  const { issuer, issuerAccount, expires, importSubject } = claims;
-  if (!keepsTail(exportedSubject(claim), importSubject)) {
+  const { issuer, issuerAccount, issuedAt, expires, importSubject } = claims;
+  if (!covers(importSubject, exportedSubject(claim))) {
     return refuse("activation", `activation token is only for ${quoted(importSubject)}`);
   }
   if ((issuerAccount || issuer) !== exporter.subject || !trust.signsActivations(exporter, issuer)) {
@@ -84,13 +85,9 @@ export function activation(
   const untimely = timeRefusal(claims, nowSeconds);
   if (untimely !== null) return untimely;
   if (expires > 0 && expires <= nowSeconds) return refuse("expired", "claim is expired: activation");
-  return claims;
-}
-
-/** Returns a refusal if the export has revoked the token, or null. */
-export function activationRevocation(token: ActivationClaims, exported: ExportClaim): JwtRefusal | null {
-  if (!isRevoked(exported.revocations, token.subject, token.issuedAt)) return null;
-  return refuse("revoked", `activation token for ${quoted(token.subject)} is revoked`);
+  const exported = offered.find(({ revocations }) => !isRevoked(revocations, importer, issuedAt));
+  if (exported === undefined) return refuse("revoked", `activation token for ${quoted(importer)} is revoked`);
+  return { exported, until: expires };
 }
 
 const EVERYBODY = "*";

@@ -68,8 +68,9 @@ export function localPattern(local: string): string {
   return tokens.map((token) => (REFERENCE.test(token) ? "*" : token)).join(".");
 }
 
-/** Reports whether `outer` covers `inner`. A `*` covers `>` here, as in nats-server's check. */
-export function isContained(inner: string, outer: string): boolean {
+/** Reports whether `outer` matches every subject that `inner` matches. */
+export function covers(outer: string, inner: string): boolean {
+  if (endsWide(inner) && !endsWide(outer)) return false;
   const mine = inner.split(".");
   const theirs = outer.split(".");
   if (mine.length < theirs.length) return false;
@@ -79,12 +80,6 @@ export function isContained(inner: string, outer: string): boolean {
     if (token !== mine[i] && token !== "*") return false;
   }
   return true;
-}
-
-/** Reports whether `outer` ends in `>` if `inner` does. Access must depend on this as well as on
- *  isContained(), which lets `a.*` stand for all of `a.>`. */
-export function keepsTail(inner: string, outer: string): boolean {
-  return endsWide(outer) || !endsWide(inner);
 }
 
 interface Node {
@@ -100,7 +95,7 @@ const VISITS_MAX = 256;
 const VISITS_PER_TOKEN = 4;
 
 /** Finds the subjects that contain another, because comparing thousands of them pairwise takes seconds. */
-export class SubjectTree {
+class SubjectTree {
   readonly #root: Node = { next: new Map(), subject: "", count: 0 };
 
   constructor(subjects: Iterable<string>) {
@@ -116,8 +111,9 @@ export class SubjectTree {
     }
   }
 
-  /** Returns the subjects that contain `inner` as in isContained(), the widest first. It includes `inner`
-   *  only if that is listed twice. Beyond VISITS_MAX, the result is incomplete. */
+  /** Returns the subjects that contain `inner`, the widest first. It includes `inner` only if that is listed
+   *  twice. A `*` contains `>` here, as in the validation of NATS's tools, so no access may depend on it.
+   *  Beyond VISITS_MAX, the result is incomplete. */
   containing(inner: string): string[] {
     const tokens = inner.split(".");
     const found: string[] = [];
@@ -137,6 +133,12 @@ export class SubjectTree {
     visit(this.#root, 0);
     return found;
   }
+}
+
+/** Returns a function that finds the other subjects that cover a subject, the widest first. */
+export function coverIndex(subjects: Iterable<string>): (inner: string) => string[] {
+  const tree = new SubjectTree(subjects);
+  return (inner) => tree.containing(inner).filter((outer) => covers(outer, inner));
 }
 
 /** Returns a pair of subjects of which `outer` contains `inner`, or null if it finds no such pair. */

@@ -2,10 +2,10 @@
 // effect only if the exporting account's JWT allows it. Source: client-and-auth.md §4.
 
 import type { AccountClaims, ExportClaim, ImportClaim } from "../../access/jwt/account-claims.ts";
-import { activation, activationRevocation, exportedSubject } from "../../access/jwt/activation.ts";
+import { activation, exportedSubject } from "../../access/jwt/activation.ts";
 import { transformFault } from "../../access/jwt/claim-rules.ts";
 import { isRefusal } from "../../access/jwt/refusal.ts";
-import { isContained, isPattern, isSubject, keepsTail, SubjectTree } from "../../access/jwt/subject-rules.ts";
+import { coverIndex, covers, isPattern, isSubject } from "../../access/jwt/subject-rules.ts";
 import type { Trust } from "../../access/jwt/trust.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { canRename } from "../routing/imports/imports.ts";
@@ -126,26 +126,14 @@ const BUILT_IN_EXPORTS = [
 
 /** Returns the built-in export that allows this import, or null if the exporter's JWT decides. It does if one
  *  of its exports covers the built-in one or has exactly the imported subject, which may be private. */
-function builtInGrantOf(
-  claim: ImportClaim,
-  importer: string,
-  exporter: AccountClaims,
-  systemAccount: string,
-): Grant | null {
-  if (exporter.subject !== systemAccount || claim.kind !== "service") return null;
+function builtInGrantOf(claim: ImportClaim, importer: string, exportsFor: ExportIndex): Grant | null {
   const wanted = exportedSubject(claim);
   const found = BUILT_IN_EXPORTS.find(({ subject, isPerAccount }) =>
-    isWithin(wanted, isPerAccount ? subject.replace("*", importer) : subject),
+    covers(isPerAccount ? subject.replace("*", importer) : subject, wanted),
   );
   if (found === undefined) return null;
-  const isReplaced = exporter.exports.some(
-    ({ kind, subject }) => kind === "service" && (subject === wanted || isWithin(found.subject, subject)),
-  );
+  const isReplaced = exportsFor(wanted)[0]?.subject === wanted || exportsFor(found.subject).length > 0;
   return isReplaced ? null : { exported: { ...found, responseThresholdNanos: 0 }, until: 0 };
-}
-
-function isWithin(inner: string, outer: string): boolean {
-  return isContained(inner, outer) && keepsTail(inner, outer);
 }
 
 /** Returns for each import the export that allows it, or the reason why there is none. */
@@ -162,12 +150,13 @@ function grantsOf(
     const { kind, account } = group[0]!;
     const exporter = claimsOf(account);
     const exportsFor = indexOf(exporter?.exports.filter((each) => each.kind === kind) ?? []);
+    const hasBuiltIns = account === systemAccount && kind === "service";
     for (const claim of group) {
       const fault = renamingFault(claim);
       if (fault !== null || exporter === null) grants.set(claim, fault ?? "the account is unknown");
       else {
         const named = exportsFor(exportedSubject(claim));
-        const builtIn = builtInGrantOf(claim, importer, exporter, systemAccount);
+        const builtIn = hasBuiltIns ? builtInGrantOf(claim, importer, exportsFor) : null;
         grants.set(claim, builtIn ?? grantOf(claim, importer, exporter, named, trust, nowSeconds));
       }
     }
@@ -175,21 +164,21 @@ function grantsOf(
   return grants;
 }
 
-/** Returns a function that finds the export of exactly a valid subject, or else all exports that cover it. */
-function indexOf(exports: readonly ExportClaim[]): (wanted: string) => ExportClaim[] {
+/** Finds the export of exactly a valid subject, or else all exports that cover it. */
+type ExportIndex = (wanted: string) => ExportClaim[];
+
+function indexOf(exports: readonly ExportClaim[]): ExportIndex {
   const bySubject = new Map(exports.map((each) => [each.subject, each]));
-  let patterns: SubjectTree | undefined;
+  let covering: ReturnType<typeof coverIndex> | undefined;
   return (wanted) => {
     const exact = bySubject.get(wanted);
     if (exact !== undefined) return [exact];
-    patterns ??= new SubjectTree(bySubject.keys().filter((each) => isPattern(each) && isSubject(each)));
-    return patterns
-      .containing(wanted)
-      .flatMap((each) => (keepsTail(wanted, each) ? bySubject.get(each)! : []));
+    covering ??= coverIndex(bySubject.keys().filter((each) => isPattern(each) && isSubject(each)));
+    return covering(wanted).map((each) => bySubject.get(each)!);
   };
 }
 
-/** Returns the first of the `named` exports that allows this import, or the reason why there is none. */
+/** Returns one of the `named` exports that allows this import, or the reason why there is none. */
 function grantOf(
   claim: ImportClaim,
   importer: string,
@@ -199,22 +188,15 @@ function grantOf(
   nowSeconds: number,
 ): Grant | string {
   const tokens = exportedSubject(claim).split(".");
-  let held: ReturnType<typeof activation> | undefined;
-  let why = "the account does not export it";
-  for (const exported of named) {
-    const { accountTokenPosition: position, tokenRequired } = exported;
-    if (position > 0) {
-      if (tokens[position - 1] === importer) return { exported, until: 0 };
-      why = "the account token names another account";
-    } else if (!tokenRequired) return { exported, until: 0 };
-    else {
-      held ??= activation(claim, importer, exporter, trust, nowSeconds);
-      const valid = isRefusal(held) ? held : (activationRevocation(held, exported) ?? held);
-      if (!isRefusal(valid)) return { exported, until: valid.expires };
-      why = valid.text;
-    }
-  }
-  return why;
+  const open = named.find(({ accountTokenPosition: position, tokenRequired }) =>
+    position > 0 ? tokens[position - 1] === importer : !tokenRequired,
+  );
+  if (open !== undefined) return { exported: open, until: 0 };
+  if (named.length === 0) return "the account does not export it";
+  const offered = named.filter(({ accountTokenPosition }) => accountTokenPosition === 0);
+  if (offered.length === 0) return "the account token names another account";
+  const grant = activation(claim, importer, exporter, offered, trust, nowSeconds);
+  return isRefusal(grant) ? grant.text : grant;
 }
 
 /** Returns why the import's subjects cannot be used, or null. The validation of a JWT misses these errors,

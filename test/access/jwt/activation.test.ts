@@ -4,8 +4,7 @@ import { expect, test } from "bun:test";
 import { encodeActivation } from "@nats-io/jwt";
 import { createAccount, type KeyPair } from "@nats-io/nkeys";
 import type { ImportClaim } from "../../../src/access/jwt/account-claims.ts";
-import { activation, activationRevocation } from "../../../src/access/jwt/activation.ts";
-import { isRefusal } from "../../../src/access/jwt/refusal.ts";
+import { activation } from "../../../src/access/jwt/activation.ts";
 import { Trust } from "../../../src/access/jwt/trust.ts";
 import { codeOf } from "./corpus.ts";
 import { account, accountJwt, NOW, publicKey, signed, trust, user } from "./identity.ts";
@@ -33,8 +32,7 @@ function asked(given: string, more: Partial<ImportClaim> = {}, exports = exporte
     kind: "stream",
     ...more,
   };
-  const held = activation(claim, publicKey(importer), exports, by, NOW);
-  return codeOf(isRefusal(held) ? held : (activationRevocation(held, exports.exports[0]!) ?? held));
+  return codeOf(activation(claim, publicKey(importer), exports, exports.exports.slice(0, 1), by, NOW));
 }
 
 test("an activation token signed by the exporter or one of its signing keys is valid", async () => {

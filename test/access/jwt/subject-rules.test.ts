@@ -2,7 +2,13 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { isContained, localPattern, overlap, subjectFaults } from "../../../src/access/jwt/subject-rules.ts";
+import {
+  coverIndex,
+  covers,
+  localPattern,
+  overlap,
+  subjectFaults,
+} from "../../../src/access/jwt/subject-rules.ts";
 import { processorMillis } from "../../support/processor-time.ts";
 import { PATTERN } from "../permissions/naive-subjects.ts";
 
@@ -12,6 +18,16 @@ test.each([" ", "\t", "\r", "\n"])(
     expect(subjectFaults(`a${blank}b`)).toEqual([expect.stringContaining("cannot have spaces")]);
   },
 );
+
+test("a wildcard for one token does not cover all following tokens", () => {
+  const outers = ["a.*", "*.*", "a.>", "*.>", ">"];
+  expect(outers.filter((outer) => covers(outer, "a.>"))).toEqual(["a.>", "*.>", ">"]);
+  expect(new Set(coverIndex(outers)("a.>"))).toEqual(new Set([">", "*.>"]));
+});
+
+/** In the validation of NATS's tools, a `*` contains `>`. */
+const isContained = (inner: string, outer: string): boolean =>
+  covers(outer, inner.replace(/(?<=^|\.)>$/, "*"));
 
 test("an overlap is found if and only if one subject contains another", () => {
   fc.assert(
