@@ -75,7 +75,7 @@ export class ClusterGossip {
     const { clients, webSocket } = peer.addresses;
     for (const each of this.routes.ready) {
       if (each.peer.serverId === peer.serverId)
-        each.peerChanged({ addresses: { ...each.peer.addresses, clients: [], webSocket: [] } });
+        each.identified({ addresses: { ...each.peer.addresses, clients: [], webSocket: [] } });
     }
     this.addressesChanged({ ...NO_ADDRESSES, clients, webSocket }, now);
   }

@@ -216,7 +216,7 @@ export class Routes implements RouteHost, RouteTable {
     else if (info.gateway !== "")
       this.core.gateways?.advertisedByRoute(session, info.gateway, info.gatewayUrls, now);
     else if (info.serverId !== session.peer.serverId) this.gossip.learn(info, now);
-    else if (info.regionServers !== null) session.peerChanged({ regionServers: info.regionServers });
+    else if (info.regionServers !== null) session.identified({ regionServers: info.regionServers });
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
     else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
   }

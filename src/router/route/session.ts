@@ -139,7 +139,7 @@ export class RouteSession extends CompressibleSession {
     return this.#peer;
   }
 
-  /** Called by the handshake with what it has learned of the other server. */
+  /** Records what the handshake or a later INFO says about the other server. */
   identified(known: Partial<RoutePeer>): void {
     this.#peer = { ...this.#peer, ...known };
   }
@@ -213,11 +213,6 @@ export class RouteSession extends CompressibleSession {
   }
 
   // ---- called by the server ----
-
-  /** Applies an INFO that follows the handshake. */
-  peerChanged(changes: Partial<Pick<RoutePeer, "addresses" | "regionServers">>): void {
-    this.#peer = { ...this.#peer, ...changes };
-  }
 
   /** Sends the names of the gateways that are connected to this server. Only an Isthmus server gets them: a
    *  nats-server would misread this INFO as a change of permissions. */
