@@ -144,12 +144,8 @@ export abstract class HubSession extends LeafSession {
   readonly url: LeafUrl;
   /** The time limit for the hub's silence between CONNECT and the end of its snapshot of interest. */
   readonly snapshotMillis: Millis;
-  /** The extra delay before the next connection. Source: leafnode.md §10. */
-  delayMillis: Millis = 0;
   /** The session has logged in as a standby. It is never true without gateways, or if we are the hub. */
   #isJoined = false;
-  /** The hub has sent permissions that restrict our login. */
-  hasPermissions = false;
   /** When the hub answered the first check(). That PONG follows the hub's whole snapshot of interest. */
   snapshotAt: Millis = NEVER;
   /** The sequence number of the PING that check() sent; 0 once it is answered. */

@@ -239,11 +239,19 @@ function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
   return Math.max(PAUSE_MILLIS_MIN, options.reconnectMillis) * pauseFactor(rounds);
 }
 
+/** The extra pause after a connection was closed for these reasons. Source: leafnode.md §5.2. */
+const DELAYS: Partial<Record<CloseReason, Millis>> = {
+  "Cluster Names Identical": 30_000,
+  "Loop Detected": 30_000,
+  "Minimum Version Required": 5_000,
+};
+
 /** Returns the extra pause before the next dial, for errors that a retry does not fix, such as a loop. A
  *  failover, or a start of all servers of a region, can look like a loop for a moment. So there is no extra
  *  pause when a loop is first detected. A real loop closes the next connection too, and the pause applies
  *  then. */
-function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: HubSession, now: Millis): Millis {
+function extraDelayOf(remote: LeafRemote, { closing, startedAt }: HubSession, now: Millis): Millis {
+  const delayMillis = closing === null ? 0 : (DELAYS[closing] ?? 0);
   const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;
   return mayPass ? 0 : delayMillis;
 }

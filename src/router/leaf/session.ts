@@ -74,6 +74,8 @@ const UNRESTRICTED = {
   /** The filters for the subjects in a message's reply and headers. Unlike `in` and `out`, they do not block
    *  the subjects that the cluster imports (import-rule.ts). */
   permitted: { in: SubjectFilter.ALL, out: SubjectFilter.ALL } as const,
+  /** Whether the hub has sent permissions that restrict our login. */
+  hasPermissions: false,
   /** The subscribe permissions that name queue groups, which limit what may be sent to those groups. */
   groups: SubscribeFilter.ALL,
   /** The responses that the peer may publish in addition to its permissions (allow_responses), if any. */

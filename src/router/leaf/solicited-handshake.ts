@@ -59,9 +59,6 @@ const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHa
   Done: { INFO: ["Done", "update"] },
 };
 
-/** The extra delay before reconnecting after a loop was detected. Source: leafnode.md §5.2. */
-export const LOOP_DELAY_MILLIS = 30_000;
-
 /** Timeout of a TLS handshake after INFO. Source: leafnode.md §10. */
 const TLS_MILLIS = 2_000;
 
@@ -188,7 +185,6 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const { own } = session;
     if (info.serverId === own.serverId) {
-      session.delayMillis = LOOP_DELAY_MILLIS;
       const text = `Loop detected: ${session.address} is this server`;
       return session.refuse("Loop Detected", text);
     }
@@ -232,7 +228,6 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     // Check for equal cluster names only after CONNECT. That gives the hub the chance to refuse the
     // connection first, which it normally does, so that the reason appears in the hub's log too.
     if (cluster !== "" && cluster === session.own.cluster) {
-      session.delayMillis = LOOP_DELAY_MILLIS;
       const text = "remote leafnode has same cluster name";
       return session.refuse("Cluster Names Identical", `${text} "${cluster}"`, text);
     }

@@ -2,7 +2,7 @@
 // and handles the hub's errors. Source: leafnode.md §5.2, §8.
 
 import { type Permission, SubjectFilter } from "../../access/permissions/permission.ts";
-import { type CloseReason, closedEarly, reasonOfError } from "../../connection/session/close.ts";
+import { closedEarly, reasonOfError } from "../../connection/session/close.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import type { CertificateNames } from "../../connection/session/transport.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -16,14 +16,7 @@ import { HubSession, type LeafDialRequest } from "./hub-session.ts";
 import type { ImportRule } from "./import-rule.ts";
 import { RefusedInterest } from "./refused-interest.ts";
 import type { LeafContext } from "./session.ts";
-import { LOOP_DELAY_MILLIS, SolicitedHandshake, type SolicitedLeafHost } from "./solicited-handshake.ts";
-
-/** The extra delay before reconnecting, for each reason that the hub may give. Source: leafnode.md §5.2. */
-const DELAYS: Partial<Record<CloseReason, Millis>> = {
-  "Cluster Names Identical": LOOP_DELAY_MILLIS,
-  "Loop Detected": LOOP_DELAY_MILLIS,
-  "Minimum Version Required": 5_000,
-};
+import { SolicitedHandshake, type SolicitedLeafHost } from "./solicited-handshake.ts";
 
 const EVERYTHING: Permission = { allow: null, deny: [] };
 
@@ -82,7 +75,6 @@ export class LeafSolicited extends HubSession {
     this.log.error(`${this.name} - Leafnode Error ${text}`, fields);
     if (reason === null) return;
     if (reason === "Maximum Message Payload Exceeded") this.host.payloadRefused(this);
-    this.delayMillis = DELAYS[reason] ?? 0;
     this.close(reason);
   }
 
@@ -116,18 +108,13 @@ export class LeafSolicited extends HubSession {
     this.fence?.attemptEnded(this.handshake.isDone, closedEarly(this.closing!, this.lastError));
   }
 
-  override closeForLoop(): void {
-    this.delayMillis = LOOP_DELAY_MILLIS;
-    super.closeForLoop();
-  }
-
   /** Combines our own denied subjects with the hub's permissions. Source: leafnode.md §8. */
   permit(info: LeafInfo): void {
     const { denyImports, denyExports } = this.options;
     const hasPermissions = info.import !== null || info.export !== null;
     // A later INFO without permissions only updates the URLs.
     if (this.handshake.isDone && !hasPermissions) return;
-    this.hasPermissions = hasPermissions;
+    this.grant({ hasPermissions });
     const before = this.#setFilters({
       in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
       out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),

@@ -87,8 +87,8 @@ class Bench {
     return url.host;
   }
 
-  lose(reason: CloseReason = "Client Closed", error = "", extraMillis = 0): void {
-    Object.assign(this.session, { lastError: error, delayMillis: extraMillis });
+  lose(reason: CloseReason = "Client Closed", error = ""): void {
+    Object.assign(this.session, { lastError: error, closing: reason });
     this.remotes.ended(this.session, reason, this.now);
   }
 
@@ -182,24 +182,24 @@ describe("the order of URLs", () => {
 });
 
 describe("the delay before a dial", () => {
-  const lostPause = (extra = 0, seed = 1, reconnectMillis = 1_000) => {
+  const lostPause = (reason: CloseReason = "Client Closed", seed = 1, reconnectMillis = 1_000) => {
     const bench = Bench.dialing(["nats://a"], { reconnectMillis }, seed);
     bench.open();
     bench.wait(5_000);
-    bench.lose("Client Closed", "", extra);
+    bench.lose(reason);
     return bench.pause();
   };
 
   test("after a lost connection is the interval plus a random part of up to a tenth", () => {
-    const pauses = Array.from({ length: 40 }, (_, seed) => lostPause(0, seed));
+    const pauses = Array.from({ length: 40 }, (_, seed) => lostPause("Client Closed", seed));
     for (const pause of pauses) inRange(pause, 1_000, 1_100);
     expect(new Set(pauses).size).toBeGreaterThan(20);
-    inRange(lostPause(0, 1, 250), 250, 275);
+    inRange(lostPause("Client Closed", 1, 250), 250, 275);
   });
 
   test("is longer after errors that ask for a longer delay", () => {
-    inRange(lostPause(30_000), 31_000, 31_100);
-    inRange(lostPause(5_000), 6_000, 6_100);
+    inRange(lostPause("Cluster Names Identical"), 31_000, 31_100);
+    inRange(lostPause("Minimum Version Required"), 6_000, 6_100);
   });
 
   test("is short if another server of the cluster can be dialed", () => {
@@ -294,12 +294,12 @@ describe("the state of a remote", () => {
     const bench = Bench.dialing(["nats://a"]);
     for (let i = 0; i < 3; i++) {
       bench.open(i !== 1);
-      bench.lose("Protocol Violation", 'Loop detected for leafnode account="A"', 30_000);
+      bench.lose("Loop Detected", 'Loop detected for leafnode account="A"');
       const pause = i === 0 ? 1_000 : 31_000;
       inRange(bench.pause(), pause, pause + 100);
     }
     bench.open();
-    bench.lose("Protocol Violation", "remote leafnode has same cluster name", 30_000);
+    bench.lose("Cluster Names Identical", "remote leafnode has same cluster name");
     expect(bench.remote.loops).toBe(3);
   });
 

@@ -46,7 +46,7 @@ export class Conflicts {
     if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;
     // If our user has permissions, the hub does not send us existing presence subscriptions, so an empty
     // `claims` proves nothing. The hub still passes on replies to probes, so wait for one.
-    const mayHaveConflict = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
+    const mayHaveConflict = claims.length > 0 || session.rights.hasPermissions || session.entry.wasFenced;
     return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
   }
 
