@@ -155,6 +155,9 @@ export class ResolverStore {
 
   /** Like put(), for a JWT that is already persisted. It ignores tombstones. */
   restore(jwt: string, claims: AccountClaims): Stored {
+    // The system account's file outlives its eviction, and must not displace another account at each reload.
+    const { subject } = claims;
+    if (subject === this.bounds.systemAccount && this.#last(subject)?.jwt === jwt) return "same";
     return this.#put(jwt, claims, null);
   }
 

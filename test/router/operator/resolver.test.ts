@@ -441,6 +441,16 @@ describe("a cache resolver", () => {
     expect(cache.resolver.store.size).toBe(0);
     expect(new Side(CACHE, cache.disk).resolver.store.jwt(SYSTEM)).toBe(jwt);
   });
+
+  test("does not evict another account when a reload reads the evicted system account's file", async () => {
+    const cache = new Side({ ...CACHE, limit: 1 });
+    cache.push(signed(operator, { sub: SYSTEM, iat: NOW, nats: { type: "account", version: 2 } }));
+    const { jwt, claims } = await account();
+    cache.resolver.store.put(jwt, claims);
+    cache.resolver.restore(cache.resolver.read());
+    expect([...cache.disk.files.keys()]).toEqual([SYSTEM, claims.subject]);
+    expect(cache.resolver.store.keys()).toEqual([claims.subject]);
+  });
 });
 
 const claimsOf = (jwt: string): object => JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString());
