@@ -503,6 +503,8 @@ class AccountImports {
   readonly #importers = new Map<string, Set<string>>();
   /** The reverse of #importers. */
   readonly #exporters = new Map<string, ReadonlySet<string>>();
+  /** For each account, the warnings of its last update, which the next one does not repeat. */
+  readonly #logged = new Map<string, ReadonlySet<string>>();
 
   constructor(
     private readonly core: OperatorContext,
@@ -516,6 +518,7 @@ class AccountImports {
    *  other accounts. It also removes the other accounts' imports from it. */
   deleted(key: string): void {
     this.#expiries.delete(key);
+    this.#logged.delete(key);
     this.#setExporters(key, new Set());
     this.core.traffic.set({ account: key, streams: [], services: [], mappings: [] });
     this.core.stale(this.core.accounts.idOf(key));
@@ -548,7 +551,9 @@ class AccountImports {
     const { accounts, client } = this.core.options;
     const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
     const { options, until, refused } = trafficOf(claims, this.claimsOf, this.trust, nowSeconds, server);
-    for (const why of refused) log.warn(`Account ${key}: ${why}`);
+    for (const why of refused) if (!this.#logged.get(key)?.has(why)) log.warn(`Account ${key}: ${why}`);
+    if (refused.length > 0) this.#logged.set(key, new Set(refused));
+    else this.#logged.delete(key);
     if (until > 0) this.#expiries.set(key, until * MILLIS_PER_SECOND);
     else this.#expiries.delete(key);
     this.core.traffic.set(options);

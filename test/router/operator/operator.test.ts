@@ -197,6 +197,22 @@ describe("a login", () => {
     expect(peer.ended).not.toBeNull();
   });
 
+  test("works although the account repeats signing keys and revokes an invalid key", async () => {
+    const [keys, signer] = [createAccount(), createAccount()];
+    const signing_keys = [keys, signer, signer].map(publicKey);
+    const jwt = await accountJwt(keys, { signing_keys, revocations: { INVALID: NOW } });
+    expect(comes(serverOf([{ jwt }]), await user(keys)).received()).toContain("PONG");
+  });
+
+  test("that also names its nkey survives a reload", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob, { nkey: publicKey(bob.keys) });
+    server.core.reconfigure({ ...server.core.options });
+    expect(peer.received()).toContain("PONG");
+    expect(peer.ended).toBeNull();
+  });
+
   test("with post-quantum keys fails, and the log says why", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
@@ -214,6 +230,28 @@ describe("a login", () => {
 });
 
 describe("limits", () => {
+  test.each([2 ** 31, 2 ** 32])("beyond 32 bits do not wrap around: %d", async (max) => {
+    const own = { subs: max, payload: max };
+    const [red, bob] = await accountAndUser({ limits: { ...own, conn: max, leaf: max } }, own);
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.send("SUB a 1", "PUB a 1", "x");
+    expect(peer.received().slice(-2)).toEqual(["MSG a 1 1", "x"]);
+    expect(leafComes(server, bob).ended).toBeNull();
+  });
+
+  test("of connections also stop the commands that follow a refused CONNECT", async () => {
+    const [red, bob] = await accountAndUser({ limits: { ...NO_LIMITS, conn: 1 } });
+    const server = serverOf([red]);
+    const [first, second] = [comes(server, bob), server.rawClient()];
+    first.send("SUB a 1");
+    first.received();
+    const sig = signNonce(seedOf(bob), nonceOf(second));
+    second.send(`CONNECT ${JSON.stringify({ jwt: bob.jwt, sig })}`, "PUB a 1", "x");
+    expect(second.received()).toEqual(["-ERR 'maximum account active connections exceeded'"]);
+    expect(first.received()).toEqual([]);
+  });
+
   test("leaf nodes have a separate limit", async () => {
     const [red, bob] = await accountAndUser({ limits: { leaf: 1 } });
     const server = serverOf([red]);
@@ -575,6 +613,14 @@ describe("an updated account JWT", () => {
     expect(leaf.ended).toBeNull();
     update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } } }, 61));
     expect([errorsOf(leaf), leaf.ended]).toEqual([[], "Configuration Changed"]);
+  });
+
+  test("is not replaced by an older preloaded one in a reload", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    update(server, await renewed(red, { revocations: { "*": NOW + 60 } }));
+    server.core.operator!.reconfigure([red.jwt, await renewed(red, {}, 30)]);
+    expect(comes(server, bob).received()).toEqual([VIOLATION]);
   });
 
   test("stays in effect after a reload that adds accounts, and connections stay open", async () => {
@@ -1027,6 +1073,20 @@ describe("imports, exports and mappings in account JWTs", () => {
     expect(client.received()).toEqual(["MSG mapped 1 1", "a"]);
   });
 
+  test("of an export with an account token position must name the importer there", async () => {
+    const exports = [{ name: "s", subject: "to.*", type: "stream", account_token_position: 2 }];
+    const [shop, seller] = await accountAndUser({ exports });
+    const keys = createAccount();
+    const own = `to.${publicKey(keys)}`;
+    const imports = [own, "to.other", "to.*"].map((subject) => importOf(shop, { subject, type: "stream" }));
+    const server = serverOf([shop, { jwt: await accountJwt(keys, { imports }) }]);
+    const [one, two] = [comes(server, seller), comes(server, await user(keys))];
+    two.send("SUB > 1");
+    two.received();
+    one.send("PUB to.other 1", "a", `PUB ${own} 1`, "b");
+    expect(two.received()).toEqual([`MSG ${own} 1 1`, "b"]);
+  });
+
   test("have no effect without an export, or after it is removed", async () => {
     const exports = [{ name: "s", subject: "orders.>", type: "stream" }];
     const [shop, seller] = await accountAndUser({ exports });
@@ -1049,6 +1109,17 @@ describe("imports, exports and mappings in account JWTs", () => {
     update(server, await renewed(shop, { exports }, 61));
     one.send("PUB orders.1 1", "d");
     expect(two.received()).toEqual(["MSG orders.1 1 1", "d"]);
+  });
+
+  test("that are left out are logged once, and again only if they have worked in between", async () => {
+    const shop = await account();
+    const buyer = await account({ imports: [importOf(shop, { subject: "orders", type: "stream" })] });
+    const server = serverOf([buyer, shop]);
+    update(server, await renewed(shop, {}));
+    expect(server.logged("does not export it")).toHaveLength(1);
+    update(server, await renewed(shop, { exports: [{ name: "s", subject: "orders", type: "stream" }] }, 61));
+    update(server, await renewed(shop, {}, 62));
+    expect(server.logged("does not export it")).toHaveLength(2);
   });
 
   test("change the subjects of the account's messages", async () => {
@@ -1253,6 +1324,16 @@ describe("a deleted account", () => {
     expect(peer.received()).toEqual([VIOLATION]);
   });
 
+  test("refuses a login after the first empty answer if no other server is known", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([], { directory: FULL });
+    const respond = otherResolvers(server, 0);
+    const peer = comes(server, bob);
+    expect(peer.received()).toEqual([]);
+    respond(publicKey(red.keys), "");
+    expect(peer.received()).toEqual([VIOLATION]);
+  });
+
   test("no longer imports services for a hub that still has it", async () => {
     const [shop, seller] = await accountAndUser({
       exports: [{ name: "r", subject: "price", type: "service" }],
@@ -1448,6 +1529,15 @@ describe("updating accounts by requests", () => {
     expect(comes(server, await user(blue.keys)).ended).toBeNull();
     peer.send(`PUB $SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP _INBOX.x 0`, "");
     expect(peer.received()[1]).toBe(jwt);
+  });
+
+  test("ignores the headers of a push", async () => {
+    const [[system, admin], [red, bob]] = await Promise.all([accountAndUser(), accountAndUser()]);
+    const server = serverOf([system], { systemAccount: publicKey(system.keys) });
+    const head = "NATS/1.0\r\nA: b\r\n\r\n";
+    const line = `HPUB $SYS.REQ.CLAIMS.UPDATE ${head.length} ${head.length + red.jwt.length}`;
+    comes(server, admin, { headers: true }).send(line, head + red.jwt);
+    expect(comes(server, bob).received()).toContain("PONG");
   });
 
   test("does not work for other users", async () => {
