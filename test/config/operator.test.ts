@@ -238,6 +238,18 @@ test("the directory resolver has nats-server's defaults", () => {
   });
 });
 
+test("a resolver with a directory needs a system account", () => {
+  const settings = { operator: plainOperator, resolver: { type: "full", dir: "/j" } };
+  expect(read(settings)).toEqual([expect.stringContaining("resolver: needs a system account")]);
+  expect(read({ ...settings, system_account: SYS })).toHaveProperty("configuration");
+});
+
+test("an empty list of trusted keys is an error, because it would admit everybody", () => {
+  expect(read({ trusted_keys: [], resolver: "MEMORY" })).toEqual([
+    "trusted_keys: the list is empty; write the public key of an operator",
+  ]);
+});
+
 test("trusted_keys replaces the operator JWT and cannot be combined with it", () => {
   const key = keys.getPublicKey();
   const rest = { resolver: "MEMORY", resolver_preload: preload, system_account: SYS };
@@ -348,6 +360,30 @@ test.each([
 test("rules may name $SYS if the operator has no system account", () => {
   const loaded = read({ operator: plainOperator, resolver: "MEMORY", ...naming("$SYS") });
   expect(loaded).toHaveProperty("configuration");
+});
+
+const UNLISTED = { accounts: { [RED]: {} } };
+
+test.each([
+  ["leave out the system account", [UNLISTED], {}, 1],
+  ["do so for all regions", [{ ...UNLISTED, name: "*", url: undefined }], {}, 1],
+  ["allow only other subjects", [{ allow: ["a"] }], {}, 1],
+  ["deny its deletions", [{ accounts: { [SYS]: { import: { deny: ["$SYS.*.*.DELETE"] } } } }], {}, 1],
+  ["cut off a cache", [UNLISTED], { resolver: { type: "cache", dir: "/j" } }, 1],
+  ["list the system account", [{ accounts: { [RED]: { allow: ["a"] }, [SYS]: {} } }], {}, 0],
+  ["deny other subjects", [{ deny: ["a"] }], {}, 0],
+  ["leave one region open", [UNLISTED, {}], {}, 0],
+  ["concern another operator", [{ ...UNLISTED, other_operator: true }], {}, 0],
+  ["apply to a memory resolver", [UNLISTED], right, 0],
+  ["apply to a sidecar", [UNLISTED], { leafnodes: { remotes: [{ url: "nats://h", account: RED }] } }, 0],
+])("a resolver that no push reaches causes a warning: rules that %s", (_, rules, more, count) => {
+  const gateways = rules.map((each, at) => ({ name: `r${at}`, url: `nats://r${at}:7222`, ...each }));
+  const gateway = { name: "east", gateways: [{ name: "east", url: "nats://east:7222" }, ...gateways] };
+  const loaded = read({ operator, resolver: { type: "full", dir: "/j" }, gateway, ...more });
+  expect(loaded).toHaveProperty("warnings");
+  expect((loaded as Loaded).warnings.filter(({ danger }) => danger === "resolver-cut-off")).toHaveLength(
+    count,
+  );
 });
 
 test("a dedicated route for an account's name causes a warning", () => {

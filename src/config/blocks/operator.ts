@@ -149,6 +149,10 @@ export function checkOperator(
     locations.onKey(["resolver_preload"], "cannot be combined with a URL resolver");
   }
   const { url: resolverUrl, directory } = resolverLocationOf(resolver);
+  if (directory !== null && systemAccount === null && settings.operator !== undefined) {
+    const message = "needs a system account, through which it receives JWTs; write system_account: A...";
+    locations.onKey(["resolver"], message);
+  }
   const isKnown = accountsKnownTo(resolver, settings);
   if (systemAccount !== null && !isKnown(systemAccount)) {
     locations.onKey(["resolver_preload"], `lacks the system account ${systemAccount}`);
@@ -225,6 +229,9 @@ function trustedOperators(
   locations: Locations,
   readFile: (file: string) => FileText,
 ): OperatorClaims[] {
+  if (operator === undefined && keys.length === 0 && locations.isMissing(["trusted_keys", 0])) {
+    locations.onValue(["trusted_keys"], "the list is empty; write the public key of an operator");
+  }
   if (operator === undefined) return (typeof keys === "string" ? [keys] : keys).map(operatorOfKey);
   if (locations.isGiven(["trusted_keys"]))
     locations.onKey(["trusted_keys"], "cannot be combined with operator");

@@ -1,5 +1,5 @@
-// Warns about rules that give another region more access than they appear to. The subjects come from
-// jetstream_api.go, stream.go and events.go in nats-server 2.15.4.
+// Warns about rules that give another region more access than they appear to, or that cut off a resolver. The
+// subjects come from jetstream_api.go, stream.go and events.go in nats-server 2.15.4.
 
 import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -8,6 +8,7 @@ import type { RemoteSettings } from "../blocks/gateway-remotes.ts";
 import { listOf } from "../blocks/permissions.ts";
 import type { Path } from "../schema/diagnostic.ts";
 import type { LintInput } from "./input.ts";
+import { isOurs } from "./links.ts";
 
 const DIRECTIONS = ["export", "import"] as const;
 type Direction = (typeof DIRECTIONS)[number];
@@ -159,6 +160,32 @@ function bypassedLists(crossing: readonly Lists[]): Lists[] {
   return leaving.filter(
     ({ deny, filter }) => deny.some(isPrivate) || (filter.hasAllowList && admitsAnyRequest),
   );
+}
+
+const RESOLVER_REQUESTS = ["$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.CLAIMS.DELETE"];
+
+/** Warns if the rules let no region's pushes and deletions reach a box's resolver. */
+export function lintCutOffResolver({
+  settings: { gateway, leafnodes },
+  operator,
+  locations,
+}: LintInput): void {
+  const system = operator?.trust.systemAccount;
+  if (gateway === undefined || operator?.directory == null || system == null) return;
+  // A sidecar receives JWTs from its own cluster.
+  if (leafnodes?.remotes?.some(({ disabled, hub }) => !disabled && !hub)) return;
+  const paths: Path[] = [];
+  for (const [at, remote] of (gateway.gateways ?? []).entries()) {
+    if (remote.other_operator || isOurs(gateway, remote.name)) continue;
+    const place = remote.accounts === undefined ? 0 : Object.keys(remote.accounts).indexOf(system);
+    const crossing = crossingsOf(remote, at)[place];
+    if (crossing !== undefined && RESOLVER_REQUESTS.every((each) => passes(each, "import", crossing))) return;
+    paths.push(["gateway", "gateways", at]);
+  }
+  const message =
+    "the rules keep other regions' account JWTs, revocations and deletions from this resolver; let the system " +
+    `account ${system} cross, or push each change to this region too`;
+  locations.dangers("resolver-cut-off", paths, message);
 }
 
 /** Returns the lists that apply to each account. A message must pass the region's lists and its account's. */

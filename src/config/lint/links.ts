@@ -109,7 +109,7 @@ export function othersOf(gateway: GatewaySettings): RemoteSettings[] {
 }
 
 /** Reports whether an entry with this name refers to our own cluster or to a server in our own region. */
-function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
+export function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
   return name === own || isOwnRegion(own, name);
 }
 

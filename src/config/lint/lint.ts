@@ -2,6 +2,7 @@
 
 import type { Settings } from "../blocks/config.ts";
 import { listenersOf } from "../blocks/listeners.ts";
+import type { OperatorConfiguration } from "../blocks/operator.ts";
 import type { Danger, Locations } from "../schema/diagnostic.ts";
 import {
   lintClearText,
@@ -11,7 +12,7 @@ import {
   lintSystemAccount,
   lintUnverified,
 } from "./access.ts";
-import { lintAllowLists, lintStoredMessages } from "./allow-lists.ts";
+import { lintAllowLists, lintCutOffResolver, lintStoredMessages } from "./allow-lists.ts";
 import type { LintInput } from "./input.ts";
 import {
   lintSelfConnections,
@@ -32,6 +33,7 @@ const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
   "unproven-name": lintUnprovenNames,
   "wide-allow-list": lintAllowLists,
   "stored-messages": lintStoredMessages,
+  "resolver-cut-off": lintCutOffResolver,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,
@@ -44,8 +46,8 @@ const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
 };
 
 /** Adds a warning to `locations` for every dangerous setting. The checks look only at the configuration. */
-export function lint(settings: Settings, locations: Locations): void {
-  const input = { settings, listeners: listenersOf(settings), locations };
+export function lint(settings: Settings, operator: OperatorConfiguration | null, locations: Locations): void {
+  const input = { settings, operator, listeners: listenersOf(settings), locations };
   for (const check of Object.values(LINTS)) check(input);
 }
 

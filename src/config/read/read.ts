@@ -92,7 +92,7 @@ export function readWritten(
     const problem = source.unreadable?.(file) ?? null;
     if (problem !== null) locations.onValue(path, problem);
   }
-  lint(settings, locations);
+  lint(settings, operator, locations);
   const diagnostics = locations.diagnostics();
   if (locations.hasErrors) throw new ConfigurationError(diagnostics);
   return {

@@ -33,6 +33,7 @@ export type Danger =
   | "oneself"
   | "own-cluster-unlisted"
   | "plain-password"
+  | "resolver-cut-off"
   | "shared-token"
   | "single-url"
   | "stored-messages"
