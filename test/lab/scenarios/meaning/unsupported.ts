@@ -17,7 +17,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "MQTT, OCSP, auth callout and latency tracking for services" },
   { title: "Post-quantum keys (ML-DSA) and optional client certificates" },
   { title: "`max_connect_line` and `websocket.ping_interval`" },
-  { title: "Renewing an operator's JWT needs a restart." },
+  { title: "Renewing an operator's JWT needs a restart" },
   { title: "A resolver acts on more pushes." },
   { title: "A new account JWT applies to connected leaf nodes at once." },
   { title: "A push does not close a connection that is exactly at its limit of subscriptions." },
@@ -33,6 +33,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "A leaf node's deny list does not apply to another account's subjects." },
   { title: "A spoke catches up with its hub's resolver when it connects." },
   { title: "A resolver keeps the file of an expired JWT" },
+  { title: "A failed lookup is remembered for a second" },
 ];
 
 /** Changes a member of a queue group if nats-server could send the publisher's message back because of it. */
