@@ -196,11 +196,6 @@ const WRONG: [string, object, string[]][] = [
       "leafnodes.remotes[0].account: a remote requires the public key of its account in operator mode; write account: A...",
     ],
   ],
-  [
-    "a remote with an unknown account",
-    { ...right, leafnodes: { remotes: [{ url: "nats://h:7422", account: OTHER }] } },
-    ["leafnodes.remotes[0].account: there is no such account; write it in resolver_preload"],
-  ],
 ];
 
 test.each(WRONG)("%s is reported", (_what, settings, diagnostics) => {
@@ -383,6 +378,16 @@ test.each([
   expect(loaded).toHaveProperty("warnings");
   expect((loaded as Loaded).warnings.filter(({ danger }) => danger === "resolver-cut-off")).toHaveLength(
     count,
+  );
+});
+
+test("a remote whose account is not preloaded causes only a warning, so that a reload can remove it", () => {
+  const leafnodes = { remotes: [{ url: "nats://h:7422", account: OTHER }] };
+  expect(read({ ...right, leafnodes })).toHaveProperty(
+    "warnings",
+    expect.arrayContaining([
+      expect.objectContaining({ message: "there is no such account; write it in resolver_preload" }),
+    ]),
   );
 });
 

@@ -349,7 +349,9 @@ function checkLeafs({ leafnodes }: Settings, isKnown: IsKnown, locations: Locati
       }
     } else if (!isPublicKey(account, "account")) {
       locations.onValue(path, "must be the public key of an account (A...) in operator mode");
-    } else if (!isKnown(account))
-      locations.onValue(path, "there is no such account; write it in resolver_preload");
+    } else if (!isKnown(account)) {
+      // An error would refuse the reload that removes the account, whose users would then stay connected.
+      locations.onValue(path, "there is no such account; write it in resolver_preload", "warning");
+    }
   }
 }
