@@ -230,7 +230,8 @@ export class Operator {
    *  JWTs may arrive only through that connection. */
   isUsable(key: string): boolean {
     const claims = this.resolver.store.lastClaims(key);
-    return key === this.#trust.systemAccount || (claims !== null && !this.#hasExpired(claims));
+    const isValid = claims !== null && !this.#hasExpired(claims) && claims.notBefore <= this.#nowSeconds();
+    return isValid || key === this.#trust.systemAccount;
   }
 
   /** Fetches the account unless it is usable, and then calls `then` with the result of isUsable(). */
@@ -403,10 +404,13 @@ export class Operator {
     if (this.#notFoundUntil.size > MISSING_MAX) this.#notFoundUntil.delete(oldest!);
   }
 
-  /** Verifies and stores a JWT, which must belong to the account `wanted`. Returns why the JWT is refused, or
+  /** Verifies and stores a JWT, which must belong to the account `wanted`. Returns why it cannot be used, or
    *  null. */
   #verifyAndStore(jwt: string, wanted: string): string | null {
-    const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
+    const valid = this.#trust.account(jwt, this.#nowSeconds(), wanted);
+    // A directory stores a JWT that is not valid now, so that an older one cannot take its place.
+    const isUntimely = isRefusal(valid) && (valid.code === "expired" || valid.code === "not-yet-valid");
+    const claims = isUntimely && !this.resolver.isInMemory ? this.#trust.signedAccount(jwt) : valid;
     if (isRefusal(claims)) return claims.text;
     const stored = this.#store(jwt, claims, "put");
     if (stored === "full") return "maximum number of accounts exceeded";
@@ -414,7 +418,7 @@ export class Operator {
     if (stored === "deleted") return "it was deleted after this JWT was issued";
     if (stored === "unkept") return "unable to store the JWT";
     this.#changed(claims.subject, stored);
-    return null;
+    return isRefusal(valid) ? valid.text : null;
   }
 
   #changed(key: string, stored: Stored): void {

@@ -658,13 +658,13 @@ describe("an updated account JWT", () => {
   });
 });
 
-describe("a reload", () => {
-  function reload({ core }: TestServer, changes: { preload?: string[]; sentinel?: string }): void {
-    const { accounts } = core.options;
-    const operator = { ...accounts.operator!, ...changes };
-    core.reconfigure({ ...core.options, accounts: { ...accounts, operator } });
-  }
+function reload({ core }: TestServer, changes: { preload?: string[]; sentinel?: string }): void {
+  const { accounts } = core.options;
+  const operator = { ...accounts.operator!, ...changes };
+  core.reconfigure({ ...core.options, accounts: { ...accounts, operator } });
+}
 
+describe("a reload", () => {
   test("that removes an account from a memory resolver ends its connections as a violation", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
@@ -815,6 +815,20 @@ describe("an account that must be fetched", () => {
     }
     expect(server.logged(key, "404 Not Found")).toHaveLength(1);
   });
+
+  test.each([{ exp: NOW - 1 }, { nbf: NOW + 600 }])(
+    "is stored in a directory even if it is not valid now, so that no older JWT is accepted: %j",
+    async (period) => {
+      const red = await account({}, period);
+      const bob = await user(red.keys);
+      const server = serverOf([], { directory: FULL });
+      const respond = otherResolvers(server, 1);
+      const peer = comes(server, bob);
+      respond(publicKey(red.keys), red.jwt);
+      expect(peer.received()).toEqual([VIOLATION]);
+      expect(update(server, await renewed(red, {}, -60))).toContain("jwt is older than the stored jwt");
+    },
+  );
 
   test("fails the login after the authentication timeout if there is no answer", async () => {
     const [red, bob] = await accountAndUser();
@@ -1231,6 +1245,31 @@ describe("the account of a leaf node remote", () => {
     update(server, await renewed(red, {}));
     server.wait(5_000);
     expect(server.hub("HUB").session.ready).toBe(true);
+  });
+
+  test("is not dialed before its JWT is valid", async () => {
+    const red = await account({}, { nbf: NOW + 60 });
+    const server = spokeOf(red, [red]);
+    server.wait(55_000);
+    expect(server.leafDials).toEqual([]);
+    server.wait(10_000);
+    expect(server.hub("HUB").session.ready).toBe(true);
+  });
+
+  test("closes the link when a reload removes it from a memory resolver", async () => {
+    const red = await account();
+    const key = publicKey(red.keys);
+    const server = serverOf([red], {
+      gateway: null,
+      leaf: { remotes: [{ account: key }] },
+      accounts: { names: [key] },
+    });
+    server.core.start(server.now);
+    const hub = server.hub("HUB");
+    reload(server, { preload: [] });
+    expect(errorsOf(hub)).toEqual([VIOLATION]);
+    server.wait(5_000);
+    expect(server.leafDials).toEqual([]);
   });
 
   test("is not dialed for a remote that a reload has removed during the lookup", async () => {
