@@ -107,19 +107,34 @@ describeUnless(why, "the same history", () => {
   test("admits and closes the same connections, and stores the same accounts", async () => {
     const waiting = [...HISTORY_SEEDS];
     const [failed, seen]: [number[], string[]] = [[], []];
+    const [early, idle]: [number[], number[]] = [[], []];
     const work = async (): Promise<void> => {
       for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
         const result = await compareHistory(drawHistory(seed), LOGIN_STEPS?.split(",").map(Number));
         seen.push(...result.seen);
         reportReplays(result.repeated.length, [`LOGIN_SEED=${seed}`, ...result.repeated].join("\n  "));
         if (!result.isSame) failed.push(seed);
+        else if (!result.hasAdmitted) idle.push(seed);
+        if (result.hasEndedEarly) early.push(seed);
         if (!result.isSame || LOGIN_SEED !== undefined)
           console.error(`LOGIN_SEED=${seed}\n${result.report}\n`);
       }
     };
     await Promise.all(Array.from({ length: HISTORIES_AT_ONCE }, work));
+    const isSearch = LOGIN_SEED !== undefined || LOGIN_SEEDS !== undefined;
+    if (isSearch) {
+      console.error(
+        `${HISTORY_SEEDS.length} histories: ${failed.length} differ, ${early.length} ended early at a ` +
+          `deliberate difference, and ${idle.length} admitted no user`,
+      );
+    }
     expect(failed).toEqual([]);
-    if (LOGIN_SEED !== undefined || LOGIN_SEEDS !== undefined) return;
+    const mayBeIdle = (seed: number) => LOGIN_STEPS !== undefined || (isSearch && early.includes(seed));
+    expect(
+      idle.filter((seed) => !mayBeIdle(seed)),
+      "these histories prove nothing, because nats-server admitted no user",
+    ).toEqual([]);
+    if (isSearch) return;
     expect(EXPECTED_OF_HISTORIES.filter((pattern) => !seen.some((line) => pattern.test(line)))).toEqual([]);
   });
 });

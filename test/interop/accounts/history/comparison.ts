@@ -10,6 +10,10 @@ import { type Facts, OUTDATED, System } from "./system.ts";
 
 export interface HistoryResult {
   readonly isSame: boolean;
+  /** Whether a deliberate difference has ended the history before its last comparison. */
+  readonly hasEndedEarly: boolean;
+  /** Whether nats-server has admitted a user outside the system account. If not, nothing is proven. */
+  readonly hasAdmitted: boolean;
   /** The steps that ran, each with its differences. */
   readonly report: string;
   /** Everything that was observed in the system without Isthmus. */
@@ -32,27 +36,31 @@ export async function compareHistory(history: History, only?: readonly number[])
   const { lines, seen, repeated } = comparison;
   const began = performance.now();
   lines.push(textOf(setting));
+  let isComplete = true;
   try {
     await comparison.both((system) => system.start());
     for (const [number, step] of steps.entries()) {
       if (only?.includes(number) === false) continue;
       lines.push(`${number}. at ${((performance.now() - began) / 1_000).toFixed(1)} s, ${textOf(step)}`);
       // Once the systems are in different states, further differences would only be consequences.
-      if (!(await comparison.run(step))) break;
-    }
-    if (
-      comparison.isSame &&
-      only === undefined &&
-      !seen.some((fact) => /^login of (?!\w+ SYS).*: in$/.test(fact))
-    ) {
-      throw new Error("the history proves nothing, because nats-server admitted no user");
+      isComplete = await comparison.run(step);
+      if (!isComplete) break;
     }
   } catch (error) {
     comparison.fail(error as Error);
   } finally {
     await comparison.both((system) => system.close());
   }
-  return { isSame: comparison.isSame, report: lines.join("\n"), seen, repeated };
+  const { isSame } = comparison;
+  const hasAdmitted = seen.some((fact) => /^login of (?!\w+ SYS).*: in$/.test(fact));
+  return {
+    isSame,
+    hasEndedEarly: isSame && !isComplete,
+    hasAdmitted,
+    report: lines.join("\n"),
+    seen,
+    repeated,
+  };
 }
 
 class Comparison {
@@ -63,6 +71,7 @@ class Comparison {
   #step: Step | undefined;
   /** The latest state of the system without Isthmus. */
   #state: Facts = new Map();
+  #ourState: Facts = new Map();
   /** Whether a deliberate difference has left the systems in different states. */
   #hasDiverged = false;
   readonly #credentials: Credentials;
@@ -113,7 +122,7 @@ class Comparison {
     const isSame = async (): Promise<boolean> => {
       states = await this.both((system) => system.state());
       const [ours, theirs] = states;
-      this.#state = theirs;
+      [this.#ourState, this.#state] = states;
       for (const [key, value] of theirs) {
         const isKept = value === "open" && ours.get(key) === "closed";
         if (isKept && (await this.#systems[1].isOutdated(key))) theirs.set(key, OUTDATED);
@@ -165,6 +174,7 @@ class Comparison {
         history: this.history,
         step: this.#step!,
         state: this.#state,
+        ourState: this.#ourState,
         seen: this.seen,
       };
       return [{ difference, rule: DELIBERATE.find(({ explains }) => explains(difference)) }];

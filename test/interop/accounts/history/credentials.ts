@@ -174,6 +174,11 @@ export class Credentials {
   }
 }
 
+/** Whether the JWT with this label has expired. A step lasts until its short-lived JWTs have. */
+export function hasExpired(label = ""): boolean {
+  return /ends soon|has ended/.test(label);
+}
+
 function attemptsOf(
   name: string,
   ways: readonly Way[],

@@ -1,6 +1,7 @@
 // The differences that a history may show. Each has the title of an entry in sidecar-differences.md, which a
 // test checks. A bug does not belong here.
 
+import { hasExpired } from "./credentials.ts";
 import type { History, Place, Step, Version } from "./plan.ts";
 import { type Facts, OUTDATED } from "./system.ts";
 
@@ -15,6 +16,8 @@ export interface Difference {
   readonly state: Facts;
   /** Everything that was observed in that system so far. */
   readonly seen: readonly string[];
+  /** The latest state of the system with Isthmus. */
+  readonly ourState: Facts;
 }
 
 interface Deliberate {
@@ -30,11 +33,22 @@ const MORE_PUSHES = "A resolver acts on more pushes.";
 
 const CATCHES_UP = "A spoke catches up with its hub's resolver when it connects.";
 
+const RELOAD_CHECKS = "A reload checks the logins of leaf nodes too.";
+
 export const DELIBERATE: readonly Deliberate[] = [
   {
-    title: "A reload checks the logins of leaf nodes too.",
+    title: RELOAD_CHECKS,
     explains: (difference) => closesOutdatedLeaf(difference) && difference.step.does === "reload",
     ends: () => false,
+  },
+  {
+    // A nats-server stays connected to its hub in an account that its memory resolver no longer has.
+    title: RELOAD_CHECKS,
+    explains: (difference) =>
+      lacksLink(difference) &&
+      difference.history.operator?.resolvers.tested === "memory" &&
+      preloadOf(difference.step)?.every(({ account }) => account !== "A") === true,
+    ends: () => true,
   },
   {
     title: "A new account JWT applies to connected leaf nodes at once.",
@@ -73,7 +87,9 @@ export const DELIBERATE: readonly Deliberate[] = [
     // A cache skips a JWT that a deletion covers.
     title: MORE_PUSHES,
     explains: (difference) =>
-      difference.ours.endsWith("cache skipped") && difference.theirs !== NOTHING && isCovered(difference),
+      difference.ours.endsWith("cache skipped") &&
+      difference.theirs !== NOTHING &&
+      isCovered(pushed(difference), difference),
     ends: ({ theirs }) => theirs.startsWith("200"),
   },
   {
@@ -139,17 +155,57 @@ export const DELIBERATE: readonly Deliberate[] = [
     ends: () => true,
   },
   {
+    // After a deletion without a tombstone, nats-server restores the account from an unchanged preload.
+    title: MORE_PUSHES,
+    explains: (difference) => {
+      const { key, ours, history, step } = difference;
+      const version = preloadOf(step)?.find(({ account }) => account === accountOf(key));
+      const earlier = history.steps.slice(0, history.steps.indexOf(step)).map(preloadOf);
+      const { tested } = history.contents;
+      const before = earlier.findLast(Boolean) ?? ("preload" in tested ? tested.preload : []);
+      return (
+        version !== undefined &&
+        before.includes(version) &&
+        isCovered(version, difference) &&
+        issuedOf(storedAt("tested", difference)) === version.issued &&
+        (lacksLink(difference) || (key.startsWith("file") && ours === NOTHING))
+      );
+    },
+    ends: () => true,
+  },
+  {
+    // Once nats-server has removed the file, an older JWT from its preload or its peer may take its place.
     title: "A resolver keeps the file of an expired JWT",
-    explains: ({ key, ours, theirs }) =>
-      key.endsWith(".jwt at tested") && theirs === NOTHING && /ends soon|has ended/.test(ours),
+    explains: (difference) => {
+      const { key, ourState } = difference;
+      const file = `file <${accountOf(key)}>.jwt at tested`;
+      const [kept, theirs] = [ourState.get(file), storedAt("tested", difference)];
+      const isRemoved = hasExpired(kept) && (theirs === undefined || issuedOf(theirs) < issuedOf(kept));
+      return isRemoved && (key === file || (theirs !== undefined && lacksLink(difference)));
+    },
     ends: () => true,
   },
 ];
 
+/** The account that a difference at the tested server is about. */
+function accountOf(key: string): string | undefined {
+  return key === "accounts of the spoke" ? "A" : /(\w+)(?:\/\w+|>\.jwt) at tested$/.exec(key)?.[1];
+}
+
 /** For a difference at the tested server, which JWT of that account the system without Isthmus has stored. */
 function storedAt(place: Place, { key, state }: Difference): string | undefined {
-  const account = key === "accounts of the spoke" ? "A" : /(\w+)(?:\/\w+|>\.jwt) at tested$/.exec(key)?.[1];
-  return state.get(`file <${account}>.jwt at ${place}`);
+  return state.get(`file <${accountOf(key)}>.jwt at ${place}`);
+}
+
+/** Whether only nats-server is connected to its hub in A. */
+function lacksLink({ key, ours, theirs }: Difference): boolean {
+  return key === "accounts of the spoke" && theirs === `<A>, ${ours}`;
+}
+
+/** What the tested server preloads, if this step reloads it. */
+function preloadOf(step: Step): readonly Version[] | undefined {
+  const isReload = step.does === "reload" && step.at === "tested";
+  return isReload && "preload" in step.contents ? step.contents.preload : undefined;
 }
 
 /** The time of issue in a label such as "A 7"; NaN if there is none. */
@@ -173,9 +229,8 @@ function isPreloaded(difference: Difference): boolean {
   return step === history.steps[0] && "preload" in tested && tested.preload.includes(pushed(difference)!);
 }
 
-function isCovered(difference: Difference): boolean {
+function isCovered(version: Version | undefined, difference: Difference): boolean {
   const { steps } = difference.history;
-  const version = pushed(difference);
   return steps
     .slice(0, steps.indexOf(difference.step))
     .some(

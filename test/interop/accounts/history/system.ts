@@ -1,7 +1,7 @@
 // The two servers of a history and their clients. It applies the steps, waits until their effects have
 // spread, and reports what it observes.
 
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HAS_STAND_IN, type JsonObject, type Kind } from "../../../lab/member.ts";
 import { leafsTo } from "../../../lab/monitoring/leafz.ts";
@@ -10,7 +10,7 @@ import { World } from "../../../lab/topology/world.ts";
 import { until } from "../../../lab/wait.ts";
 import type { Attempt } from "../login-configurations.ts";
 import { type Answer, login, whoIsIn } from "../logins.ts";
-import type { Credentials } from "./credentials.ts";
+import { type Credentials, hasExpired } from "./credentials.ts";
 import { keyOf, withKeys, withNames } from "./keys.ts";
 import { type Change, type Contents, type History, PLACES, type Place } from "./plan.ts";
 import { Server } from "./servers.ts";
@@ -155,7 +155,7 @@ export class System {
     for (const [key, { at, heard }] of this.#connections) {
       // nats-server first sets a deleted account's limits to 0. If another server reports its connections at
       // that moment, the limit closes some connections before the expiry does.
-      const mayRace = isDeletion && (at === "remote" || this.kind !== "isthmus" || HAS_STAND_IN);
+      const mayRace = isDeletion && this.#isNats(at);
       const texts = mayRace
         ? new Set(heard.map((text) => (text === ACCOUNT_FULL ? ACCOUNT_EXPIRED : text)))
         : heard;
@@ -189,6 +189,7 @@ export class System {
     const tryGroup = async (at: Place, [first, ...others]: readonly Attempt[]): Promise<void> => {
       await tryOne(at, first!);
       await Promise.all(others.map((attempt) => tryOne(at, attempt)));
+      for (const { way, name } of others) if (way === "leaf") this.#dropIfFull(at, name, facts);
     };
     await Promise.all(this.#running().flatMap((at) => groups.map((group) => tryGroup(at, group))));
     return facts;
@@ -230,6 +231,20 @@ export class System {
   disconnect(key: string): void {
     const gone = this.#connections.get(key.replace("connection of ", ""));
     this.#forget((connection) => connection === gone);
+  }
+
+  /** A full account admits an edge server. A nats-server closes it again if another server happens to report
+   *  its connections, which may be before it has answered the login. The error can then be lost. */
+  #dropIfFull(at: Place, user: string, logins: Facts): void {
+    if (logins.get(`login of client ${user} at ${at}`) !== ACCOUNT_FULL) return;
+    const key = `leaf ${user} at ${at}`;
+    const wasClosed = [ACCOUNT_FULL, "closed"].includes(logins.get(`login of ${key}`) ?? "");
+    if (wasClosed && this.#isNats(at)) logins.set(`login of ${key}`, "in");
+    this.disconnect(key);
+  }
+
+  #isNats(at: Place): boolean {
+    return at === "remote" || this.kind !== "isthmus" || HAS_STAND_IN;
   }
 
   async #login(at: Place, attempt: Attempt): Promise<{ name: string; answer: Answer }> {
@@ -313,6 +328,7 @@ export class System {
       writeFileSync(join(this.servers[at].dir, markers[0]!.file), markers[0]!.jwt);
       await this.servers[other].ask("$SYS.REQ.CLAIMS.UPDATE", markers[1]!.jwt, 1);
     }
+    if (at === "remote") this.#removeExpired(at);
     await this.servers[at].start();
     await this.#linked();
     await until("the resolvers have synchronized", () =>
@@ -320,6 +336,29 @@ export class System {
         markers.every(({ file, jwt }) => this.servers[place].files().get(file) === jwt),
       ),
     );
+    if (this.history.role === "box") await this.#useAccountsOfLeafs(other, at);
+  }
+
+  /** A starting nats-server removes the files of expired JWTs only if its timer's first check happens to
+   *  follow the reading of the directory. */
+  #removeExpired(at: Place): void {
+    const server = this.servers[at];
+    for (const [file, text] of server.files()) {
+      if (hasExpired(this.credentials.labelOf(text))) rmSync(join(server.dir, file));
+    }
+  }
+
+  /** A nats-server looks up the accounts of another region's edge servers, unless that region announces them
+   *  before its gateway has connected. A login causes the lookup in either case. */
+  async #useAccountsOfLeafs(of: Place, at: Place): Promise<void> {
+    if (this.history.operator === null) return;
+    const leafs = [...this.#connections.values()].filter(
+      (each) => each.at === of && each.attempt.way === "leaf",
+    );
+    for (const account of new Set(leafs.map(({ attempt }) => attempt.name.split("/")[0]!))) {
+      const { answer } = await this.#login(at, this.credentials.attempts(account)[0]!);
+      answer.close();
+    }
   }
 
   #configure(at: Place, contents: Contents): Promise<string> {
