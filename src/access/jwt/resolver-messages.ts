@@ -139,6 +139,7 @@ const CACHE_TEXTS: typeof TEXTS = {
   notValid: "jwt update cache validation failed",
   updated: "jwt updated cache",
 };
+const EMPTY = "jwt update error";
 const SKIPPED = "jwt update cache skipped";
 
 function update(
@@ -150,6 +151,9 @@ function update(
   const { trust, store, isCache = false, isInMemory = false } = host;
   const { notUpdated, notValid, updated } = isCache ? CACHE_TEXTS : TEXTS;
   const unverified = (isCache || isInMemory) && wanted !== null ? wanted : "n/a";
+  if (isInMemory && jwt === "") {
+    return failed(host, unverified, EMPTY, refuse("malformed", "request body is empty"));
+  }
   // nats-server looks for the issuer's key before it looks at the kind of JWT.
   const any = readGeneric(jwt);
   if (!isRefusal(any) && !trust.signsAccounts(any.head.issuer, nowSeconds)) {
@@ -161,16 +165,19 @@ function update(
   const { claims } = read;
   const distrust = trust.signatureRefusal(read);
   if (distrust !== null) return failed(host, unverified, notUpdated, distrust);
+  const account = wanted ?? claims.subject;
+  const deny = (refusal: JwtRefusal): ResolverResponse => failed(host, account, notUpdated, refusal);
+  const mismatch =
+    claims.subject === account ? null : refuse("wrong-subject", "subject does not match jwt content");
+  // Each type of resolver in nats-server has its own order of checks, which decides the answer.
+  if (isCache && mismatch !== null) return deny(mismatch);
   if (isCache && !store.follows(claims) && claims.subject !== trust.systemAccount) {
     return { replies: [success(host, claims.subject, SKIPPED)], ...NOTHING_CHANGED };
   }
   const fault = updateFault(claims);
+  if (fault !== null && isInMemory) return deny(refuse("malformed", fault));
   if (fault !== null) return failed(host, claims.subject, notValid, refuse("malformed", fault));
-  const account = wanted ?? claims.subject;
-  const deny = (refusal: JwtRefusal): ResolverResponse => failed(host, account, notUpdated, refusal);
-  if (claims.subject !== account) {
-    return deny(refuse("wrong-subject", "subject does not match jwt content"));
-  }
+  if (mismatch !== null) return deny(mismatch);
   const untimely = isInMemory ? timeRefusal(claims, nowSeconds) : null;
   if (untimely !== null) return deny(refuse(untimely.code, "account validation failed"));
   const stored = store.put(jwt, claims);

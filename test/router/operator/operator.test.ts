@@ -664,6 +664,24 @@ function reload({ core }: TestServer, changes: { preload?: string[]; sentinel?: 
   core.reconfigure({ ...core.options, accounts: { ...accounts, operator } });
 }
 
+test("each type of resolver refuses a push with nats-server's text, and names the same account", async () => {
+  const [red, blue] = await Promise.all([account(), account()]);
+  const [RED, BLUE] = [publicKey(red.keys), publicKey(blue.keys)];
+  const exports = [{ subject: "a b", type: "stream" }];
+  const invalid = signed(operator, { sub: RED, iat: NOW, nats: { type: "account", version: 2, exports } });
+  const refusal = (keys: OperatorKeys, jwt: string): string[] => {
+    const { resolver } = serverOf([], keys).core.operator!;
+    const { replies } = resolver.answerRequest(`$SYS.REQ.ACCOUNT.${BLUE}.CLAIMS.UPDATE`, bytesOf(jwt))!;
+    const { account, description } = JSON.parse(replies[0]!).error;
+    return [account, description.split(" - ")[0]];
+  };
+  expect(refusal({}, "")).toEqual([BLUE, "jwt update error"]);
+  expect(refusal({}, invalid)).toEqual([BLUE, "jwt update resulted in error"]);
+  expect(refusal({ directory: FULL }, invalid)).toEqual([RED, "jwt validation failed"]);
+  const directory = { ...FULL, type: "cache" } as const;
+  expect(refusal({ directory }, invalid)).toEqual([BLUE, "jwt update cache resulted in error"]);
+});
+
 describe("a reload", () => {
   test("that removes an account from a memory resolver ends its connections as a violation", async () => {
     const [red, bob] = await accountAndUser();

@@ -136,6 +136,7 @@ export const DELIBERATE: readonly Deliberate[] = [
     explains: (difference) =>
       difference.history.operator?.resolvers.tested === "memory" &&
       /^answer of tested.* 500 /.test(`${difference.key} ${difference.ours}`) &&
+      difference.theirs.startsWith("200") &&
       pushed(difference)?.nats["mappings"] !== undefined,
     ends: () => true,
   },
