@@ -22,6 +22,29 @@ export interface Statusz {
   readonly denied?: readonly DeniedMessages[];
   /** Only in pair a: the letters of the region's other pairs, which this status does not cover. */
   readonly other_pairs?: readonly string[];
+  /** Only for a server that accepts leaf nodes: the edge servers that it knows. */
+  readonly edges?: Edges;
+}
+
+/** A server of a region, or an edge server. */
+export interface KnownServer {
+  /** Its `server_name`. If it has none, or we have not learned it, this is its host. */
+  readonly name: string;
+  /** The host name that it advertises, or else the address from which it connected. */
+  readonly host: string;
+  /** "refused" means that its logins keep failing. */
+  readonly state: "up" | "missing" | "refused";
+  /** When it left, or when its logins began to fail; absent if it is up. */
+  readonly since?: string;
+}
+
+/** The edge servers of the whole cluster. /leafz lists those that are connected to this server. */
+export interface Edges {
+  readonly connected: number;
+  /** The number of edge servers that are missing or refused. */
+  readonly absent: number;
+  /** The first 100 of those, the latest first. */
+  readonly absent_servers: readonly KnownServer[];
 }
 
 /** The messages to or from one region that a rule has denied. */
@@ -74,6 +97,9 @@ export interface RegionStatus {
    *  tunnel. */
   readonly link: "own" | "up" | "idle" | "one way" | "down";
   readonly rtt?: string;
+  /** Only for a router: the region's servers by name. In our own region, these are this server and the
+   *  others of its cluster. */
+  readonly servers?: readonly KnownServer[];
   /** Only for a tunnel: the number of connections with the region that pass through the tunnel. */
   readonly connections?: { readonly outbound: number; readonly inbound: number };
   /** Only for a tunnel: one entry for each outbound connection to the region, or a single entry if there is
