@@ -316,7 +316,7 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
       const { leafs } = (await (await ask("leafz")).json()) as { leafs?: { compression?: string }[] };
       return leafs?.[0];
     });
-    expect(linked.compression).toBe("s2_best");
+    expect(linked.compression).toBe("s2_fast");
   });
 
   test("contains the same dashboard as the sources", async () => {

@@ -152,7 +152,7 @@ function leafRow(
     ...trafficFields(counters),
     subscriptions: rows.count,
     ...subjects?.fields(rows.count, "list"),
-    ...omitEmpty({ compression: link.compression, websocket: link.transport.webSocket }),
+    ...omitEmpty({ compression: link.shownCompression, websocket: link.transport.webSocket }),
     ...peerFields(link, index),
     ...tlsFields(source, link),
     start: timeText(core.world.clock, link.startedAt),

@@ -55,7 +55,7 @@ function routeFields(source: RouterSource, session: RouteSession, now: Millis): 
     pending_size: egress.pendingBytes,
     ...trafficFields(counters),
     subscriptions: session.interest.count,
-    compression: session.compression,
+    compression: session.shownCompression,
     ...wireFields(session),
     ...omitEmpty({
       account: typeof share.slot === "string" ? share.slot : "",

@@ -17,13 +17,19 @@ import {
 const MINUS = 0x2d;
 
 export abstract class CompressibleSession extends ProtocolSession {
-  /** The compression that the peer announced, or the level that we use, for monitoring. */
+  /** The compression that the peer announced, or the level that we have chosen. */
   compression = "off";
   decoder: S2Decoder | null = null;
   encoder: S2Encoder | null = null;
   /** The options by which s2_auto selects a level from the round-trip time; null if the level is fixed. */
   #levels: CompressionOptions | null = null;
   readonly #mayDecode = (): boolean => this.allowance.hasLines;
+
+  /** Like `compression`, but s2_better and s2_best count as s2_fast, because the encoder has one level. */
+  get shownCompression(): string {
+    const isCompressing = this.encoder !== null && this.encoder.level !== "s2_uncompressed";
+    return isCompressing ? "s2_fast" : this.compression;
+  }
 
   override get undecodedBytes(): number {
     return this.decoder?.unread ?? 0;

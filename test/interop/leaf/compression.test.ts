@@ -79,8 +79,8 @@ acrossLeafs(
         );
         await carriesBothWays(clients[0]!, clients[1]!, loadFor(pair));
         await world.closeClients();
-        expect(sentWith(hub, spoke)).toContain(await said("HUB"));
-        expect(sentWith(spoke, hub)).toContain(await said("SPOKE"));
+        expect(shownBy(pair.hub, sentWith(hub, spoke))).toContain(await said("HUB"));
+        expect(shownBy(pair.spoke, sentWith(spoke, hub))).toContain(await said("SPOKE"));
       });
     });
   },
@@ -157,6 +157,11 @@ function sentWith(own: Mode, other: Mode): readonly string[] {
   if (own !== "accept") return [own];
   if (other === "accept") return ["off"];
   return other === "s2_auto" ? ["s2_fast"] : [other];
+}
+
+/** Isthmus has one level of compression, and shows it as s2_fast. */
+function shownBy(kind: string, levels: readonly string[]): readonly string[] {
+  return kind === "isthmus" ? levels.map((level) => level.replace(/better|best/, "fast")) : levels;
 }
 
 /** The size of a text on the wire in bytes, from the hub and from the spoke. */

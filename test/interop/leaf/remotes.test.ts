@@ -104,7 +104,7 @@ acrossLeafs(
       world.tap("HUB").cut();
       await until("the spoke compresses best", async () => {
         const [link] = await leafs(world!.member("SPOKE"));
-        return link?.compression === "s2_best";
+        return link?.compression === (pair.spoke === "isthmus" ? "s2_fast" : "s2_best");
       });
       world.tap("HUB").delay(0);
       await carriesBothWays(await world.client("HUB"), await world.client("SPOKE"), bodiesOf(300));

@@ -82,7 +82,9 @@ for (const [acceptor, dialer] of PAIRS) {
       const block = (compression: string | undefined): JsonObject => (compression ? { compression } : {});
       const { world, tap, clients, close } = await pair(acceptor, dialer, block(accepts), block(dials));
       try {
-        expect(await Promise.all(world.members().map(modeOf))).toEqual([...modes]);
+        // Isthmus has one level of compression, and shows it as s2_fast.
+        const shown = [acceptor, dialer].map((kind, at) => (kind === "isthmus" ? "s2_fast" : modes[at]!));
+        expect(await Promise.all(world.members().map(modeOf))).toEqual(shown);
         for (const way of ["back", "forth"] as const) {
           const [from, to] = way === "back" ? clients : clients.toReversed();
           const subject = unique("text");

@@ -185,6 +185,7 @@ describe("accepted", () => {
       server.wait(millis);
       leaf.send(asks("s2_auto"));
       expect([leaf.session.encoder!.level, leaf.session.compression]).toEqual([level, level]);
+      expect(leaf.session.shownCompression).toBe(millis === 10 ? "s2_uncompressed" : "s2_fast");
     }
   });
 
