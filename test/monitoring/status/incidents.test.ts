@@ -78,12 +78,25 @@ describe("a server with gateways", () => {
     ["none", false, []],
     ["shared", true, []],
     ["shared", false, [{ causes: ["crash"], gapMillis: 0 }]],
-    ["sole", true, [{ causes: ["stop"], gapMillis: 9_000 }]],
+    ["sole", true, []],
     ["sole", false, [{ causes: ["crash"], gapMillis: 9_000 }]],
   ] as const)("whose previous process had the duty %s, stopped: %p", (duty, hasStopped, records) => {
     const { server, incidents } = linked();
     incidents.restarted({ duty, hasStopped, aliveAt: server.core.startedAt - 9_000 });
     expect(incidents.log.all).toMatchObject([...records]);
+  });
+
+  test("that is a sidecar records a clean stop, because its cluster goes on publishing", () => {
+    const { server, incidents } = linked({ leaf: { remotes: [{}] } });
+    incidents.restarted({ duty: "sole", hasStopped: true, aliveAt: server.core.startedAt - 9_000 });
+    expect(incidents.log.all).toMatchObject([{ causes: ["stop"], gapMillis: 9_000 }]);
+  });
+
+  test("shares its duty with the other servers of its cluster", () => {
+    const { server, incidents } = linked({ route: {} });
+    const alone = incidents.duty;
+    server.route("M");
+    expect([alone, incidents.duty]).toEqual(["sole", "shared"]);
   });
 });
 

@@ -10,7 +10,7 @@ import { RoleGaps } from "./role-gaps.ts";
 
 /** How much the region depends on this server.
  *  - "none": it forwards nothing.
- *  - "shared": it forwards, but a standby or another tunnel can take over.
+ *  - "shared": it forwards, but a standby, another box or another tunnel can take over.
  *  - "sole": no message crosses without it. */
 export type Duty = "none" | "shared" | "sole";
 
@@ -56,17 +56,19 @@ export class Incidents {
       this.#links.reached.size > 0 ||
       (!core.hasGateways && leafs?.remotes.ofAccounts.some(({ everConnected }) => everConnected) === true);
     if (!hasLinks || pair?.isForwarding === false) return "none";
-    return (pair?.status.standbys ?? 0) > 0 ? "shared" : "sole";
+    return (pair?.status.standbys ?? core.routes.servers.length) > 0 ? "shared" : "sole";
   }
 
   /**
    * Records the losses that the end of the previous process may have caused. A clean stop with the duty
    * "shared" needs no record here: a tunnel has recorded the stop itself, and a sidecar's peer has recorded
-   * the failover.
+   * the failover. Nor does the clean stop of a box. No cluster goes on publishing without it, and the
+   * messages that it still held were counted when their connections closed.
    */
   restarted({ duty, hasStopped, aliveAt }: PreviousRun): void {
-    if (duty === "none" || (duty === "shared" && hasStopped)) return;
-    const { startedAt, world } = this.core;
+    const { startedAt, world, isTunnel, pair, options } = this.core;
+    const isBox = !isTunnel && pair === null && (options.leaf?.remotes.length ?? 0) === 0;
+    if (duty === "none" || (hasStopped && (duty === "shared" || isBox))) return;
     const cause = hasStopped ? "stop" : "crash";
     const endedAt = Math.min(timeOfDate(world.clock, aliveAt), startedAt);
     this.log.add({ about: About.Own, cause, at: endedAt });
