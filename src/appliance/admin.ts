@@ -140,6 +140,13 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     kick: (id) => appliance.kick(id),
     yieldRole: (isForced) => appliance.yieldRole("yield", { isForced }),
     activeServer: () => appliance.core?.pair?.status.active ?? "",
+    dismissServer(server) {
+      const { core } = appliance;
+      if (core === null || core.isTunnel) return null;
+      const region = core.knownServers.dismiss(server);
+      const absent = core.knownServers.cluster.states(core.now()).filter(({ state }) => state !== "up");
+      return region === null ? null : { region, server, unreached: absent.map(({ name }) => name) };
+    },
     superCluster: () => control.superCluster,
   };
 }

@@ -1,5 +1,5 @@
-// The file that keeps the incidents and the bytes sent to other regions across a restart. It is written
-// asynchronously, and an error in reading or writing it never stops the server.
+// The file that keeps the incidents, the bytes sent to other regions and the known servers across a restart.
+// It is written asynchronously, and an error in reading or writing it never stops the server.
 
 import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { open, rename, rm, utimes } from "node:fs/promises";
@@ -10,6 +10,7 @@ import { FIRST_PAIR, fileInPair } from "../lib/pair-name.ts";
 import type { Duty, Incidents } from "../monitoring/status/incidents/incidents.ts";
 import { readState, STATE_BYTES_MAX, stateText } from "../monitoring/status/incidents/saved-state.ts";
 import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
+import type { EdgeServers } from "../router/known-servers/edge-servers.ts";
 import type { AnyCore } from "../server/any-core.ts";
 
 const FILE_NAME = "isthmus-state.json";
@@ -61,6 +62,7 @@ export class StateFile {
       if (core.regions.options !== null) core.regions.usage.restore(state.usage);
       this.superCluster?.ledgers.restore(state.ledgers, this.superCluster.month);
       this.superCluster?.membership.restore(state.membership);
+      this.#edges?.restore(state.edges, core.now());
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
@@ -83,11 +85,16 @@ export class StateFile {
     return this.#begin(utimes(this.path, date, date).catch(() => {}));
   }
 
+  get #edges(): EdgeServers | null {
+    return this.core.isTunnel ? null : this.core.knownServers.edges;
+  }
+
   /** A number that changes whenever there is new state that a crash should not lose. */
   get #version(): number {
     const { incidents, superCluster } = this;
     return (
       incidents.log.version +
+      (this.#edges?.version ?? 0) +
       (superCluster === null ? 0 : superCluster.ledgers.version + superCluster.membership.version)
     );
   }
@@ -116,6 +123,7 @@ export class StateFile {
       usage,
       ledgers: this.superCluster?.ledgers.saved,
       membership: this.superCluster?.membership.saved,
+      edges: this.#edges?.saved,
     });
     const written = (): void => {
       if (this.#isFailing) core.world.log.info(`The state file ${path} is writable again`);

@@ -55,7 +55,7 @@ export const yieldToStandby = adminCommand<{ active: string }>(
 export const dismiss = adminCommand<Dismissal>(
   (name = "") => ["POST", `/-/dismiss?name=${encodeURIComponent(name)}`],
   ({ region, server, unreached }) => [
-    `dismissed ${server === undefined ? `the region ${region}` : `${server} of ${region}`}`,
+    `dismissed ${server === undefined ? `the region ${region}` : `${server}${region && ` of ${region}`}`}`,
     ...(unreached.length === 0
       ? []
       : [`${namesText(unreached)} did not respond; run this command again if the problem reappears`]),

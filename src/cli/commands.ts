@@ -82,7 +82,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: status,
   },
   dismiss: {
-    help: "Stop reporting a removed region, server or tunnel (tunnels only)",
+    help: "Stop reporting a removed region, server or tunnel",
     words: ["<name>"],
     flags: SOCKET_FLAGS,
     run: withClient(dismiss),

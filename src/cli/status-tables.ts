@@ -1,6 +1,7 @@
 // Formats the summary and the tables of `isthmus status`. A router shows the regions as they report
 // themselves. A tunnel shows the links and servers of the whole super-cluster, or one server.
 
+import { namesServer } from "../lib/region-name.ts";
 import {
   bytes,
   bytesPerSecond,
@@ -13,7 +14,7 @@ import {
 } from "../monitoring/api/format.ts";
 import { lossCountText, lossSummary, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
-import type { RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import type { RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
   SuperClusterLink,
   SuperClusterRegion,
@@ -29,6 +30,9 @@ import { narrowTable, wrapped } from "./screen.ts";
 /** With more links than this, the first screen has a row for each region instead. */
 const LINKS_MAX = 6;
 
+/** The number of our cluster's servers that the first screen names. */
+const SERVERS_MAX = 8;
+
 /** Shown for a figure that is not known. */
 const UNKNOWN = "?";
 
@@ -37,15 +41,48 @@ const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 /** The columns that are left out of a table that is too wide, in this order. */
 const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
 
-export function routerLines(status: Statusz, columns: number): string[] {
+export function routerLines(status: Statusz, columns: number, isWhole: boolean): string[] {
   const { server_name: name, version, regions, losses } = status;
   const heads = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
   return [
     ...wrapped(`${findingsText(status)}, as seen by isthmus ${version} at ${name}`, columns, ""),
-    ...(losses === undefined ? [] : wrapped(lossSummary(losses), columns, "")),
+    ...(losses === undefined ? [] : wrapped(lossHeadline(losses), columns, "")),
     "",
     ...narrowTable([heads, ...regions.map((region) => regionCells(region, status))], columns),
     ...unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, "")),
+    ...knownServerLines(status, columns, isWhole),
+  ];
+}
+
+/** If nothing was counted, the summary would only repeat the words of the incidents below it. */
+function lossHeadline(losses: readonly RegionLoss[]): string {
+  const isCounted = losses.some((loss) => loss.lost_messages + loss.unconfirmed_messages > 0);
+  return isCounted ? lossSummary(losses) : `${many(losses.length, "interruption")} in the last hour`;
+}
+
+/** Lists the servers of our cluster and counts the edge servers. `isWhole` adds the servers of the other
+ *  regions, and each absent edge server. */
+function knownServerLines({ regions, edges }: Statusz, columns: number, isWhole: boolean): string[] {
+  const shownMax = isWhole ? Number.POSITIVE_INFINITY : SERVERS_MAX;
+  const texts = regions.flatMap(({ name, link, servers = [] }) => {
+    // The table already shows the roles of a pair of sidecars.
+    const isCluster = link === "own" && servers.length > 1 && !servers.some((each) => namesServer(each.name));
+    if (!isCluster && (!isWhole || servers.length === 0)) return [];
+    const parts = (["up", "missing"] as const).flatMap((state) => {
+      const names = servers.filter((server) => server.state === state).map((server) => server.name);
+      return names.length === 0 ? [] : `${state === "up" ? "" : "missing: "}${namesText(names, shownMax)}`;
+    });
+    return `servers of ${name || "this cluster"}: ${parts.join("; ")}`;
+  });
+  if (edges !== undefined && edges.connected + edges.absent > 0)
+    texts.push(
+      `edge servers: ${edges.connected} connected${edges.absent === 0 ? "" : `, ${edges.absent} absent`}`,
+    );
+  const absent = isWhole ? (edges?.absent_servers ?? []) : [];
+  const rows = absent.map(({ name, host, account = "", state }) => [name, host, account, state]);
+  return [
+    ...(texts.length === 0 ? [] : ["", ...texts.flatMap((text) => wrapped(text, columns, ""))]),
+    ...(rows.length === 0 ? [] : ["", ...table([["EDGE", "HOST", "ACCOUNT", "STATE"], ...rows])]),
   ];
 }
 

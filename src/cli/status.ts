@@ -55,7 +55,7 @@ export function statusLines(
   server?: string,
 ): string[] {
   const head = !("links" in status)
-    ? routerLines(status, columns)
+    ? routerLines(status, columns, isWhole)
     : server === undefined
       ? superClusterLines(status, columns, isWhole)
       : oneServerLines(status, server, columns);

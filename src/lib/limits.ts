@@ -119,6 +119,14 @@ export const IMPLICIT_ROUTE_MAX = 200;
  *  closed. */
 export const ROUTE_WAITING_BYTES_MAX = 64 * MIB;
 
+/** Maximum number of edge servers that are remembered after they have left, and of hosts whose leaf node
+ *  logins fail. Of those hosts, each account has at most REFUSED_HOSTS_MAX, and so do all unknown users. */
+export const ABSENT_EDGES_MAX = 10_000;
+export const REFUSED_HOSTS_MAX = 100;
+
+/** Maximum number of connections that are stored from the list of another server of this cluster. */
+export const SHARED_PEERS_MAX = 100_000;
+
 /** Maximum interval in milliseconds between PINGs on a route. Source: route.md §7. */
 export const ROUTE_PING_MILLIS_MAX = 30_000;
 

@@ -5,6 +5,7 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
+import type { Dismissal } from "./api/shapes/superclusterz.ts";
 import { Query } from "./query/query.ts";
 import type { Sliced } from "./query/slices.ts";
 import { SuperClusterBusyError, type SuperClusterMonitor } from "./super-cluster/super-cluster.ts";
@@ -34,6 +35,8 @@ export interface AdminActions {
   yieldRole(isForced: boolean): Promise<string | null>;
   /** The gateway name of our region's active server. */
   activeServer(): string;
+  /** Makes a router's cluster forget an absent server. Returns null if there is none of this name or host. */
+  dismissServer(name: string): Dismissal | null;
   /** null unless the server is a tunnel. */
   superCluster(): Pick<SuperClusterMonitor, "dismiss" | "retire"> | null;
 }
@@ -72,7 +75,7 @@ type Route = (
 
 const LEVELS: readonly Level[] = ["error", "warn", "info", "debug", "trace"];
 
-const NO_TUNNEL = "only a tunnel remembers regions and servers";
+const NO_TUNNEL = "only a tunnel can be retired";
 
 const done = (body: object, status = 200): AdminResponse => ({ status, body });
 const refused = (status: number, error: string): AdminResponse => ({ status, body: { error } });
@@ -172,7 +175,12 @@ async function handleYield(actions: AdminActions, query: URLSearchParams): Promi
 
 async function handleDismiss(actions: AdminActions, name: string): Promise<AdminResponse> {
   const superCluster = actions.superCluster();
-  if (superCluster === null) return refused(409, NO_TUNNEL);
+  if (superCluster === null) {
+    const dismissal = actions.dismissServer(name);
+    return dismissal === null
+      ? refused(404, `no missing server has the name or host "${name}"`)
+      : done(dismissal);
+  }
   try {
     const dismissal = await superCluster.dismiss(name);
     if (dismissal !== null) return done(dismissal);

@@ -12,6 +12,9 @@ import { resumableVersion } from "./resumable-field.ts";
 /** Maximum nesting depth. No valid INFO or CONNECT reaches it. */
 const DEPTH_MAX = 16;
 
+/** The field by which tunnels recognize each other; see src/tunnel/lines/extensions.ts. */
+export const TUNNEL_FIELD = "isthmus_tunnel";
+
 export type Fields = ReadonlyMap<string, unknown>;
 
 /** Returns the members of a JSON object by lower-case name, or null when the bytes are not a JSON object. */
@@ -76,6 +79,10 @@ export interface GatewayInfo {
   headers: boolean;
   gateway: string;
   urls: string[];
+  /** The one of `urls` that is the peer's own; "" if it names none. */
+  url: string;
+  /** An Isthmus tunnel has written this INFO for its nats-server. */
+  isTunnel: boolean;
   /** The peer understands `_GR_.` replies. */
   newReplyPrefix: boolean;
   /** The peer switches every account to interest-only mode on its own. */
@@ -102,6 +109,8 @@ export function gatewayInfo(fields: Fields): GatewayInfo {
     headers: flag(fields, "headers"),
     gateway: text(fields, "gateway"),
     urls: texts(fields, "gateway_urls"),
+    url: text(fields, "gateway_url"),
+    isTunnel: fields.get(TUNNEL_FIELD) !== undefined,
     newReplyPrefix: flag(fields, "gateway_nrp"),
     interestOnly: flag(fields, "gateway_iom"),
     resumableVersion: resumableVersion(fields),

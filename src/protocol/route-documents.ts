@@ -3,6 +3,7 @@
 
 import { type Fields, flag, membersOf, readObject, text } from "./documents.ts";
 import { entries, whole } from "./leaf-documents.ts";
+import { PEERS_FIELD, type PeerChanges, readPeerChanges } from "./route-peers.ts";
 
 /** A server's support for route lines that name an origin, which is the cluster of a leaf node. */
 export interface OriginSupport {
@@ -77,6 +78,9 @@ export interface RouteInfo {
   /** The secret key with which the sender signs reply subjects (see src/access/border/reply-tag.ts), or "" if
    *  the INFO is about something else. Only Isthmus sends this. */
   readonly replyKey: string;
+  /** Changes of the servers that are connected to the sender, or null if the INFO is about something else.
+   *  Only Isthmus sends this. */
+  readonly peerChanges: PeerChanges | null;
 }
 
 export function routeInfo(fields: Fields): RouteInfo {
@@ -110,6 +114,7 @@ export function routeInfo(fields: Fields): RouteInfo {
     gatewayUrls: entries(fields, "gateway_urls") ?? [],
     regionServers: entries(fields, "isthmus_regions"),
     replyKey: text(fields, "isthmus_reply_key"),
+    peerChanges: fields.has(PEERS_FIELD) ? readPeerChanges(fields.get(PEERS_FIELD)) : null,
   };
 }
 

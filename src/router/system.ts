@@ -59,8 +59,12 @@ interface SystemContext extends Pick<SessionCore, "accounts" | "generations" | "
 
 export class System implements SystemSubscriptions {
   events: SystemEvents | null = null;
-  /** The other servers that publish their statistics. Their number is unknown without monitoring. */
-  otherServers: { readonly count: number } = { count: Number.POSITIVE_INFINITY };
+  /** The other servers that publish their statistics, and by cluster the domains of those with JetStream.
+   *  Their number is unknown without monitoring. */
+  otherServers: {
+    readonly count: number;
+    readonly jetStreamDomains: ReadonlyMap<string, ReadonlySet<string>>;
+  } = { count: Number.POSITIVE_INFINITY, jetStreamDomains: new Map() };
   /** The handlers, indexed by the tag of their interest rows. Tag 0 is reserved for service responses, and
    *  tag 1 for advertise(). */
   readonly #handlers: (Handler | undefined)[] = [undefined, undefined];

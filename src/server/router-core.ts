@@ -22,6 +22,7 @@ import { SubscriptionTable } from "../router/client/subscriptions.ts";
 import type { GatewayInbound } from "../router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../router/gateway/outbound.ts";
 import type { GatewayRemotes } from "../router/gateway/remotes.ts";
+import { KnownServers } from "../router/known-servers/known-servers.ts";
 import type { LeafDialRequest } from "../router/leaf/hub-session.ts";
 import type { LeafSession } from "../router/leaf/session.ts";
 import { Operator } from "../router/operator/operator.ts";
@@ -105,6 +106,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly clients: Clients;
   readonly logins: Logins;
   readonly #closedReceivers = new ClosedReceivers(this);
+  readonly knownServers: KnownServers = new KnownServers(this);
   readonly rulesDigest = new RulesDigest();
 
   constructor(options: CoreOptions, world: Environment) {
@@ -203,7 +205,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
     const duplicates = this.leafs?.duplicates;
     const ofSidecar = [failover, inspector, clashWatch, pair, pair?.leafLogins];
-    return [...ofSidecar, operator, system, gateways, duplicates, routes, lame];
+    return [...ofSidecar, operator, system, gateways, duplicates, routes, this.knownServers, lame];
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */

@@ -11,12 +11,11 @@ import type { Millis } from "../lib/clock.ts";
 import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
-import { type Fields, membersOf, text } from "../protocol/documents.ts";
+import { type Fields, membersOf, TUNNEL_FIELD, text } from "../protocol/documents.ts";
 import type { TunnelContext } from "./base/host.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
-import { TUNNEL_FIELD } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import type { DialedSession } from "./sockets/dialed-session.ts";
 

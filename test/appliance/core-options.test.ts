@@ -68,6 +68,7 @@ leafnodes: {listen: '127.0.0.1:-1', min_version: 2.10.0, isolate: true, compress
       compression: { mode: "off", rttThresholdsMillis: [10, 50, 100] },
       minVersion: "2.10.0",
       isolate: true,
+      reportsMissing: true,
       tlsRequired: false,
       tlsVerify: false,
       handshakeFirst: false,

@@ -45,6 +45,17 @@ test("the records and the bytes of earlier months outlast a stop", async () => {
   expect([readdirSync(folder).length, statSync(fileIn(folder)).mode & 0o777]).toEqual([1, 0o600]);
 });
 
+test("the edge servers outlast a stop", async () => {
+  const folder = newFolder();
+  const first = started(folder);
+  first.server.spoke("edge-1");
+  first.server.wait(1_000);
+  await first.file.close("none");
+  const { server } = started(folder);
+  server.wait(60_000);
+  expect(server.core.knownServers.edges.states(server.now).absent).toMatchObject([{ name: "edge-1" }]);
+});
+
 test("a server that forwarded and has not stopped has crashed", async () => {
   const folder = newFolder();
   const { server, incidents, file } = started(folder);

@@ -79,6 +79,7 @@ test("a port alone opens a listener on loopback, where leaf nodes log in like cl
       handshakeFirst: false,
       verifyAndMap: false,
       isolate: false,
+      reportsMissing: true,
     },
     remotes: [],
     clusterHasNoImports: false,
@@ -163,6 +164,7 @@ test("a nats-server configuration with leaf nodes, written as JSON, works unchan
     handshakeFirst: 50,
     verifyAndMap: true,
     isolate: true,
+    reportsMissing: true,
   });
   expect(leaf?.writeDeadlineMillis).toBe(3_000);
   expect(leaf?.remotes).toEqual([

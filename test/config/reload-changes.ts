@@ -347,6 +347,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["compression.mode", "off"],
   ["rtt_thresholds", ["1ms", "2ms", "3ms"]],
   ["leafnodes.min_version", "2.10.0"],
+  ["leafnodes.report_missing", false],
   ["reconnect", "7s"],
   ["dial_timeout", "7s"],
   ["handshake_timeout", "7s"],

@@ -23,6 +23,8 @@ test("all fields of nats-server's INFO are parsed", () => {
     headers: true,
     gateway: "B",
     urls: ["127.0.0.1:21202"],
+    url: "127.0.0.1:21202",
+    isTunnel: false,
     newReplyPrefix: true,
     interestOnly: true,
     resumableVersion: 0,

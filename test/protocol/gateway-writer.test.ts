@@ -52,6 +52,8 @@ test("the first INFO contains our identity", () => {
     headers: true,
     gateway: "east",
     urls: ["127.0.0.1:7222"],
+    url: "127.0.0.1:7222",
+    isTunnel: false,
     newReplyPrefix: true,
     interestOnly: true,
     resumableVersion: 0,

@@ -157,6 +157,11 @@ const LISTENER = {
     "Hides the interest and messages of other leaf nodes from each leaf node of this hub.",
     { default: false, aliases: ["isolate"], restart: true },
   ),
+  report_missing: key(
+    flag(),
+    "Reports leaf nodes that have left or cannot log in as problems. Turn it off if they come and go.",
+    { default: true },
+  ),
 };
 
 export const LEAFNODES = block(
@@ -214,6 +219,7 @@ const LISTENER_KEYS = [
   "tls",
   "compression",
   "min_version",
+  "report_missing",
 ];
 
 export function checkLeaf(settings: Settings, locations: Locations): void {
@@ -441,6 +447,7 @@ function buildListener(leaf: LeafSettings) {
     compression: compressionOf(leaf.compression),
     minVersion: leaf.min_version ?? null,
     isolate: leaf.isolate_leafnode_interest,
+    reportsMissing: leaf.report_missing,
   };
 }
 

@@ -1,16 +1,18 @@
 // /statusz lists every region and every problem that this server knows of.
 
 import { dateOf, NEVER } from "../../lib/clock.ts";
-import { dateText, rttText } from "../../lib/go-time.ts";
+import { dateText, rttText, timeText } from "../../lib/go-time.ts";
 import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { GatewayOutbound } from "../../router/gateway/outbound.ts";
+import type { ServerState } from "../../router/known-servers/server-state.ts";
 import type { ServerReport } from "../../server/region-view.ts";
+import type { Core } from "../../server/router-core.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { Problem } from "../api/shapes/servers.ts";
-import type { RegionReport, RegionStatus, Statusz } from "../api/shapes/statusz.ts";
+import type { Edges, KnownServer, RegionReport, RegionStatus, Statusz } from "../api/shapes/statusz.ts";
 import { omitEmpty } from "../query/response.ts";
 import type { MonitorSource } from "../query/source.ts";
 import { deliveriesOf } from "../status/delivery/delivery.ts";
@@ -26,6 +28,8 @@ const UNKNOWN = {
   natsServers: "nats-servers send no report, so only the link is known",
 } as const;
 
+export const ABSENT_EDGES_SHOWN = 100;
+
 export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">): Statusz {
   const { core } = source;
   core.regions.updateCounts();
@@ -33,9 +37,12 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
   const status = { ...statusOf(source, problemsOfServer(source)), ...omitEmpty({ losses }) };
   if (!core.isTunnel) {
     const { pairs } = core.options;
-    return pairs?.own === FIRST_PAIR
-      ? { ...status, other_pairs: [...new Set(pairs.byAccount.values())] }
-      : status;
+    return {
+      ...status,
+      regions: status.regions.map((region) => ({ ...region, servers: serversOf(core, region) })),
+      ...(pairs?.own === FIRST_PAIR ? { other_pairs: [...new Set(pairs.byAccount.values())] } : {}),
+      ...(core.acceptsLeafs ? { edges: edgesOf(core) } : {}),
+    };
   }
   const deliveries = Map.groupBy(deliveriesOf(core), ({ to }) => to);
   return {
@@ -74,6 +81,34 @@ export function statusOf(
     regions: [{ name, link: "own", report: ownFigures(own!) }, ...others],
     ...problemsOfRegions(core, reports, lasting),
   };
+}
+
+function serversOf(core: Core, { name, link }: RegionStatus): KnownServer[] {
+  const { knownServers } = core;
+  const all = link === "own" ? knownServers.ofCluster() : knownServers.ofRegion(name);
+  return all.map((server) => knownServer(core, server));
+}
+
+function edgesOf(core: Core): Edges {
+  const { edges } = core.knownServers;
+  const { absent } = edges.states(core.now());
+  const shown = absent.slice(0, ABSENT_EDGES_SHOWN).sort((one, other) => other.since! - one.since!);
+  return {
+    connected: edges.connected,
+    absent: absent.length,
+    absent_servers: shown.map((edge) => ({ ...knownServer(core, edge), account: edge.account })),
+  };
+}
+
+function knownServer({ world }: Core, server: ServerState): KnownServer {
+  const { name, host, since } = server;
+  const when = since === null ? {} : { since: timeText(world.clock, since) };
+  return { name, host, state: shownState(server), ...when };
+}
+
+/** The problems say why a server is missing, and whether that matters yet. */
+export function shownState({ state }: ServerState): KnownServer["state"] {
+  return state === "up" || state === "refused" ? state : "missing";
 }
 
 function regionOfTunnel(core: TunnelCore, name: string, isUp: boolean): RegionStatus {

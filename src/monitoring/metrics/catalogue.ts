@@ -106,6 +106,18 @@ const REGIONS = {
     "region reason",
     "Failovers, either planned (yield, stop, reload) or unplanned (gone, silent, degraded, conflict).",
   ),
+  isthmus_servers: gauge(
+    "region state",
+    "Servers of this region or of a configured remote region that are `up` or `missing`. Not in a tunnel.",
+  ),
+  isthmus_server_missing_info: gauge(
+    "region server host",
+    "1 for a server that is reported as `server missing` or `server cut off`, for up to 10 in each region.",
+  ),
+  isthmus_undeliverable_responses_total: counter(
+    "",
+    "Responses that were dropped because the requester's region or leaf node was no longer connected.",
+  ),
 } as const;
 
 const GATEWAYS = {
@@ -265,6 +277,14 @@ const ACCOUNTS = {
 } as const;
 
 const LEAFS = {
+  isthmus_edges: gauge(
+    "region state",
+    "Edge servers of the whole cluster that are `up`, `missing` or `refused`. Each server reports all of them.",
+  ),
+  isthmus_edge_absent_info: gauge(
+    "region account edge host state",
+    "1 for an edge server that is `missing` or `refused`, for up to 100 of them.",
+  ),
   isthmus_leaf_links: gauge(
     LEAF,
     "Connected links. `role` says whether this server is the hub or the spoke.",

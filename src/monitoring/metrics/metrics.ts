@@ -9,6 +9,7 @@ import { scrapeLeafs, scrapeRoutes } from "./leafs.ts";
 import { scrapeLinks } from "./links.ts";
 import { scrapeProcess } from "./process.ts";
 import { scrapeLosses, scrapeProblems, scrapeRegions } from "./regions.ts";
+import { scrapeServers } from "./servers.ts";
 import { MetricsText } from "./text.ts";
 
 /** A connection may close between two slices. Each series therefore adds up the closed and the open
@@ -31,6 +32,8 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   if (!core.isTunnel) {
     yield* scrapeLeafs(text, core, past);
     scrapeRoutes(text, core, past);
+    yield;
+    scrapeServers(text, core);
   }
   return yield* text.bytes();
 }

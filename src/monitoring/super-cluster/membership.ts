@@ -8,7 +8,7 @@
 import { IMPLICIT_REMOTE_MAX } from "../../lib/limits.ts";
 import { listOf } from "../../protocol/report-fields.ts";
 import { nameOf } from "./ledgers.ts";
-import { type KnownServer, type ResponseHeader, readKnownServer } from "./responses.ts";
+import { type RememberedServer, type ResponseHeader, readRememberedServer } from "./responses.ts";
 import type { Member } from "./roster.ts";
 
 /** Servers beyond these numbers are not remembered. No entry is evicted, so a peer that invents servers
@@ -20,7 +20,7 @@ const UNLISTED = "it was seen earlier, but no server of its region lists it now"
 
 type AnyMember = Member<ResponseHeader>;
 
-interface Entry extends KnownServer {
+interface Entry extends RememberedServer {
   /** What the latest query of the server's region found. */
   readonly found: "tunnel" | "plain" | "nothing";
 }
@@ -33,12 +33,12 @@ export class Membership {
   #servers: Entry[] = [];
 
   /** The servers that used to have a tunnel, and were last seen running without one. */
-  get bypassed(): KnownServer[] {
+  get bypassed(): RememberedServer[] {
     return this.#servers.filter(isBypassed);
   }
 
   /** The servers that the latest query found missing, or running without their former tunnel. */
-  get unresolved(): KnownServer[] {
+  get unresolved(): RememberedServer[] {
     return this.#servers.filter((entry) => entry.found === "nothing" || isBypassed(entry));
   }
 
@@ -55,7 +55,7 @@ export class Membership {
   restore(saved: unknown): void {
     const { regions, servers } = Object(saved);
     for (const region of listOf(regions).slice(0, IMPLICIT_REMOTE_MAX)) this.regions.add(nameOf(region));
-    const known = listOf(servers).slice(0, SERVERS_MAX).map(readKnownServer);
+    const known = listOf(servers).slice(0, SERVERS_MAX).map(readRememberedServer);
     this.#servers = known.map((server) => ({ ...server, found: server.hadTunnel ? "tunnel" : "plain" }));
   }
 
@@ -91,7 +91,7 @@ export class Membership {
       if ("response" in member && member.response.isRetiring) continue;
       const found = "response" in member ? "tunnel" : "plain";
       const hadTunnel = found === "tunnel" || known?.hadTunnel === true;
-      const server = readKnownServer({ region, name, addresses: addressesOf(member), hadTunnel });
+      const server = readRememberedServer({ region, name, addresses: addressesOf(member), hadTunnel });
       (known === undefined ? added : present).push({ ...server, found });
     }
     const kept = [...present, ...Array.from(absent, (entry): Entry => ({ ...entry, found: "nothing" }))];
@@ -120,10 +120,10 @@ export class Membership {
   compare<T extends ResponseHeader>(
     region: string,
     members: readonly Member<T>[],
-    reported: readonly KnownServer[],
+    reported: readonly RememberedServer[],
   ): Member<T>[] {
     const answered = members.filter((member) => !("failure" in member));
-    const isCurrent = (server: KnownServer): boolean =>
+    const isCurrent = (server: RememberedServer): boolean =>
       isListed(server, members) || !answered.some((member) => isAt(member, server));
     const expected = [
       ...this.#servers.filter((entry) => entry.region === region),
@@ -152,15 +152,15 @@ function isBypassed({ found, hadTunnel }: Entry): boolean {
 }
 
 /** Removes duplicates by name. */
-function byName(servers: readonly KnownServer[]): KnownServer[] {
+function byName(servers: readonly RememberedServer[]): RememberedServer[] {
   return [...new Map(servers.map((server) => [server.name, server])).values()];
 }
 
-function isListed({ name }: KnownServer, members: readonly AnyMember[]): boolean {
+function isListed({ name }: RememberedServer, members: readonly AnyMember[]): boolean {
   return members.some((member) => member.name === name);
 }
 
-function isAt(member: AnyMember, { addresses }: KnownServer): boolean {
+function isAt(member: AnyMember, { addresses }: RememberedServer): boolean {
   return addressesOf(member).some((address) => addresses.includes(address));
 }
 
@@ -171,6 +171,6 @@ function addressesOf(member: AnyMember): string[] {
   return [...new Set([member.address, advertised || ""])].filter((address) => address !== "");
 }
 
-function summaryOf(servers: readonly KnownServer[]): string {
+function summaryOf(servers: readonly RememberedServer[]): string {
   return JSON.stringify(servers.map(({ name, hadTunnel }) => [name, hadTunnel]).sort());
 }

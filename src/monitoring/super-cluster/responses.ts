@@ -50,7 +50,7 @@ export interface RosterEntry {
 }
 
 /** A server that a tunnel remembers; see membership.ts. */
-export interface KnownServer {
+export interface RememberedServer {
   readonly region: string;
   readonly name: string;
   /** At most two, as `host:port`. */
@@ -89,7 +89,7 @@ export interface Status extends Figures {
   readonly denied: readonly DeniedMessages[];
   /** The servers, in any region, that the tunnel's latest query found missing or running without their former
    *  tunnel. */
-  readonly unresolved: readonly KnownServer[];
+  readonly unresolved: readonly RememberedServer[];
 }
 
 export interface Dialer {
@@ -123,7 +123,7 @@ function readHeader(value: unknown): ResponseHeader {
   };
 }
 
-export function readKnownServer(value: unknown): KnownServer {
+export function readRememberedServer(value: unknown): RememberedServer {
   const { region, name, addresses, hadTunnel } = Object(value);
   return {
     region: nameOf(region),
@@ -163,7 +163,7 @@ export function readStatus(value: unknown): Status {
     findings: each(findings, readFinding, FINDINGS_MAX),
     incidents: readIncidents(incidents, FINDINGS_MAX),
     denied: each(denied, readDenied, FINDINGS_MAX),
-    unresolved: each(unresolved, readKnownServer),
+    unresolved: each(unresolved, readRememberedServer),
   };
 }
 

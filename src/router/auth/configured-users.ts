@@ -73,6 +73,15 @@ export class ConfiguredUsers {
     return user === undefined || this.options.hasSingleUser === true ? 0 : this.names.idOf(user.account);
   }
 
+  /** The account to which a leaf node with this user name or nkey would log in, or null if there is no such
+   *  user. */
+  leafAccountOf(own: LeafAuthorization | null, name: string): string | null {
+    if (own === null || (own.nkey === null && own.users.length === 0))
+      return (this.#keys.get(name) ?? this.#users.get(name))?.account ?? null;
+    const user = own.nkey === name ? own : own.users.find((each) => each.user === name);
+    return user === undefined ? null : (user.account ?? own.account ?? GLOBAL_ACCOUNT);
+  }
+
   #noAuthUser(webSocket: boolean): string | null {
     const { noAuthUser, webSocketNoAuthUser } = this.options;
     return webSocket ? (webSocketNoAuthUser ?? noAuthUser) : noAuthUser;

@@ -43,7 +43,6 @@ export class RegionUrls {
    *  from gossip, that URL is kept too: a region may not know its own public address, and so leave it out of
    *  the list. */
   replace(texts: readonly string[], dialed: ServerUrl, max: number): void {
-    if (texts.length === 0) return;
     this.#learned.region = [];
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) === urlKey(dialed));
     this.add("region", texts, max);

@@ -22,6 +22,7 @@ import { REDIAL_MILLIS } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
+import { peerText } from "../../protocol/route-peers.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
@@ -38,6 +39,9 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   /** True if configured, false if discovered. */
   explicit = false;
   readonly urls = new RegionUrls();
+  /** The `host:port` of each running server, as the dialed server last listed them. It is null behind a
+   *  tunnel, which may list the tunnels' addresses instead. */
+  listed: readonly string[] | null = [];
   readonly refusedServer = new RefusedServer();
   /** The URLs that remain in this round. The last one is being tried. */
   round: ServerUrl[] = [];
@@ -214,8 +218,12 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 
   /** Replaces a gateway's learned URLs with the complete list that its own server has sent. */
-  announced({ gateway, url }: GatewayOutbound, texts: readonly string[]): void {
-    this.all.get(gateway)?.urls.replace(texts, url, this.limits.urlsMaxOf(gateway));
+  announced({ gateway, url, peer }: GatewayOutbound, texts: readonly string[]): void {
+    const remote = this.all.get(gateway);
+    if (remote === undefined || texts.length === 0) return;
+    const max = this.limits.urlsMaxOf(gateway);
+    remote.urls.replace(texts, url, max);
+    remote.listed = peer.isTunnel ? null : texts.slice(0, max).map(peerText);
   }
 
   /** A new server of a listed region has logged in. Returns true if it announces one of the region's

@@ -65,6 +65,8 @@ export interface LeafListenOptions {
   readonly minVersion: string | null;
   /** No leaf node gets the interest of other leaf nodes. */
   readonly isolate: boolean;
+  /** Leaf nodes that have left, or whose logins keep failing, are reported as problems. */
+  readonly reportsMissing: boolean;
   readonly tlsRequired: boolean;
   readonly tlsVerify: boolean;
   /** Whether TLS begins before INFO. A number means: wait this long for the leaf node to begin TLS, and send

@@ -11,6 +11,7 @@ import type { Log } from "../../lib/log.ts";
 import type { Random } from "../../lib/random.ts";
 import type { LinkOptions } from "../../wan/queueing/options.ts";
 import type { Logins } from "../auth/logins.ts";
+import type { KnownServers } from "../known-servers/known-servers.ts";
 import type { LeafDialRequest } from "../leaf/hub-session.ts";
 import type { RouteRemote } from "../route/remotes.ts";
 import type { System } from "../system.ts";
@@ -23,6 +24,7 @@ export interface PeerContext extends SessionCore {
   readonly logins: Logins;
   readonly system: System;
   readonly cleanup: InterestCleanup;
+  readonly knownServers: KnownServers;
   /** Creates a new session's id and output buffer. Pass `link` for a connection that sends messages to
    *  another server, and `namesAccounts` if each of those messages names its account. */
   connection(socket: OpenSocket, pendingMax: number, link?: LinkOptions, namesAccounts?: boolean): Connection;

@@ -348,6 +348,7 @@ export class Gateways implements InboundHost, OutboundHost {
 
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void {
     this.inbounds.delete(session);
+    this.core.knownServers.peers.remove(session, now);
     if (session.isReplaced) return void this.core.sessions.delete(session.id);
     if (session.ready) this.regions.changed();
     this.#ended(session, reason, now);

@@ -252,7 +252,9 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   }
 
   leafLogin(asked: LeafConnect, from: LeafAccepted): LoginResult {
-    return this.core.logins.login(asked, from);
+    const login = this.core.logins.login(asked, from);
+    if (login === null) this.core.knownServers.leafRefused(asked, from.remote.ip);
+    return login;
   }
 
   replaceDuplicate(session: LeafAccepted): void {
@@ -285,6 +287,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
       { ...session.fields, peer: session.peer.serverName, account: this.core.accounts.text(account) },
     );
     this.duplicates.joined(session);
+    this.core.knownServers.leafConnected(session);
     this.core.gateways?.leafJoined(account);
     this.core.system.loggingIn(session);
   }
@@ -337,12 +340,14 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   leafPaused(session: LeafSession, why: string, now: Millis): void {
     this.#ready.get(session.account)?.disconnected.add(session);
     this.duplicates.left(session);
+    this.core.knownServers.peers.remove(session, now);
     this.remotes.paused(session, why, now);
   }
 
   leafResumed(session: LeafSession, now: Millis): void {
     this.#ready.get(session.account)?.disconnected.delete(session);
     this.duplicates.joined(session);
+    this.core.knownServers.leafConnected(session);
     this.remotes.resumed(session, now);
   }
 
@@ -365,6 +370,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
 
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
+    this.core.knownServers.peers.remove(session, now);
     this.core.pair?.leafLogins.remove(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.logins.members.remove(session);

@@ -183,6 +183,7 @@ export class Routes implements RouteHost, RouteTable {
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
     this.core.world.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
+    this.core.knownServers.cluster.joined(session, info);
     this.gossip.introduce(session, info);
     if (session.peer.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
@@ -218,7 +219,12 @@ export class Routes implements RouteHost, RouteTable {
     else if (info.serverId !== session.peer.serverId) this.gossip.learn(info, now);
     else if (info.regionServers !== null) session.identified({ regionServers: info.regionServers });
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
-    else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
+    else if (info.peerChanges !== null)
+      this.core.knownServers.changesReceived(session, info.peerChanges, now);
+    else if (info.lameDuck) {
+      this.core.knownServers.cluster.leaving(info.serverId);
+      this.gossip.lameDuckReceived(session, now);
+    }
   }
 
   /** Another server has moved an account to a dedicated route. It does not withdraw the account's interest on
@@ -260,7 +266,11 @@ export class Routes implements RouteHost, RouteTable {
     const { log } = this.core.world;
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
-    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.peer.addresses, now);
+    this.core.knownServers.peers.routeEnded(session);
+    if (ready && !this.isConnected(serverId)) {
+      this.core.knownServers.cluster.left(session, now);
+      this.gossip.addressesChanged(session.peer.addresses, now);
+    }
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;

@@ -5,10 +5,8 @@
 import { jsonOf } from "../../lib/json.ts";
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
-import { type Fields, flag, number } from "../../protocol/documents.ts";
+import { type Fields, flag, number, TUNNEL_FIELD } from "../../protocol/documents.ts";
 import type { TunnelOptions } from "../base/options.ts";
-
-export const TUNNEL_FIELD = "isthmus_tunnel";
 
 /**
  * The values of `isthmus_tunnel` in a CONNECT, which say why the tunnel has dialed.

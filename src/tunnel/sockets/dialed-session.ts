@@ -15,7 +15,7 @@ import type { Address, Connection, Session, Successor } from "../../connection/s
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
-import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
+import { type Fields, gatewayInfo, TUNNEL_FIELD } from "../../protocol/documents.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
@@ -33,7 +33,6 @@ import {
   type Purpose,
   readNotice,
   readPeerTunnel,
-  TUNNEL_FIELD,
 } from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import { type SocketContext, TunnelSession } from "./session.ts";

@@ -183,7 +183,7 @@ describe("a region under rules", () => {
         problem(kind, { ...secret, about: "B" }),
       ]);
       expect(JSON.stringify(report)).not.toContain("secret");
-      if (gaps.includes(kind)) continue;
+      if (gaps.includes(kind) || /\bedge /.test(kind)) continue;
       expect(report!.problems).toMatchObject([
         { kind, code: "Dial Failed", accounts: ["ACC"], count: 1 },
         { kind, about: "B", count: 0 },
@@ -335,7 +335,7 @@ describe("the list of all regions", () => {
     route.disconnect();
     server.wait(1_100);
     core.routes.dialFailed(server.routeDials.shift()!, REFUSED_DIAL, server.now);
-    expect(status().notices).toMatchObject([{ kind: "server down", about: "m:6222" }]);
+    expect(status().notices).toMatchObject([{ kind: "server down", about: "M" }]);
     server.route("M", { gateway_url: "m:7222" });
     expect(status().notices).toBeUndefined();
   });

@@ -48,7 +48,7 @@ function update(server: TestServer, jwt: string): string | null {
 /** Connects the server to other resolvers. Returns a function that answers an account's latest lookup. */
 function otherResolvers({ core }: TestServer, count: number): (key: string, jwt: string) => void {
   const requests = new Map<string, (payload: Uint8Array) => void>();
-  core.system.otherServers = { count };
+  core.system.otherServers = { count, jetStreamDomains: new Map() };
   core.operator!.resolver.peers = {
     reaches: () => true,
     request: (subject, _, onReply) => void requests.set(subject, onReply),

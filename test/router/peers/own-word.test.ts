@@ -64,6 +64,8 @@ const GATEWAY_INFO: Table = {
   headers: ["whether it gets headers", false],
   gateway: ["nothing: it must be the name in CONNECT, which goes with the login", "C"],
   gateway_urls: ["where we dial the cluster of that name", ["c:7222"]],
+  gateway_url: ["which server of its own region counts as connected", "c:7222"],
+  isthmus_tunnel: ["whether the servers of its own region are reported missing", {}],
   gateway_nrp: ["which form of mapped replies it gets", false],
   gateway_iom: ["whether it is told all interest at once", false],
   isthmus_link: ["nothing: only its CONNECT begins a resumable link", 2],

@@ -36,6 +36,8 @@ export interface KnownServer {
   readonly state: "up" | "missing" | "refused";
   /** When it left, or when its logins began to fail; absent if it is up. */
   readonly since?: string;
+  /** Only for an edge server: the account to which it logs in. */
+  readonly account?: string;
 }
 
 /** The edge servers of the whole cluster. /leafz lists those that are connected to this server. */
@@ -43,7 +45,7 @@ export interface Edges {
   readonly connected: number;
   /** The number of edge servers that are missing or refused. */
   readonly absent: number;
-  /** The first 100 of those, the latest first. */
+  /** Up to 100 of those, the latest first. If there are more, each account gets an equal share. */
   readonly absent_servers: readonly KnownServer[];
 }
 

@@ -69,10 +69,11 @@ export interface SuperClusterLink {
 
 /** The response to POST /-/dismiss and /-/retire. */
 export interface Dismissal {
+  /** "" for an edge server. */
   readonly region: string;
   /** Absent if the whole region was dismissed. */
   readonly server?: string;
-  /** The servers that did not answer. Their tunnels may still remember what was dismissed. */
+  /** The servers that did not answer. They may still remember what was dismissed. */
   readonly unreached: readonly string[];
 }
 

@@ -26,6 +26,8 @@ export interface SavedState {
   /** Only a tunnel saves these two fields. They are parsed in src/monitoring/super-cluster. */
   readonly ledgers?: unknown;
   readonly membership?: unknown;
+  /** Only a router saves this field. It is parsed in src/router/known-servers. */
+  readonly edges?: unknown;
 }
 
 export function stateText({ usage, ...state }: SavedState): string {
@@ -59,6 +61,7 @@ export function readState(text: string, owner: string): SavedState {
     usage: listOf(fields.usage).filter(isUsageRow),
     ledgers: fields.ledgers,
     membership: fields.membership,
+    edges: fields.edges,
   };
 }
 

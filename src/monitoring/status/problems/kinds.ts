@@ -45,7 +45,16 @@ export const REMEDIES = {
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "reduce that account's traffic, give the link more bandwidth, or raise max_backlog",
   "server missing":
-    "its tunnel or its nats-server is down, so run isthmus status on that host; if it was removed for good, run isthmus dismiss",
+    "check that it is up, and run isthmus status on its host if it has Isthmus; if it was removed for good, run isthmus dismiss",
+  "server cut off":
+    "read its log, check its certificate and the firewalls from its host to this gateway port, and list this region in its gateways",
+  "edge missing":
+    "check it and its network; if it was removed, run isthmus dismiss; if edges come and go, set leafnodes.report_missing: false",
+  "edge refused": "correct the user, password or credentials in the edge server's remote, or allow them here",
+  "unknown edge refused": "if it is yours, correct its user or credentials; otherwise block its address",
+  "system account differs":
+    "give this server the same system_account as that region, list that account in any rules, and restart",
+  "JetStream domain differs": "give this server the same jetstream.domain as that region, and restart",
   bypass:
     "isthmus status on that host shows the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
   "server silent":

@@ -23,7 +23,6 @@ export const LINK_CHECKS = [
   gatewaysDown,
   refusedServers,
   accountsDown,
-  routesDown,
   serversWithoutGateways,
   credentials,
   loops,
@@ -134,7 +133,9 @@ function* gatewaysDown(core: Core): Iterable<Found> {
       : `${about} connects to this server, which has no address for it`;
     const { reason, ...outage } = remote === undefined ? { reason: oneWay } : outageOf(core, remote);
     const more = configured || unlisted.length === 1 ? "" : `; ${unlisted.length} unlisted regions are down`;
-    yield { kind: "region down", ...outage, about, reason: reason + more };
+    // A restart of one server interrupts the region for a second. "server down" begins as a notice.
+    const kind = core.knownServers.isReconnecting(about) ? "server down" : "region down";
+    yield { kind, ...outage, about, reason: reason + more };
   }
   for (const remote of down) {
     if (!remote.explicit || (regions.get(regionOf(remote.name))?.state ?? "up") !== "up") continue;
@@ -167,18 +168,6 @@ function* accountsDown(core: Core): Iterable<Found> {
 export function isAccountUp(remote: LeafRemote): boolean {
   const state = remoteState(remote);
   return state === "connected" || state === "standby";
-}
-
-/**
- * Finds configured routes that are down. A route counts only after a failed attempt, because the list may
- * include this server's own URL.
- */
-function* routesDown(core: Core): Iterable<Found> {
-  for (const remote of core.routes.remotes.all.values()) {
-    const { isExplicit, slot, outage, serverId } = remote;
-    if (isExplicit && slot === 0 && outage.attempts > 0 && !core.routes.isConnected(serverId))
-      yield { kind: "server down", ...outageOf(core, remote) };
-  }
 }
 
 /** Finds servers of our cluster without gateways. Each needs its own, because a message that arrives over a

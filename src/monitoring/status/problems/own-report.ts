@@ -39,6 +39,14 @@ const PROTECTION_GAPS: ReadonlySet<string> = new Set<Found["kind"]>([
   "cluster has gateways",
 ]);
 
+/** Problems that cover the edge servers of all accounts. An edge server chooses its own name, so that name
+ *  cannot decide who is told. */
+const OF_EDGES: ReadonlySet<string> = new Set<Found["kind"]>([
+  "edge missing",
+  "edge refused",
+  "unknown edge refused",
+]);
+
 /** The gateway name of this server, or its server name if it has no gateways. */
 export function ownName(core: AnyCore): string {
   return core.regions.options?.identity.gateway ?? core.options.client.serverName;
@@ -85,16 +93,16 @@ export function rulesOfReader({ rules, identity }: GatewayOptions, reader: strin
 
 /**
  * Reduces a problem to what we may tell a region that our rules restrict. All free text is removed, so that a
- * new check cannot leak anything, and PROTECTION_GAPS are left out. A problem of an account is kept only if
- * the account is shared. Any other problem is left out if it names something that is not in `known`: our
- * region, the reader's region and their servers.
+ * new check cannot leak anything, and PROTECTION_GAPS and OF_EDGES are left out. A problem of an account is
+ * kept only if the account is shared. Any other problem is left out if it names something that is not in
+ * `known`: our region, the reader's region and their servers.
  */
 function redacted(
   { kind, code = "", since = "", account, about = "" }: Problem,
   isShared: (account: string) => boolean,
   known: ReadonlySet<string>,
 ): Problem[] {
-  if (PROTECTION_GAPS.has(kind)) return [];
+  if (PROTECTION_GAPS.has(kind) || OF_EDGES.has(kind)) return [];
   const facts = { kind, code, since, reason: "", remedy: "" };
   if (account !== undefined) return isShared(account) ? [{ ...facts, account }] : [];
   return about === "" || known.has(about) ? [{ ...facts, about }] : [];

@@ -11,6 +11,7 @@ import type { TunnelCore } from "../../../server/tunnel-core.ts";
 import type { Problem } from "../../api/shapes/servers.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
 import { HUB_CHECKS } from "./hubs.ts";
+import { JETSTREAM_CHECKS } from "./jetstream.ts";
 import { type Found, remedyOf } from "./kinds.ts";
 import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
@@ -19,6 +20,7 @@ import { PAIR_CHECKS } from "./pairs.ts";
 import { processProblems, type SelfCheckResults, selfCheckProblems } from "./process.ts";
 import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { slowRoundTrips } from "./round-trips.ts";
+import { SERVER_CHECKS } from "./servers.ts";
 import { isNoticeKind } from "./severity.ts";
 import { CAPACITY_CHECKS, THROUGHPUT_CHECKS } from "./throughput.ts";
 import { TUNNEL_CHECKS } from "./tunnel.ts";
@@ -42,7 +44,9 @@ const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
 const OF_ROUTER: readonly Check<Core>[] = [
   ...LINK_CHECKS,
   ...HUB_CHECKS,
+  ...SERVER_CHECKS,
   ...MISMATCH_CHECKS,
+  ...JETSTREAM_CHECKS,
   ...PAIR_CHECKS,
   ...THROUGHPUT_CHECKS,
   slowRoundTrips,

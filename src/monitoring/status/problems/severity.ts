@@ -16,6 +16,7 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "no active server",
   "region down",
   "region missing",
+  "server cut off",
   "cluster down",
   "local server down",
   "account down",
@@ -39,6 +40,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "latency not tracked",
   "leaf nodes not preferred",
   "cluster has gateways",
+  "unknown edge refused",
   "file not reloaded",
   "restart pending",
 ]);

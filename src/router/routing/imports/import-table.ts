@@ -45,6 +45,15 @@ export class ImportTable {
     return this.#mappings.get(account)?.find((mapping) => mapping.takes(buf, from, to));
   }
 
+  /** Whether any account imports this subject of the exporter as a service. */
+  hasService(exporter: string, subject: string): boolean {
+    return this.#accounts
+      .values()
+      .some(({ options }) =>
+        options.services.some((each) => each.account === exporter && each.subject === subject),
+      );
+  }
+
   service(tag: number): ServiceImport | undefined {
     return this.#services[tag];
   }

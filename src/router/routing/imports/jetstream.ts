@@ -3,7 +3,7 @@
 
 import { type ImportOptions, type MappingOptions, THRESHOLD_MILLIS } from "./options.ts";
 
-const REQUESTS = "$JS.API.>";
+export const JETSTREAM_REQUESTS = "$JS.API.>";
 
 /** The subjects below `$JS.<domain>.API.` that stand for the same subjects below `$JS.API.`. */
 const API_SUBJECTS = ["INFO", "STREAM.>", "CONSUMER.>", "DIRECT.>", "META.>", "SERVER.>", "ACCOUNT.>"];
@@ -25,14 +25,16 @@ export function withJetStream(
   options: ImportOptions,
   { isEnabled, systemAccount, domain }: JetStreamAccess,
 ): ImportOptions {
-  if (options.account === systemAccount) return withDomain(options, domain, [[">", REQUESTS]]);
+  if (options.account === systemAccount) return withDomain(options, domain, [[">", JETSTREAM_REQUESTS]]);
   if (!isEnabled) return options;
   const { services } = options;
-  const isImported = services.some(({ account, to }) => account === systemAccount && to === REQUESTS);
+  const isImported = services.some(
+    ({ account, to }) => account === systemAccount && to === JETSTREAM_REQUESTS,
+  );
   const api = {
     account: systemAccount,
-    subject: REQUESTS,
-    to: REQUESTS,
+    subject: JETSTREAM_REQUESTS,
+    to: JETSTREAM_REQUESTS,
     response: "single",
     thresholdMillis: THRESHOLD_MILLIS,
     share: true,

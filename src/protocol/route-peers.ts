@@ -1,0 +1,73 @@
+// Writes and reads the INFO in which an Isthmus server tells the others of its cluster which edge servers and
+// servers of other regions are connected to it. Specification: route.md §5.
+
+import { truncatedText } from "../lib/bytes.ts";
+import { jsonOf } from "../lib/json.ts";
+import { countOf, listOf, NAME_LENGTH_MAX, textOf } from "./report-fields.ts";
+
+export const PEERS_FIELD = "isthmus_peers";
+
+/** With this many entries of the greatest length, a line still fits into SERVER_LINE_BYTES. */
+const LINE_ENTRIES_MAX = 32;
+
+/** A server at the other end of an accepted connection. */
+export interface PeerEntry {
+  /** The number of the connection at the server that accepted it. */
+  readonly connection: number;
+  readonly kind: "edge" | "gateway";
+  /** The account of an edge server, or the gateway name of a region's server. */
+  readonly scope: string;
+  readonly id: string;
+  /** Its `server_name`, or "" if it has none. */
+  readonly name: string;
+  /** The IP address of an edge server, or the `host:port` that a region's server advertises. */
+  readonly address: string;
+}
+
+export interface PeerChanges {
+  readonly joined: readonly PeerEntry[];
+  /** Connections that have ended, and for how long their peers have been silent. */
+  readonly left: readonly (readonly [connection: number, silentMillis: number])[];
+  /** Names that were given to `isthmus dismiss`. */
+  readonly dismissed: readonly string[];
+}
+
+/** Returns at least one line. Departures come first, because a resumed link keeps its number. */
+export function peersLines(serverId: string, changes: Partial<PeerChanges>): string {
+  const lines = (["left", "joined", "dismissed"] as const).flatMap((field) => {
+    const all = changes[field] ?? [];
+    return Array.from({ length: Math.ceil(all.length / LINE_ENTRIES_MAX) }, (_, line) => ({
+      [field]: all.slice(line * LINE_ENTRIES_MAX, (line + 1) * LINE_ENTRIES_MAX),
+    }));
+  });
+  const lineOf = (part: object): string => `INFO ${jsonOf({ server_id: serverId, [PEERS_FIELD]: part })}\r\n`;
+  return (lines.length === 0 ? [{}] : lines).map(lineOf).join("");
+}
+
+/** Never fails: a field of the wrong type counts as empty. */
+export function readPeerChanges(value: unknown): PeerChanges {
+  const { joined, left, dismissed } = Object(value);
+  const entries = (list: unknown): readonly unknown[] => listOf(list).slice(0, LINE_ENTRIES_MAX);
+  return {
+    joined: entries(joined).map(readPeerEntry),
+    left: entries(left).map((each) => [countOf(listOf(each)[0]), countOf(listOf(each)[1])]),
+    dismissed: entries(dismissed).map(peerText),
+  };
+}
+
+function readPeerEntry(value: unknown): PeerEntry {
+  const { connection, kind, scope, id, name, address } = Object(value);
+  return {
+    connection: countOf(connection),
+    kind: kind === "edge" ? kind : "gateway",
+    scope: peerText(scope),
+    id: peerText(id),
+    name: peerText(name),
+    address: peerText(address),
+  };
+}
+
+/** Returns a short, printable copy of a peer's text. */
+export function peerText(value: unknown): string {
+  return typeof value === "string" ? textOf(truncatedText(value), NAME_LENGTH_MAX) : "";
+}

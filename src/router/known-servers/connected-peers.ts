@@ -1,0 +1,112 @@
+// Knows which edge servers and which servers of other regions are connected to this cluster. Each of them
+// connects to only one of our servers, so our servers tell each other over their routes.
+
+import type { Session } from "../../connection/session/session.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { SHARED_PEERS_MAX } from "../../lib/limits.ts";
+import { type PeerChanges, type PeerEntry, peersLines } from "../../protocol/route-peers.ts";
+import type { Routes } from "../peers/routes.ts";
+import type { RouteSession } from "../route/session.ts";
+
+/** An Isthmus server sends its first list within a second. One that has not by now is an older version. */
+const FIRST_LIST_MILLIS: Millis = 10_000;
+
+export interface ConnectedPeer extends PeerEntry {
+  /** When the peer was last heard. It is set when its connection ends. */
+  leftAt?: Millis;
+}
+
+interface Cluster {
+  readonly routes: Pick<Routes, "servers">;
+}
+
+export class ConnectedPeers {
+  /** Increases with every change of `all`. */
+  version = 0;
+  /** The peers of this server, and those of each other server, by the number of their connection. */
+  readonly #own = new Map<number, ConnectedPeer>();
+  readonly #others = new Map<RouteSession, Map<number, ConnectedPeer>>();
+  /** The routes that have got our whole list, and the changes that they have yet to get. */
+  readonly #told = new WeakSet<RouteSession>();
+  readonly #joined = new Map<number, ConnectedPeer>();
+  readonly #left = new Map<number, Millis>();
+
+  constructor(private readonly core: Cluster) {}
+
+  all(kind: PeerEntry["kind"]): ConnectedPeer[] {
+    const lists = [this.#own, ...this.#others.values()];
+    return lists.flatMap((list) => [...list.values()]).filter((peer) => peer.kind === kind);
+  }
+
+  /** Whether `all` covers the whole cluster. A nats-server does not tell us who is connected to it. */
+  isComplete(now: Millis): boolean {
+    return this.core.routes.servers.every(
+      (route) =>
+        route.peer.isIsthmus && (this.#others.has(route) || now - route.startedAt < FIRST_LIST_MILLIS),
+    );
+  }
+
+  has({ id }: Session): boolean {
+    return this.#own.has(id);
+  }
+
+  add(peer: PeerEntry): void {
+    if (this.#own.has(peer.connection)) return;
+    this.#own.set(peer.connection, peer);
+    this.#joined.set(peer.connection, peer);
+    this.version++;
+  }
+
+  /** Does nothing if the connection was not added. */
+  remove({ id, closing, lastActivity, disconnectedAt }: Session, now: Millis): void {
+    const peer = this.#own.get(id);
+    if (peer === undefined) return;
+    // A connection is found to be stale long after its peer has gone.
+    peer.leftAt = Math.min(now, disconnectedAt, closing === "Stale Connection" ? lastActivity : NEVER);
+    this.#own.delete(id);
+    if (!this.#joined.delete(id)) this.#left.set(id, peer.leftAt);
+    this.version++;
+  }
+
+  received(route: RouteSession, { joined, left }: PeerChanges, now: Millis): void {
+    const list = this.#others.getOrInsert(route, new Map());
+    for (const [connection, silentMillis] of left) {
+      const peer = list.get(connection);
+      if (peer !== undefined) peer.leftAt = now - silentMillis;
+      list.delete(connection);
+    }
+    for (const peer of joined) if (list.size < SHARED_PEERS_MAX) list.set(peer.connection, peer);
+    this.version++;
+  }
+
+  routeEnded(route: RouteSession): void {
+    if (this.#others.delete(route)) this.version++;
+  }
+
+  /** Sends the changes since the last call. Calls are spaced out, so that peers cannot flood the routes by
+   *  reconnecting. */
+  share(now: Millis): void {
+    const joined = [...this.#joined.values()];
+    const left = Array.from(this.#left, ([connection, at]) => [connection, Math.round(now - at)] as const);
+    this.#joined.clear();
+    this.#left.clear();
+    for (const route of this.#isthmusRoutes) {
+      if (!this.#told.has(route)) this.#send(route, { joined: [...this.#own.values()] });
+      else if (joined.length + left.length > 0) this.#send(route, { joined, left });
+      this.#told.add(route);
+    }
+  }
+
+  shareDismissal(name: string): void {
+    for (const route of this.#isthmusRoutes) this.#send(route, { dismissed: [name] });
+  }
+
+  /** A nats-server would misread our INFO as a change of permissions. */
+  get #isthmusRoutes(): RouteSession[] {
+    return this.core.routes.servers.filter(({ peer }) => peer.isIsthmus);
+  }
+
+  #send({ egress, options }: RouteSession, changes: Partial<PeerChanges>): void {
+    egress.text(peersLines(options.identity.serverId, changes));
+  }
+}

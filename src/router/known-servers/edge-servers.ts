@@ -1,0 +1,194 @@
+// Remembers the edge servers that have logged in to this cluster, and finds those that have left or are
+// refused. An edge server is recognized within its account by its name, or by its host if it has none.
+
+import type { Millis } from "../../lib/clock.ts";
+import { ABSENT_EDGES_MAX } from "../../lib/limits.ts";
+import { listOf } from "../../protocol/report-fields.ts";
+import { peerText } from "../../protocol/route-peers.ts";
+import type { ConnectedPeer } from "./connected-peers.ts";
+import { type FailedLogin, type RefusedEdge, RefusedEdges } from "./refused-edges.ts";
+import { ABSENT_MILLIS, type ServerState } from "./server-state.ts";
+
+/** Maximum size of `saved` as JSON. It holds about 10,000 edge servers. */
+const SAVED_BYTES_MAX = 768 * 1024;
+
+interface Entry {
+  readonly account: string;
+  readonly name: string;
+  readonly host: string;
+  /** Its latest connection; null if only the previous process has seen it. */
+  readonly peer: ConnectedPeer | null;
+  /** When it first connected; null once it has taken the place of another entry. */
+  newAt: Millis | null;
+  since: Millis | null;
+}
+
+export interface EdgeServer extends ServerState {
+  readonly account: string;
+}
+
+type SavedEdge = readonly [account: string, name: string, host: string];
+
+export class EdgeServers {
+  /** The number of connected edge servers. One that has logged in to several accounts counts in each. */
+  connected = 0;
+  /** Increases whenever an edge server is added or forgotten. */
+  version = 0;
+  readonly #entries = new Map<string, Entry>();
+  readonly #refused = new RefusedEdges();
+  /** The entries that have left, and the names and hosts of those that have not. */
+  #absent: Entry[] = [];
+  #present = new Set<string>();
+
+  /** Call it when the connected edge servers have changed. */
+  update(peers: readonly ConnectedPeer[], now: Millis): void {
+    this.connected = new Set(peers.map(({ scope, id, name }) => `${scope}\n${name}\n${id}`)).size;
+    const keys = new Set<string>();
+    for (const peer of peers) {
+      const edge = { account: peer.scope, name: peer.name, host: peer.address };
+      const key = keyOf(edge);
+      const known = this.#entries.get(key);
+      keys.add(key);
+      if (known === undefined) this.version++;
+      if (known?.peer !== peer || known.since !== null)
+        this.#entries.set(key, {
+          ...edge,
+          peer,
+          newAt: known === undefined ? now : known.newAt,
+          since: null,
+        });
+    }
+    for (const [key, entry] of this.#entries) if (!keys.has(key)) entry.since ??= entry.peer?.leftAt ?? now;
+    const all = [...this.#entries.values()];
+    const present = all.filter(({ since }) => since === null);
+    this.#present = new Set(present.map(identityOf));
+    this.#absent = all.filter(({ since }) => since !== null);
+    this.#forgetReplaced(present);
+    if (this.#absent.length > ABSENT_EDGES_MAX) this.#forget(inTurn(this.#absent).slice(ABSENT_EDGES_MAX));
+  }
+
+  /** An edge server without a name may return from another address, or with a name. So it is forgotten if an
+   *  edge server that could be the same one has first appeared in its account since it left. */
+  #forgetReplaced(present: readonly Entry[]): void {
+    const unnamed = this.#absent.filter(({ name }) => name === "");
+    if (unnamed.length === 0) return;
+    const placeOf = (account: string, host = ""): string => `${account}\n${host}`;
+    const candidates = present.filter(({ newAt }) => newAt !== null).sort((a, b) => a.newAt! - b.newAt!);
+    const newest = Map.groupBy(candidates, ({ account, name, host }) => placeOf(account, name && host));
+    const replaced: Entry[] = [];
+    for (const entry of unnamed.sort((a, b) => b.since! - a.since!)) {
+      const lists = [placeOf(entry.account, entry.host), placeOf(entry.account)].map((key) =>
+        newest.get(key),
+      );
+      const list = lists.find((each) => (each?.at(-1)?.newAt ?? Number.NEGATIVE_INFINITY) >= entry.since!);
+      if (list === undefined) continue;
+      list.pop()!.newAt = null;
+      replaced.push(entry);
+    }
+    this.#forget(replaced);
+  }
+
+  loginFailed(login: FailedLogin, now: Millis): void {
+    this.#refused.add(login, now);
+  }
+
+  /** Call it every second. It forgets the failed logins that have stopped, or whose server has logged in. */
+  reviewRefused(now: Millis): void {
+    if (this.#refused.isEmpty) return;
+    this.#refused.expire(now);
+    this.#refused.forget((edge) => {
+      if (edge.account === null) return this.#present.has(identityOf(edge));
+      return this.#entries.get(keyOf({ ...edge, account: edge.account }))?.since === null;
+    });
+  }
+
+  /** Returns the edge servers that are missing or refused, taking one from each account in turn. So no
+   *  account can push another's out of a shortened list. `strangers` keep failing to log in, but have neither
+   *  logged in before nor named a configured user. */
+  states(now: Millis): { absent: EdgeServer[]; strangers: ServerState[] } {
+    const { failing } = this.#refused;
+    const attempts = Map.groupBy(failing, ({ name, host }) => `${name}\n${host}`);
+    const explained = new Set<RefusedEdge>();
+    const known = this.#absent.flatMap((entry): EdgeServer[] => {
+      const { account, name, host, since } = entry;
+      const own = attempts.get(`${name}\n${host}`)?.filter((each) => (each.account ?? account) === account);
+      for (const each of own ?? []) explained.add(each);
+      const state = own?.length ? "refused" : "missing";
+      return now - since! < ABSENT_MILLIS ? [] : [{ account, name: name || host, host, state, since }];
+    });
+    const others = failing
+      .filter((each) => !explained.has(each) && now - each.since >= ABSENT_MILLIS)
+      .map(({ account, name, host, since }) => {
+        return { account, name: name || host, host, state: "refused", since } as const;
+      });
+    const named = others.flatMap(({ account, ...edge }) => (account === null ? [] : { ...edge, account }));
+    return {
+      absent: [...inTurn(known), ...inTurn(named)],
+      strangers: others.filter(({ account }) => account === null),
+    };
+  }
+
+  /** Forgets the absent edge servers with this name or host. */
+  dismiss(nameOrHost: string): boolean {
+    return this.forgetAbsent(({ name, host }) => name === nameOrHost || host === nameOrHost);
+  }
+
+  /** Returns whether there was such an edge server. */
+  forgetAbsent(isGone: (edge: FailedLogin) => boolean): boolean {
+    const gone = this.#absent.filter(isGone);
+    this.#forget(gone);
+    return this.#refused.forget(isGone) || gone.length > 0;
+  }
+
+  #forget(gone: readonly Entry[]): void {
+    if (gone.length === 0) return;
+    for (const entry of gone) this.#entries.delete(keyOf(entry));
+    this.#absent = this.#absent.filter((entry) => this.#entries.has(keyOf(entry)));
+    this.version++;
+  }
+
+  /** The edge servers to expect after a restart. */
+  get saved(): SavedEdge[] {
+    const rows: SavedEdge[] = [];
+    let bytes = 0;
+    for (const { account, name, host } of inTurn([...this.#entries.values()])) {
+      bytes += Buffer.byteLength(JSON.stringify([account, name, host])) + 1;
+      if (bytes > SAVED_BYTES_MAX) break;
+      rows.push([account, name, host]);
+    }
+    return rows;
+  }
+
+  /** Restores a value of `saved`, and never throws. Each edge server counts as having left at `now`. */
+  restore(saved: unknown, now: Millis): void {
+    for (const row of listOf(saved).slice(0, ABSENT_EDGES_MAX)) {
+      const [account = "", name = "", host = ""] = listOf(row).slice(0, 3).map(peerText);
+      const entry = { account, name, host, peer: null, newAt: null, since: now };
+      if (host === "" || this.#entries.has(keyOf(entry))) continue;
+      this.#entries.set(keyOf(entry), entry);
+      this.#absent.push(entry);
+    }
+  }
+}
+
+function identityOf({ name, host }: Pick<Entry, "name" | "host">): string {
+  return name === "" ? `\n${host}` : name;
+}
+
+function keyOf(edge: Pick<Entry, "account" | "name" | "host">): string {
+  return `${edge.account}\n${identityOf(edge)}`;
+}
+
+/** Takes one entry from each account in turn, starting with those that have been absent longest. */
+function inTurn<T extends Pick<Entry, "account" | "since">>(all: readonly T[]): T[] {
+  const sinceOf = ({ since }: T): Millis => since ?? Number.MAX_SAFE_INTEGER;
+  const turns: T[][] = [];
+  const counts = new Map<string, number>();
+  for (const each of all.toSorted((a, b) => sinceOf(a) - sinceOf(b))) {
+    const turn = counts.get(each.account) ?? 0;
+    counts.set(each.account, turn + 1);
+    if (turn === turns.length) turns.push([]);
+    turns[turn]!.push(each);
+  }
+  return turns.flat();
+}

@@ -1,0 +1,221 @@
+// Decides which servers are missing: those of other regions, those of our own cluster, and edge servers. The
+// problems, /statusz, the metrics and the log all read the result. It never affects what the server forwards.
+// Decision 74 has the reasons.
+
+import { urlKey } from "../../connection/gateway/options.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { gatewayOf, namesServer, regionOf } from "../../lib/region-name.ts";
+import { authority } from "../../lib/system-error.ts";
+import type { LeafConnect } from "../../protocol/leaf-documents.ts";
+import { type PeerChanges, peerText } from "../../protocol/route-peers.ts";
+import type { ConfiguredUsers } from "../auth/configured-users.ts";
+import type { GatewayRemote } from "../gateway/remotes.ts";
+import type { LeafOptions } from "../leaf/options.ts";
+import type { LeafSession } from "../leaf/session.ts";
+import type { GatewayState } from "../peers/reached-regions.ts";
+import { regionStates } from "../peers/region-states.ts";
+import type { Routes } from "../peers/routes.ts";
+import type { RouteSession } from "../route/session.ts";
+import { type ClusterServer, ClusterServers } from "./cluster-servers.ts";
+import { ConnectedPeers } from "./connected-peers.ts";
+import { EdgeServers } from "./edge-servers.ts";
+import { RegionServers } from "./region-servers.ts";
+import { hostIn, ownNameOf, type ServerState } from "./server-state.ts";
+
+const UPDATE_MILLIS: Millis = 1_000;
+
+interface KnownServersContext {
+  readonly options: {
+    readonly client: { readonly serverId: string; readonly serverName: string; readonly host: string };
+    readonly leaf: LeafOptions | null;
+  };
+  readonly startedAt: Millis;
+  readonly accounts: NameTable;
+  readonly users: ConfiguredUsers;
+  readonly gateways: GatewayState | null;
+  readonly routes: Routes;
+  readonly pair: object | null;
+  readonly operator: object | null;
+  now(): Millis;
+}
+
+export class KnownServers {
+  readonly cluster: ClusterServers;
+  readonly edges = new EdgeServers();
+  readonly peers: ConnectedPeers;
+  /** The remote clusters by gateway name. */
+  readonly #regions = new Map<string, RegionServers>();
+  #updatesAt: Millis = 0;
+  /** The connections and accounts with which the edge servers were last updated. */
+  #edgesOf: { readonly version: number; readonly users: ConfiguredUsers } | null = null;
+
+  constructor(private readonly core: KnownServersContext) {
+    this.cluster = new ClusterServers(core);
+    this.peers = new ConnectedPeers(core);
+  }
+
+  // ---- called by the connections ----
+
+  leafConnected({ id, solicited, account, peer, remote }: LeafSession): void {
+    if (solicited || isSidecarLogin(peer)) return;
+    const names = { id: peerText(peer.serverId), name: ownNameOf(peer), address: remote.ip };
+    this.peers.add({
+      connection: id,
+      kind: "edge",
+      scope: peerText(this.core.accounts.text(account)),
+      ...names,
+    });
+  }
+
+  leafRefused(asked: LeafConnect, host: string): void {
+    const { serverId, name: serverName, lang, gateway } = asked;
+    // Only a server's CONNECT has an id. Clients and gateways that have dialed the wrong port do not count.
+    if (serverId === "" || lang !== "" || gateway !== "" || isSidecarLogin(asked)) return;
+    const login = { host, name: ownNameOf({ serverId, serverName }), account: this.#accountOf(asked) };
+    if (this.#reportsEdges) this.edges.loginFailed(login, this.core.now());
+  }
+
+  #accountOf({ user, nkey }: LeafConnect): string | null {
+    const { users, options } = this.core;
+    const account = users.leafAccountOf(options.leaf?.listen?.authorization ?? null, nkey || user);
+    return account === null ? null : peerText(account);
+  }
+
+  changesReceived(route: RouteSession, changes: PeerChanges, now: Millis): void {
+    this.peers.received(route, changes, now);
+    for (const name of changes.dismissed) this.#dismissHere(name);
+  }
+
+  tick(now: Millis): void {
+    if (now < this.#updatesAt) return;
+    this.#updatesAt = now + UPDATE_MILLIS;
+    const isComplete = this.peers.isComplete(now);
+    this.cluster.update();
+    this.#updateInbounds(now);
+    this.peers.share(now);
+    this.#updateRegions(isComplete, now);
+    this.#updateEdges(isComplete, now);
+  }
+
+  #updateEdges(isComplete: boolean, now: Millis): void {
+    const { edges, peers, core } = this;
+    if (this.#edgesOf?.version !== peers.version || this.#edgesOf.users !== core.users) {
+      this.#edgesOf = { version: peers.version, users: core.users };
+      edges.update(peers.all("edge"), now);
+      edges.forgetAbsent(({ account }) => account !== null && this.#isRemoved(account));
+    }
+    edges.reviewRefused(now);
+    // An edge server that has left may now be connected to a server that does not tell us.
+    if (!isComplete || !this.#reportsEdges) edges.forgetAbsent(() => true);
+  }
+
+  /** The edge servers of a removed account cannot return. An operator's accounts are loaded only on demand,
+   *  and a shortened name cannot be looked up. */
+  #isRemoved(account: string): boolean {
+    const { operator, users, accounts } = this.core;
+    return operator === null && !/[\\…]/.test(account) && !users.own.has(accounts.idOf(account));
+  }
+
+  /** The edge servers of a pair of sidecars move to the other sidecar at each failover. */
+  get #reportsEdges(): boolean {
+    return this.core.pair === null && this.core.options.leaf?.listen?.reportsMissing === true;
+  }
+
+  #updateInbounds(now: Millis): void {
+    for (const session of this.core.gateways?.inbounds ?? []) {
+      const { id, ready, disconnectedAt, gateway, peer, remote } = session;
+      if (!ready || disconnectedAt !== NEVER) this.peers.remove(session, now);
+      else if (!this.peers.has(session)) {
+        const address = peerText(peer.url) || authority(remote.ip, remote.port);
+        const names = { id: peerText(peer.serverId), name: ownNameOf(peer), address };
+        this.peers.add({ connection: id, kind: "gateway", scope: peerText(gateway), ...names });
+      }
+    }
+  }
+
+  #updateRegions(isComplete: boolean, now: Millis): void {
+    const remotes = this.core.gateways?.remotes.all;
+    if (remotes === undefined) return;
+    for (const name of this.#regions.keys()) if (!remotes.has(name)) this.#regions.delete(name);
+    const states = regionStates(this.core);
+    const connected = Map.groupBy(this.peers.all("gateway"), ({ scope }) => scope);
+    for (const [name, { listed }] of remotes) {
+      if (namesServer(name)) continue;
+      const sighting = {
+        isUp: states.get(name)?.state === "up",
+        listed: isComplete ? listed : null,
+        connected: connected.get(peerText(name)) ?? [],
+      };
+      this.#regions.getOrInsertComputed(name, () => new RegionServers()).update(sighting, now);
+    }
+  }
+
+  // ---- called by monitoring ----
+
+  /** Returns the servers of another region, sorted by name. */
+  ofRegion(region: string): ServerState[] {
+    const states = this.#regions.get(region)?.states(this.core.now()) ?? [];
+    return [...states, ...this.#sidecarsOf(region)].sort(byName);
+  }
+
+  /** Returns this server and the others of its cluster or pair, sorted by name. */
+  ofCluster(): ClusterServer[] {
+    const { options, routes, gateways } = this.core;
+    const identity = gateways?.options.identity;
+    const { host } = identity ?? routes.options?.identity ?? options.client;
+    const name = identity && namesServer(identity.gateway) ? identity.gateway : ownNameOf(options.client);
+    const own: ServerState = { name: name || host, host, state: "up", since: null };
+    const peer = identity === undefined ? [] : this.#sidecarsOf(regionOf(identity.gateway));
+    return [own, ...peer, ...this.cluster.states(this.core.now())].sort(byName);
+  }
+
+  /** Each sidecar of a pair is a gateway of its own, which we dial and report like any other. */
+  #sidecarsOf(region: string): ServerState[] {
+    const remotes = [...(this.core.gateways?.remotes.all.values() ?? [])];
+    return remotes.filter(({ name }) => namesServer(name) && regionOf(name) === region).map(sidecarState);
+  }
+
+  /** Whether the region was connected a moment ago, and another server at either end is about to take over
+   *  from one that has stopped. */
+  isReconnecting(region: string): boolean {
+    const { gateways, routes } = this.core;
+    const hasOthers = routes.options !== null || (gateways?.remotes.all.get(region)?.listed?.length ?? 0) > 1;
+    return hasOthers && this.#regions.get(region)?.wasJustUp(this.core.now()) === true;
+  }
+
+  /** Makes all servers of the cluster forget the absent servers with this name or host. Returns their region,
+   *  which is "" for an edge server, or null if this server knows none. */
+  dismiss(nameOrHost: string): string | null {
+    const region = this.#dismissHere(nameOrHost);
+    if (region !== null) this.peers.shareDismissal(nameOrHost);
+    return region;
+  }
+
+  #dismissHere(name: string): string | null {
+    if (name === "") return null;
+    const own = this.core.routes.options?.identity.cluster ?? "";
+    const regions = [
+      ...[...this.#regions].filter(([, servers]) => servers.dismiss(name)).map(([region]) => region),
+      ...(this.cluster.dismiss(name) ? [own] : []),
+      ...(this.edges.dismiss(name) ? [""] : []),
+    ];
+    return regions[0] ?? null;
+  }
+}
+
+/** A sidecar logs in and out as its role changes, and reports its own connections. */
+function isSidecarLogin({ cluster }: { readonly cluster: string }): boolean {
+  return gatewayOf(cluster) !== cluster;
+}
+
+function sidecarState({ name, urls, session, outage }: GatewayRemote): ServerState {
+  const [url] = urls.all;
+  const server = { name: peerText(name), host: url === undefined ? "" : hostIn(urlKey(url)) };
+  const isUp = session?.confirmed === true && session.disconnectedAt === NEVER;
+  return isUp ? { ...server, state: "up", since: null } : { ...server, state: "away", since: outage.since };
+}
+
+function byName(one: ServerState, other: ServerState): number {
+  return one.name.localeCompare(other.name, "en", { numeric: true });
+}
