@@ -22,11 +22,22 @@ groups:
         annotations: { summary: "Region {{ $labels.region }}: {{ $labels.kind }}. Run isthmus status" }
       - alert: IsthmusProblem
         expr: >-
-          group by (region) (isthmus_problems unless on (instance) isthmus_link_deliveries{state="late"})
+          group by (region) (
+            isthmus_problems{kind!~"server missing|edge missing|edge refused"}
+            unless on (instance) isthmus_link_deliveries{state="late"}
+          )
           unless on (region) isthmus_problems{severity="critical"}
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Region {{ $labels.region }} has a problem. Run isthmus status" }
+      - alert: IsthmusServerMissing    # the server that reports it has already waited for a restart
+        expr: group by (region, server, host) (isthmus_server_missing_info)
+        labels: { severity: warning }
+        annotations: { summary: "Server {{ $labels.server }} of {{ $labels.region }} at {{ $labels.host }} is not connected. Run isthmus status" }
+      - alert: IsthmusEdgesMissing    # one alert, however many there are
+        expr: max by (region) (sum without (state) (isthmus_edges{state!="up"})) > 0
+        labels: { severity: warning }
+        annotations: { summary: "Edge servers of {{ $labels.region }} are missing or cannot log in ({{ $value }}). Run isthmus status" }
       - alert: IsthmusDeliveryLate
         expr: group by (from, to) (isthmus_link_deliveries{state="late"})
         for: 2m

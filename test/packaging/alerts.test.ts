@@ -58,6 +58,9 @@ function scrapes(situation: Situation): Scrapes {
 }
 
 const TOOK_OVER = 'isthmus_region_changes_total{region="east",reason="gone"} 1';
+const EDGES = `isthmus_edges{region="east",state="up"} 5
+isthmus_edges{region="east",state="missing"} 1000
+isthmus_edges{region="east",state="refused"} 0`;
 const NO_STANDBY = [
   ["east", "no standby", "warning"],
   ["east", "server down", "warning"],
@@ -92,6 +95,20 @@ const FAILURES: [string, Situation, string[]][] = [
     { active: ["west/1"], problems: [["east", "account down", "critical"], ...NO_STANDBY] },
     ["critical IsthmusOutage east"],
   ],
+  [
+    "a missing box",
+    {
+      problems: [["east", "server missing", "warning"]],
+      more: { "east/1": 'isthmus_server_missing_info{region="east",server="gw-2",host="gw-2.east"} 1' },
+    },
+    ["warning IsthmusServerMissing east"],
+  ],
+  [
+    "a thousand missing edge servers, which two boxes report",
+    { problems: [["east", "edge missing", "warning"]], more: { "east/1": EDGES, "east/2": EDGES } },
+    ["warning IsthmusEdgesMissing east"],
+  ],
+  ["edge servers that are all connected", { more: { "east/1": EDGES.replace(" 1000", " 0") } }, []],
   ["a loss whose cause has ended", { losing: ["west"] }, ["warning IsthmusMessagesLost west"]],
   [
     "unconfirmed messages",
