@@ -140,11 +140,12 @@ export class KnownServers {
     for (const name of this.#regions.keys()) if (!remotes.has(name)) this.#regions.delete(name);
     const states = regionStates(this.core);
     const connected = Map.groupBy(this.peers.all("gateway"), ({ scope }) => scope);
-    for (const [name, { listed }] of remotes) {
+    for (const [name, { listed, session }] of remotes) {
       if (namesServer(name)) continue;
       const sighting = {
         isUp: states.get(name)?.state === "up",
         listed: isComplete ? listed : null,
+        hasReports: session?.peer.hasReports === true,
         connected: connected.get(peerText(name)) ?? [],
       };
       this.#regions.getOrInsertComputed(name, () => new RegionServers()).update(sighting, now);

@@ -26,6 +26,8 @@ export interface RegionSighting {
   readonly isUp: boolean;
   /** The addresses that it lists, or null if they cannot be compared with `connected`. */
   readonly listed: readonly string[] | null;
+  /** Whether it reports its own missing servers. Unlike us, it knows which were removed on purpose. */
+  readonly hasReports: boolean;
   /** Its servers that are connected to any server of our cluster. */
   readonly connected: readonly ConnectedPeer[];
 }
@@ -39,7 +41,7 @@ export class RegionServers {
   /** Nothing is reported before this time, because the servers may still be reconnecting after an outage. */
   #settledAt: Millis = 0;
 
-  update({ isUp, listed, connected }: RegionSighting, now: Millis): void {
+  update({ isUp, listed, hasReports, connected }: RegionSighting, now: Millis): void {
     // The longer the outage was, the longer the servers may pause between their attempts.
     if (isUp && !this.#isUp)
       this.#settledAt = now + Math.min(now - this.#upAt + RECONNECT_MILLIS, ABSENT_MILLIS);
@@ -49,8 +51,10 @@ export class RegionServers {
     if (listed === null) return this.#entries.clear();
     const peers = new Map(connected.map((peer) => [peer.address, peer]));
     const running = new Set(listed);
-    for (const [address, entry] of this.#entries)
+    for (const [address, entry] of this.#entries) {
       review(entry, peers.get(address), running.has(address), now);
+      if (hasReports && !entry.isListed && entry.since !== null) this.#entries.delete(address);
+    }
     for (const address of running)
       if (!this.#entries.has(address)) this.#add(address, peers.get(address), now);
   }

@@ -133,6 +133,17 @@ describe("a server of another region", () => {
     expect([box.problems, box.serversOf("B")]).toEqual([[], ["n1 up"]]);
   });
 
+  test("that was stopped is left to its own cluster if that consists of boxes", () => {
+    const box = new Box("gw-1", WITH_B);
+    box.dialB(["n1.b", "n2.b"], { isthmus_reports: true });
+    const [, two] = [box.fromB("n1"), box.fromB("n2")];
+    box.pass(10);
+    two.disconnect();
+    box.listB("n1.b");
+    box.pass(200);
+    expect([box.serversOf("B"), [...box.everReported]]).toEqual([["n1 up"], []]);
+  });
+
   test("is not reported beside its region's outage, nor while it reconnects afterwards", () => {
     const { box, outbound, one, two } = linked();
     for (const each of [outbound, one, two]) each.disconnect();
