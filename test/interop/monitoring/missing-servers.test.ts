@@ -1,7 +1,7 @@
 // What real nats-servers tell a cluster of boxes about who is missing. All faults begin together, because
 // each takes most of a minute to be reported. test/router/known-servers covers the rules in virtual time.
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
@@ -16,11 +16,12 @@ setDefaultTimeout(180_000);
 guardProcesses();
 
 const world = useWorld("all");
+const LOGIN = { user: "gateway", password: "right" };
 const SHOP = { users: [{ user: "shop", password: "right" }], jetstream: true };
 const urls = (addresses: readonly string[]): string[] => addresses.map((address) => `nats://${address}`);
 const addresses = (count: number): string[] => Array.from({ length: count }, () => loopback());
 
-/** West has the domain "hub". Its third server rejects unknown regions, and so never connects to east. */
+/** West has the domain "hub". Its third server has an outdated gateway password. */
 async function startWest(): Promise<string[]> {
   const [gateways, routes] = [addresses(3), addresses(3)];
   for (const [i, listen] of gateways.entries()) {
@@ -32,7 +33,7 @@ async function startWest(): Promise<string[]> {
         name: "west",
         listen,
         advertise: listen.replace("127.0.0.1", "localhost"),
-        reject_unknown_cluster: i === 2,
+        authorization: i === 2 ? { ...LOGIN, password: "old" } : LOGIN,
       },
     });
   }
@@ -44,7 +45,7 @@ function startBox(name: string, region: string, west: string, keys: JsonObject):
   return world.run(name, "isthmus", {
     admin: join(world.dir, `${name}.sock`),
     accounts: { SHOP },
-    gateway: { name: region, listen: loopback(), reject_unknown: true, gateways },
+    gateway: { name: region, listen: loopback(), authorization: LOGIN, reject_unknown: true, gateways },
     ...keys,
   });
 }
@@ -56,7 +57,8 @@ function startEdge(name: string, hub: string): Promise<Member> {
 async function untilKinds(box: Member, kinds: readonly string[]): Promise<Statusz> {
   const probe = async (): Promise<Statusz> => {
     const status = await monitor<Statusz>(box, "statusz");
-    expect(status.problems.map(({ kind }) => kind).sort()).toEqual([...kinds]);
+    const found = status.problems.map(({ kind }) => kind).sort();
+    if (found.join() !== kinds.join()) throw new Error(JSON.stringify(status));
     return status;
   };
   return until(`${box.name} reports ${kinds.join(", ")}`, probe, 90_000);
@@ -66,6 +68,8 @@ describeWith(
   "two boxes with edge servers, beside a region of three nats-servers",
   ["isthmus", "2.15"],
   () => {
+    afterAll(() => world.close());
+
     test("both boxes name what is missing or differs, and one dismissal applies to both", async () => {
       const [west] = await startWest();
       const [routes, hubs] = [addresses(2), addresses(2)];
