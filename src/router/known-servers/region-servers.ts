@@ -9,10 +9,14 @@ import { ABSENT_MILLIS, hostIn, PLANNED_MILLIS, type ServerState } from "./serve
 /** The time that a cluster needs to connect through another server after one has stopped. */
 const RECONNECT_MILLIS: Millis = 5_000;
 
+type Peers = ReadonlyMap<string, ConnectedPeer>;
+
 interface Entry {
   name: string;
   /** Its latest connection; null if it has not had one. */
   peer: ConnectedPeer | null;
+  /** The servers that were connected when it last was, by address. It cannot be one of those. */
+  beside: Peers;
   isListed: boolean;
   /** When it left, and when it is to be reported; `since` is null while it is connected. */
   since: Millis | null;
@@ -52,21 +56,29 @@ export class RegionServers {
     const peers = new Map(connected.map((peer) => [peer.address, peer]));
     const running = new Set(listed);
     for (const [address, entry] of this.#entries) {
-      review(entry, peers.get(address), running.has(address), now);
+      review(entry, address, peers, running.has(address), now);
       if (hasReports && !entry.isListed && entry.since !== null) this.#entries.delete(address);
     }
-    for (const address of running)
-      if (!this.#entries.has(address)) this.#add(address, peers.get(address), now);
+    for (const address of running) if (!this.#entries.has(address)) this.#add(address, peers, now);
   }
 
   /** A server at a new address takes the place of one that has left, as when a pod is replaced. This also
    *  limits the entries to the length of the longest list. */
-  #add(address: string, peer: ConnectedPeer | undefined, now: Millis): void {
+  #add(address: string, peers: Peers, now: Millis): void {
+    const peer = peers.get(address);
     const gone = [...this.#entries].filter(([, { isListed }]) => !isListed);
     const [replaced] = gone.find(([, { name }]) => name !== "" && name === peer?.name) ?? gone[0] ?? [];
     if (replaced !== undefined) this.#entries.delete(replaced);
-    const entry = { name: "", peer: null, isListed: false, since: null, dueAt: now, isDismissed: false };
-    review(entry, peer, true, now);
+    const entry = {
+      name: "",
+      peer: null,
+      beside: new Map(),
+      isListed: false,
+      since: null,
+      dueAt: now,
+      isDismissed: false,
+    };
+    review(entry, address, peers, true, now);
     this.#entries.set(address, entry);
   }
 
@@ -79,13 +91,14 @@ export class RegionServers {
   states(now: Millis): ServerState[] {
     const up = new Map(this.#connected.map((peer) => [peer.name || peer.id, peer]));
     // A connected server that is not listed may be a listed one whose address a proxy has changed.
-    const hasStranger = this.#connected.some(({ address }) => !this.#entries.has(address));
+    const unlisted = this.#connected.filter(({ address }) => !this.#entries.has(address));
     const absent = [...this.#entries].flatMap(([address, entry]): ServerState[] => {
-      const { name, isListed, since, dueAt, isDismissed } = entry;
+      const { name, beside, isListed, since, dueAt, isDismissed } = entry;
       if (since === null || isDismissed) return [];
       const server = { ...named(name, address), since };
       if (!this.#isUp) return [{ ...server, state: "away" }];
-      if (hasStranger || now < Math.max(dueAt, this.#settledAt)) return [];
+      const mayBeUnlisted = unlisted.some((peer) => !beside.has(peer.address));
+      if (mayBeUnlisted || now < Math.max(dueAt, this.#settledAt)) return [];
       return [{ ...server, state: isListed ? "cut off" : "missing" }];
     });
     const states = Array.from(
@@ -106,11 +119,12 @@ export class RegionServers {
   }
 }
 
-function review(entry: Entry, peer: ConnectedPeer | undefined, isListed: boolean, now: Millis): void {
+function review(entry: Entry, address: string, peers: Peers, isListed: boolean, now: Millis): void {
+  const peer = peers.get(address);
   const wasListed = entry.isListed;
   entry.isListed = isListed;
   if (peer !== undefined) {
-    Object.assign(entry, { name: peer.name, peer, since: null, isDismissed: false });
+    Object.assign(entry, { name: peer.name, peer, beside: peers, since: null, isDismissed: false });
     return;
   }
   const isReported = entry.since !== null && now >= entry.dueAt;

@@ -98,6 +98,24 @@ describe("a server of another region", () => {
     expect([...box.everReported]).toEqual([]);
   });
 
+  test("is named although another server is connected that its region does not list", () => {
+    const { box, two } = linked();
+    box.fromB("n3");
+    box.pass(10);
+    two.disconnect();
+    box.pass(50);
+    expect(box.problems).toEqual([CUT_OFF]);
+  });
+
+  test("is not reported if it returns through a proxy that changes its address", () => {
+    const { box, two } = linked();
+    two.disconnect();
+    box.pass(10);
+    box.fromB("n2", { gateway_url: "x:1" });
+    box.pass(300);
+    expect([...box.everReported]).toEqual([]);
+  });
+
   test("is not reported in a rolling restart that takes 100 s for each server", () => {
     const { box, outbound, one, two } = linked();
     two.disconnect();
