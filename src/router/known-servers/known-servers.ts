@@ -58,7 +58,7 @@ export class KnownServers {
   // ---- called by the connections ----
 
   leafConnected({ id, solicited, account, peer, remote }: LeafSession): void {
-    if (solicited || isSidecarLogin(peer)) return;
+    if (solicited || isSidecarLogin(peer.cluster, peer.serverName)) return;
     const names = { id: peerText(peer.serverId), name: ownNameOf(peer), address: remote.ip };
     this.peers.add({
       connection: id,
@@ -71,7 +71,7 @@ export class KnownServers {
   leafRefused(asked: LeafConnect, host: string): void {
     const { serverId, name: serverName, lang, gateway } = asked;
     // Only a server's CONNECT has an id. Clients and gateways that have dialed the wrong port do not count.
-    if (serverId === "" || lang !== "" || gateway !== "" || isSidecarLogin(asked)) return;
+    if (serverId === "" || lang !== "" || gateway !== "" || isSidecarLogin(asked.cluster, serverName)) return;
     const login = { host, name: ownNameOf({ serverId, serverName }), account: this.#accountOf(asked) };
     if (this.#reportsEdges) this.edges.loginFailed(login, this.core.now());
   }
@@ -205,9 +205,10 @@ export class KnownServers {
   }
 }
 
-/** A sidecar logs in and out as its role changes, and reports its own connections. */
-function isSidecarLogin({ cluster }: { readonly cluster: string }): boolean {
-  return gatewayOf(cluster) !== cluster;
+/** A sidecar logs in and out as its role changes, and reports its own connections. A nats-server without a
+ *  cluster gives its own name as the cluster's, and that may end in parentheses too. */
+function isSidecarLogin(cluster: string, serverName: string): boolean {
+  return cluster !== serverName && gatewayOf(cluster) !== cluster;
 }
 
 function sidecarState({ name, urls, session, outage }: GatewayRemote): ServerState {

@@ -169,6 +169,13 @@ describe("an edge server", () => {
     expect(box.problems).toEqual([]);
   });
 
+  test("may have a name that ends like a sidecar's cluster name", () => {
+    const box = new Box();
+    visit(box, box.edge("shop(berlin)"));
+    box.pass(50);
+    expect(box.problems).toEqual([MISSING.replace("edge-1", "shop(berlin)")]);
+  });
+
   test("is not mentioned to a region under rules, whatever its name", () => {
     const remotes = new Map([["B", { accounts: new Map([["ACC2", {}]]) } as unknown as RemoteRuleOptions]]);
     const box = new Box("gw-1", { gateway: { rules: { others: null, remotes } } });
