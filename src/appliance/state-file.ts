@@ -89,12 +89,12 @@ export class StateFile {
     return this.core.isTunnel ? null : this.core.knownServers.edges;
   }
 
-  /** A number that changes whenever there is new state that a crash should not lose. */
+  /** A number that changes whenever there is new state that a crash should not lose. Edge servers do not
+   *  count, because a tenant could then cause a large write every few seconds. */
   get #version(): number {
     const { incidents, superCluster } = this;
     return (
       incidents.log.version +
-      (this.#edges?.version ?? 0) +
       (superCluster === null ? 0 : superCluster.ledgers.version + superCluster.membership.version)
     );
   }

@@ -56,6 +56,18 @@ test("the edge servers outlast a stop", async () => {
   expect(server.core.knownServers.edges.states(server.now).absent).toMatchObject([{ name: "edge-1" }]);
 });
 
+test("edge servers that keep inventing names cause no extra writes", async () => {
+  const folder = newFolder();
+  const { server, file } = started(folder);
+  await file.check();
+  for (let i = 0; i < 30; i++) {
+    server.spoke(`invented-${i}`);
+    server.wait(1_000);
+    await file.check();
+  }
+  expect(await Bun.file(fileIn(folder)).text()).not.toContain("invented");
+});
+
 test("a server that forwarded and has not stopped has crashed", async () => {
   const folder = newFolder();
   const { server, incidents, file } = started(folder);

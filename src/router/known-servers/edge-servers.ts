@@ -32,8 +32,6 @@ type SavedEdge = readonly [account: string, name: string, host: string];
 export class EdgeServers {
   /** The number of connected edge servers. One that has logged in to several accounts counts in each. */
   connected = 0;
-  /** Increases whenever an edge server is added or forgotten. */
-  version = 0;
   readonly #entries = new Map<string, Entry>();
   readonly #refused = new RefusedEdges();
   /** The entries that have left, and the names and hosts of those that have not. */
@@ -49,7 +47,6 @@ export class EdgeServers {
       const key = keyOf(edge);
       const known = this.#entries.get(key);
       keys.add(key);
-      if (known === undefined) this.version++;
       if (known?.peer !== peer || known.since !== null)
         this.#entries.set(key, {
           ...edge,
@@ -144,7 +141,6 @@ export class EdgeServers {
     if (gone.length === 0) return;
     for (const entry of gone) this.#entries.delete(keyOf(entry));
     this.#absent = this.#absent.filter((entry) => this.#entries.has(keyOf(entry)));
-    this.version++;
   }
 
   /** The edge servers to expect after a restart. */
