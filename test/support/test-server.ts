@@ -52,11 +52,14 @@ export interface TestServerOptions {
   >;
   /** null: gateways are not configured. */
   readonly gateway?: Partial<GatewayOptions> | null;
-  readonly leaf?: Partial<Omit<LeafOptions, "limits" | "listen" | "remotes">> & {
-    readonly limits?: Partial<LeafLimits>;
-    readonly listen?: Partial<LeafListenOptions>;
-    readonly remotes?: readonly Partial<LeafRemoteOptions>[];
-  };
+  /** null: leaf nodes are not configured. */
+  readonly leaf?:
+    | null
+    | (Partial<Omit<LeafOptions, "limits" | "listen" | "remotes">> & {
+        readonly limits?: Partial<LeafLimits>;
+        readonly listen?: Partial<LeafListenOptions>;
+        readonly remotes?: readonly Partial<LeafRemoteOptions>[];
+      });
   /** Absent: this server is alone in its cluster. */
   readonly route?: Partial<RouteOptions>;
   /** Unknown accounts are looked up; the requests are in `fetches`. */
@@ -116,6 +119,7 @@ const LEAF_REMOTE: LeafRemoteOptions = {
 };
 
 function leafOptions(given: TestServerOptions["leaf"] = {}): CoreOptions["leaf"] {
+  if (given === null) return null;
   return {
     ...DEFAULT_LEAF,
     identity: { ...SELF, cluster: "A", maxPayload: DEFAULT_LEAF.identity.maxPayload },

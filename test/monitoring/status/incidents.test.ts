@@ -78,7 +78,7 @@ describe("a server with gateways", () => {
     ["none", false, []],
     ["shared", true, []],
     ["shared", false, [{ causes: ["crash"], gapMillis: 0 }]],
-    ["sole", true, []],
+    ["sole", true, [{ causes: ["stop"], gapMillis: 9_000 }]],
     ["sole", false, [{ causes: ["crash"], gapMillis: 9_000 }]],
   ] as const)("whose previous process had the duty %s, stopped: %p", (duty, hasStopped, records) => {
     const { server, incidents } = linked();
@@ -86,10 +86,14 @@ describe("a server with gateways", () => {
     expect(incidents.log.all).toMatchObject([...records]);
   });
 
-  test("that is a sidecar records a clean stop, because its cluster goes on publishing", () => {
-    const { server, incidents } = linked({ leaf: { remotes: [{}] } });
+  test.each<[string, Required<TestServerOptions>["leaf"], number]>([
+    ["a sidecar's cluster", { remotes: [{}] }, 1],
+    ["edge servers", {}, 1],
+    ["no other server", null, 0],
+  ])("records a clean stop only if something goes on publishing: %s", (_, leaf, count) => {
+    const { server, incidents } = linked({ leaf });
     incidents.restarted({ duty: "sole", hasStopped: true, aliveAt: server.core.startedAt - 9_000 });
-    expect(incidents.log.all).toMatchObject([{ causes: ["stop"], gapMillis: 9_000 }]);
+    expect(incidents.log.all).toHaveLength(count);
   });
 
   test("shares its duty with the other servers of its cluster", () => {

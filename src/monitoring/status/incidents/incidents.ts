@@ -62,13 +62,12 @@ export class Incidents {
   /**
    * Records the losses that the end of the previous process may have caused. A clean stop with the duty
    * "shared" needs no record here: a tunnel has recorded the stop itself, and a sidecar's peer has recorded
-   * the failover. Nor does the clean stop of a box. No cluster goes on publishing without it, and the
-   * messages that it still held were counted when their connections closed.
+   * the failover. Nor does the clean stop of a server without leaf nodes. No cluster or edge server goes on
+   * publishing without it, and the messages that it still held were counted when their connections closed.
    */
   restarted({ duty, hasStopped, aliveAt }: PreviousRun): void {
-    const { startedAt, world, isTunnel, pair, options } = this.core;
-    const isBox = !isTunnel && pair === null && (options.leaf?.remotes.length ?? 0) === 0;
-    if (duty === "none" || (hasStopped && (duty === "shared" || isBox))) return;
+    const { startedAt, world, leafs } = this.core;
+    if (duty === "none" || (hasStopped && (duty === "shared" || leafs === null))) return;
     const cause = hasStopped ? "stop" : "crash";
     const endedAt = Math.min(timeOfDate(world.clock, aliveAt), startedAt);
     this.log.add({ about: About.Own, cause, at: endedAt });
